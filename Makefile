@@ -17,10 +17,14 @@ export PYTHONPATH := src
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: start test integration coverage check lint types wheel messages docs site bench budgets simulate chaos fuzz
-.PHONY: proof oracle peers lock clean
+.PHONY: hospital buttons proof oracle peers lock clean
 
 start: $(VENV)/run $(COMPILED)
 	@$(RUN) -m ottla start $(ARGS)
+
+# The example in examples/hospital/. `make hospital ARGS=--help` lists its commands.
+hospital: $(VENV)/hospital $(COMPILED)
+	@PYTHONPATH=src:examples/hospital exec $(RUN) -m hospital $(ARGS)
 
 test: $(VENV)/test $(COMPILED)
 	$(RUN) $(PYTEST) -n 3 $(ARGS)
@@ -67,6 +71,10 @@ simulate: $(VENV)/test
 chaos: $(VENV)/test $(COMPILED) $(KAFKA)/complete
 	$(RUN) -m tests.system.chaos $(ARGS)
 
+# Press random buttons of the hospital for an hour, or for SECONDS.
+buttons: $(VENV)/test $(COMPILED)
+	$(RUN) -m tests.system.hospital $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
+
 # Send valid and damaged requests of every API and version. `make fuzz SECONDS=3600` runs for an hour.
 fuzz: $(VENV)/test $(COMPILED)
 	$(RUN) -m tests.system.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
@@ -83,7 +91,7 @@ proof: $(VENV)/test $(COMPILED) $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete 
 
 # Update the lock files to the latest versions of all packages, with hashes.
 lock: $(VENV)/test
-	cd requirements && for set in run compile test kerberos frameworks; do \
+	cd requirements && for set in run compile hospital test kerberos frameworks; do \
 	  ../$(VENV)/bin/pip-compile -q --upgrade --generate-hashes --no-emit-index-url --no-emit-find-links --strip-extras --allow-unsafe $$set.in -o $$set.lock; done
 
 clean:
@@ -91,6 +99,8 @@ clean:
 
 $(VENV)/run: requirements/run.lock
 	@$(call install,run)
+$(VENV)/hospital: requirements/hospital.lock
+	@$(call install,hospital)
 $(VENV)/test: requirements/test.lock
 	@$(call install,test)
 

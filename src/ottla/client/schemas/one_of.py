@@ -1,12 +1,15 @@
 """Several types of events in one topic, each with its own schema."""
 
 from itertools import permutations
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, TypeVar, overload
 
 from ottla.client.invalid_data import InvalidData
 from ottla.client.schemas.registered import RegisteredSerde, written_with
 
 T = TypeVar("T")
+A = TypeVar("A")
+B = TypeVar("B")
+C = TypeVar("C")
 
 
 class OneOf(Generic[T]):
@@ -18,6 +21,17 @@ class OneOf(Generic[T]):
         stays = Topic("stays", key=str, value=OneOf(*serdes))
         ```
     """
+
+    @overload
+    def __init__(self: "OneOf[A | B]", a: RegisteredSerde[A], b: RegisteredSerde[B], /) -> None: ...
+
+    @overload
+    def __init__(
+        self: "OneOf[A | B | C]", a: RegisteredSerde[A], b: RegisteredSerde[B], c: RegisteredSerde[C], /
+    ) -> None: ...
+
+    @overload
+    def __init__(self: "OneOf[Any]", *serdes: RegisteredSerde[Any]) -> None: ...
 
     def __init__(self, *serdes: RegisteredSerde[Any]) -> None:
         """Raises ValueError unless each serde has a subject of its own."""

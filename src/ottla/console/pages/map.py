@@ -1,6 +1,7 @@
 """The map: which producers, groups, applications and connectors write and read which topics."""
 
 import asyncio
+import re
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
@@ -19,6 +20,8 @@ from ottla.web.messages import Response
 
 _TOPICS_MAX: Final = 30
 _PARTIES_MAX: Final = 60
+_INTERNAL: Final = re.compile(r"_.*|.*connect.*[._-](configs?|offsets?|status(es)?)")
+"""By convention: the topics of Kafka itself, and those in which Connect keeps its state."""
 _CONNECT_S: Final = 1
 """The map appears without connectors if their worker is slower."""
 
@@ -44,13 +47,16 @@ async def show_map(visit: Visit) -> Response:
     parties, internal = await _named_parties(visit, snapshot)
     parties.sort(key=lambda each: (not each.matches(wanted), not each.is_running))
     of_wanted = {name for each in parties if each.matches(wanted) for name in each.topics}
-    public = [name for name in snapshot.topics if not name.startswith("_") and name not in internal]
+    public = [name for name in snapshot.topics if not _INTERNAL.fullmatch(name) and name not in internal]
     matching = [name for name in public if wanted in name.casefold() or name in of_wanted]
     active = {name for name in matching if visit.watcher.history.latest("rate", name)}
     matching.sort(key=lambda name: (name not in active, name not in of_wanted))
     topics = {name: _topic(visit, snapshot, name) for name in sorted(matching[:_TOPICS_MAX])}
     unexplained = set(topics).difference(*(each.writes for each in parties))
-    producers = _producers(await fetch_writers(visit.cluster, unexplained), unexplained & active)
+    writers = await fetch_writers(visit.cluster, unexplained)
+    unknown = unexplained.intersection(active).difference(*(each.topics for each in writers))
+    parties, writers = _with_own_writers(parties, writers)
+    producers = _producers(writers, unknown)
     parties = [each for each in (*producers, *parties) if not each.topics.isdisjoint(topics)]
     is_cut = len(matching) > _TOPICS_MAX or len(parties) > _PARTIES_MAX
     return visit.render("map.html", drawing=_draw(topics, parties[:_PARTIES_MAX], active), is_cut=is_cut)
@@ -122,11 +128,22 @@ async def _connectors(visit: Visit) -> list[Party]:
     return []
 
 
-def _producers(writers: Iterable[Writer], active: set[str]) -> list[Party]:
+def _with_own_writers(parties: Iterable[Party], writers: list[Writer]) -> tuple[list[Party], list[Writer]]:
+    """Merge the producer `billing` or `billing-1` into the group `billing`. Return the others too."""
+    merged = []
+    for party in parties:
+        own = [
+            each for each in writers if f"{each.transactional_id or ''}-".startswith(f"{party.box.label}-")
+        ]
+        writers = [each for each in writers if each not in own]
+        merged.append(party._replace(writes=set(party.writes).union(*(each.topics for each in own))))
+    return merged, writers
+
+
+def _producers(writers: Iterable[Writer], unexplained: set[str]) -> list[Party]:
     """Producers without a name share a box if they write the same topics."""
     parties, unnamed = [], dict[frozenset[str], list[int]]()
     for writer in writers:
-        active = active - writer.topics
         if writer.transactional_id is None:
             unnamed.setdefault(writer.topics, []).append(writer.producer_id)
         else:
@@ -137,7 +154,7 @@ def _producers(writers: Iterable[Writer], active: set[str]) -> list[Party]:
         label = Text("{n} producer|{n} producers", n=len(ids))
         parties.append(Party(Box("producer", label, f"id {', '.join(map(str, ids[:9]))}"), writes=topics))
     return parties + [
-        Party(Box("producer", Text("Unknown producers")), writes=[name]) for name in sorted(active)
+        Party(Box("producer", Text("Unknown producers")), writes=[name]) for name in sorted(unexplained)
     ]
 
 

@@ -1,7 +1,7 @@
 """Lays out a directed graph from left to right, after Sugiyama. The macro `graph` draws it."""
 
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
-from itertools import pairwise
+from itertools import accumulate, pairwise
 from statistics import fmean
 from typing import Final, NamedTuple
 
@@ -46,16 +46,14 @@ def lay_out(boxes: Mapping[Hashable, Box], arrows: Sequence[Arrow]) -> Drawing:
     """Put each box to the right of its sources. In a cycle, one arrow leads back."""
     columns = _assign_columns(boxes, arrows)
     chains = [list(_chain(arrow, columns)) for arrow in arrows]
-    links = [pair for chain in chains for pair in pairwise(chain)]
-    layers = _order(columns, links)
+    neighbours: dict[Hashable, list[Hashable]] = {key: [] for key in columns}
+    for one, other in (pair for chain in chains for pair in pairwise(chain)):
+        neighbours[one].append(other)
+        neighbours[other].append(one)
+    layers = _order(columns, neighbours)
     heights = {key: BOX_HEIGHT if key in boxes else _LANE_HEIGHT for key in columns}
-    totals = [sum(heights[key] + _ROW_GAP for key in layer) for layer in layers]
-    height, middles = max(totals, default=0), {}
-    for layer, total in zip(layers, totals, strict=True):
-        y = (height - total + _ROW_GAP) / 2
-        for key in layer:
-            middles[key] = y + heights[key] / 2
-            y += heights[key] + _ROW_GAP
+    middles = _align(layers, neighbours, heights)
+    height = round(max((middles[key] + heights[key] / 2 + 1 for key in middles), default=0))
     places = {key: (1 + column * (BOX_WIDTH + _COLUMN_GAP), middles[key]) for key, column in columns.items()}
     return Drawing(
         width=max(0, len(layers) * (BOX_WIDTH + _COLUMN_GAP) - _COLUMN_GAP + 2),
@@ -95,16 +93,12 @@ def _chain(arrow: Arrow, columns: dict[Hashable, int]) -> Iterator[Hashable]:
 
 
 def _order(
-    columns: Mapping[Hashable, int], links: Sequence[tuple[Hashable, Hashable]]
+    columns: Mapping[Hashable, int], neighbours: Mapping[Hashable, Sequence[Hashable]]
 ) -> list[list[Hashable]]:
     """Sort each column by the mean row of the neighbours, left and right in turn: arrows cross less."""
     layers: list[list[Hashable]] = [[] for _ in range(1 + max(columns.values(), default=-1))]
-    neighbours: dict[Hashable, list[Hashable]] = {key: [] for key in columns}
     for key, column in columns.items():
         layers[column].append(key)
-    for one, other in links:
-        neighbours[one].append(other)
-        neighbours[other].append(one)
     rows = {key: (row + 0.5) / len(layer) for layer in layers for row, key in enumerate(layer)}
     for step in (-1, 1) * (_SWEEPS // 2):
         for layer in layers[::step]:
@@ -115,6 +109,30 @@ def _order(
             layer.sort(key={key: fmean(beside[key] or [rows[key]]) for key in layer}.__getitem__)
             rows |= {key: (row + 0.5) / len(layer) for row, key in enumerate(layer)}
     return layers
+
+
+def _align(
+    layers: Sequence[Sequence[Hashable]],
+    neighbours: Mapping[Hashable, Sequence[Hashable]],
+    heights: Mapping[Hashable, int],
+) -> dict[Hashable, float]:
+    """Return the y of each middle: near its neighbours, in the order of its column, without overlaps."""
+    packed = {
+        key: bottom - _ROW_GAP - heights[key] / 2
+        for layer in layers
+        for key, bottom in zip(layer, accumulate(heights[each] + _ROW_GAP for each in layer), strict=True)
+    }
+    middles = dict(packed)
+    for layer in [*layers[1:], *layers[-2::-1]] * _SWEEPS:
+        blocks: list[list[float]] = []  # of boxes that touch, each with the shift from `packed` that it wants
+        for key in layer:
+            blocks.append([fmean(middles[each] for each in neighbours[key] or [key]) - packed[key]])
+            while len(blocks) > 1 and fmean(blocks[-2]) > fmean(blocks[-1]):
+                blocks[-2:] = [blocks[-2] + blocks[-1]]
+        shifts = [fmean(block) for block in blocks for _ in block]
+        middles |= {key: packed[key] + shift for key, shift in zip(layer, shifts, strict=True)}
+    top = min((middles[key] - heights[key] / 2 for key in middles), default=0)
+    return {key: round(y - top + 1) for key, y in middles.items()}
 
 
 def _path(places: Sequence[tuple[float, float]]) -> str:

@@ -99,13 +99,13 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         return dsl.GroupedStream(self.step)
 
     def to_table(
-        self,
+        self: Stream[K, NewValue | None],
         name: str,
         *,
         ttl: timedelta | None = None,
         history: timedelta | None = None,
-        late: Late[K, V] = "drop",
-    ) -> dsl.Table[K, V]:
+        late: Late[K, NewValue] = "drop",
+    ) -> dsl.Table[K, NewValue]:
         """Keep the latest value of each key in the store `name`. Other arguments are as in `App.table`."""
         check_can_be_late(late, can_be_late=history is not None, needs="a history")
         step, values = table_steps.stream_to_table(self.step, name, ttl, history)

@@ -34,7 +34,10 @@ def _placements(entries: list[str]) -> list[tuple[str, str, str]]:
 
 
 class EventRouter(Transformation):
-    """Turns each new row of an outbox table into the event that it describes. Deletes are dropped."""
+    """Turns each new row of an outbox table into the event that it describes. Deletes are dropped.
+
+    The rows can come from change capture, or from the SQL source, which polls any database.
+    """
 
     class_name = "io.debezium.transforms.outbox.EventRouter"
     plugin_version = __version__
@@ -70,13 +73,23 @@ class EventRouter(Transformation):
 
     def apply(self, record: Record) -> Record | None:
         event = record.value
-        if event is not None and not (isinstance(event, dict) and is_event(event)):
-            return record
-        if event is None or event["op"] not in ("c", "r"):
-            if event is not None and event["op"] == "u":
-                self._report_update(record.topic)
+        if not isinstance(event, dict):
+            return None if event is None else record
+        if not is_event(event):
+            is_row = event.keys() >= {self.route_by_field, self.table_field_event_payload}
+            return (
+                self._route(record, _Row(event, record.value_schema), record.timestamp_ms)
+                if is_row
+                else record
+            )
+        if event["op"] == "u":
+            self._report_update(record.topic)
+        if event["op"] not in ("c", "r"):
             return None
         row = _Row(event["after"], record.value_schema and record.value_schema.fields["after"])
+        return self._route(record, row, event.get("ts_ms"))
+
+    def _route(self, record: Record, row: "_Row", captured_ms: int | None) -> Record | None:
         (route, _), (key, key_schema) = row[self.route_by_field], row[self.table_field_event_key]
         if route is None:
             raise DataError(f"The column {self.route_by_field} is null, so the event has no topic.")
@@ -94,7 +107,7 @@ class EventRouter(Transformation):
             value=value,
             value_schema=schema,
             partition=partitions[0] if partitions else None,
-            timestamp_ms=self._timestamp_ms(row) or event.get("ts_ms"),
+            timestamp_ms=self._timestamp_ms(row) or captured_ms,
             headers=(*record.headers, Header("id", *row[self.table_field_event_id]), *headers),
         )
         return self._router.apply(routed)

@@ -1,0 +1,1 @@
+"""A hospital of event-driven services. Start reading with `events.py`."""

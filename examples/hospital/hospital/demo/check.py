@@ -1,0 +1,88 @@
+"""The running check: every admission in the database has its bed on the board, and exactly one bill."""
+
+import asyncio
+import time
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Final, Literal
+
+from hospital.calls import call
+from hospital.events import Bill
+from ottla.client import Consumer, KafkaError, Topic
+from ottla.client.schemas import JsonSchema, SchemaRegistry
+
+_USUAL_S: Final = 5
+"""Newer admissions are still on their way."""
+
+
+@dataclass(frozen=True)
+class Verdict:
+    state: Literal["green", "waiting", "wrong"]
+    text: str
+    admissions: int = 0
+    beds: int = 0
+    bills: int = 0
+
+
+def judge(
+    admissions: Sequence[Mapping[str, Any]], beds: Mapping[str, str], bills: Counter[str], now_s: float
+) -> Verdict:
+    """`admissions` must be read last, so that they have all that the other two have seen."""
+    true_beds = {each["id"]: each["bed"] for each in admissions}
+    due = [each["id"] for each in admissions if each["admitted_s"] < now_s - _USUAL_S]
+    counts = len(due), sum(each in beds for each in due), sum(bills[each] == 1 for each in due)
+    if wrong := [each for each, count in bills.items() if count != (each in true_beds)]:
+        return Verdict("wrong", f"Admission {wrong[0]} has {bills[wrong[0]]} bills.", *counts)
+    if wrong := [each for each, bed in beds.items() if bed != true_beds.get(each)]:
+        return Verdict("wrong", f"The board has admission {wrong[0]} in the wrong bed.", *counts)
+    if not due or len(set(counts)) > 1:
+        return Verdict(
+            "waiting", "Events are on their way." if due else "No patient has arrived yet.", *counts
+        )
+    return Verdict("green", "Every admission has its bed and exactly one bill.", *counts)
+
+
+class Check:
+    def __init__(
+        self, kafka: Mapping[str, str], registry_url: str, admissions_url: str, board_url: str
+    ) -> None:
+        self.verdict = Verdict("waiting", "The check starts.")
+        registry = SchemaRegistry(
+            registry_url, username=kafka.get("sasl.username"), password=kafka.get("sasl.password")
+        )
+        self._topic = Topic("bills", key=str, value=JsonSchema(registry, Bill))
+        self._kafka, self._admissions_url, self._board_url = kafka, admissions_url, board_url
+        self._bills = Counter[str]()
+
+    async def run(self) -> None:
+        await asyncio.gather(self._count_bills(), self._compare())
+
+    async def _count_bills(self) -> None:
+        while True:
+            self._bills = Counter()
+            consumer = Consumer(
+                self._topic,
+                properties=self._kafka,
+                auto_offset_reset="earliest",
+                isolation_level="read_committed",
+            )
+            try:
+                async with consumer:
+                    async for record in consumer:
+                        self._bills[record.value.admission] += 1
+            except KafkaError:
+                await asyncio.sleep(1)
+
+    async def _compare(self) -> None:
+        while True:
+            try:
+                bills, beds = self._bills.copy(), await call("GET", f"{self._board_url}/stays")
+                verdict = judge(
+                    await call("GET", f"{self._admissions_url}/admissions"), beds, bills, time.time()
+                )
+            except OSError:
+                verdict = replace(self.verdict, state="waiting", text="Admissions or the board is down.")
+            if self.verdict.state != "wrong":  # a fault stays on the screen
+                self.verdict = verdict
+            await asyncio.sleep(1)

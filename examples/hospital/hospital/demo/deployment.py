@@ -1,0 +1,177 @@
+"""Which programs make up the hospital, and the order in which they start and stop."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from hospital.demo.nodes import CLUSTER_ID, node_properties
+from hospital.demo.ports import NODES_MAX, Ports
+from hospital.demo.processes import Processes, Program
+from hospital.demo.security import Security
+from hospital.topics import create_topics
+from ottla.client import Admin, KafkaError
+
+_CONNECTORS: Final = Path(__file__).parent.parent / "connectors"
+_START_S: Final = 180
+
+
+class StartFailed(Exception):
+    """The text says which log to read."""
+
+
+class Deployment:
+    def __init__(
+        self, directory: Path, ports: Ports, *, is_secure: bool, other_cluster: str | None, seed: int
+    ) -> None:
+        """With `other_cluster`, the bootstrap list of a running cluster, no nodes are started."""
+        self.directory, self.ports, self.processes = directory, ports, Processes(directory)
+        self.security = Security(directory / "secrets") if is_secure else None
+        self.bootstrap = other_cluster or ",".join(ports.address(f"clients-{node}") for node in (1, 2, 3))
+        found = [
+            node for node in range(1, NODES_MAX + 1) if node <= 3 or (directory / f"node-{node}").exists()
+        ]
+        self.nodes = [] if other_cluster else found
+        self._seed = seed
+
+    def services(self) -> dict[str, Program]:
+        """To add a service, add a line here. With `--secure`, also give it permissions in security.py."""
+        links = {"CONSOLE_URL": self.ports.url("console"), "PANEL_URL": self.ports.url("panel")}
+        return {
+            "admissions": self.service(
+                "admissions", *self._web("admissions", "hospital.services.admissions")
+            ),
+            "monitoring": self.service(
+                "monitoring", "hospital.services.monitoring", "run", OTTLA_STATE_DIR="state"
+            ),
+            "laboratory": self.service("laboratory", "hospital.services.laboratory"),
+            "pharmacy-1": self.service("pharmacy", "hospital.services.pharmacy", "pharmacy-1"),
+            "billing": self.service("billing", "hospital.services.billing"),
+            "board": self.service("board", *self._web("board", "hospital.services.board.app"), **links),
+        }
+
+    def service(self, user: str, *arguments: str, **variables: str) -> Program:
+        kafka = {f"KAFKA_{key.upper().replace('.', '_')}": value for key, value in self.client(user).items()}
+        return Program(arguments, {**kafka, "SCHEMA_REGISTRY_URL": self.ports.url("registry"), **variables})
+
+    def client(self, user: str) -> dict[str, str]:
+        """Return the properties of a Kafka client."""
+        return {"bootstrap.servers": self.bootstrap, **(self.security.login(user) if self.security else {})}
+
+    async def start(self, report: Callable[[str], None]) -> None:
+        """Start all programs that do not run. Raises StartFailed."""
+        report("Kafka")
+        if self.security:
+            await self.security.prepare(self.processes)
+        self.processes.start("mqtt", Program(["hospital.demo.mqtt_broker", str(self.ports["mqtt"])]))
+        await asyncio.gather(*map(self.start_node, self.nodes))
+        await self.wait_for("node-1", self._prepare_cluster)
+        report("the registry and Connect")
+        for name, program in self._platform().items():
+            self.processes.start(name, program)
+        await self.wait_for("registry", partial(asyncio.to_thread, self.ports.is_open, "registry"))
+        report("the services")
+        for name, program in (self.services() | {"world": self._world()}).items():
+            self.processes.start(name, program)
+        for name in ("admissions", "connect"):
+            await self.wait_for(name, partial(asyncio.to_thread, self.ports.is_open, name))
+        report("the connectors")
+        apply = ["ottla", "connect", "apply", str(_CONNECTORS), "--yes", f"--url={self.ports.url('connect')}"]
+        await self.wait_for(
+            "setup", lambda: self.processes.run("setup", Program([*apply, *self._login("admin")]))
+        )
+
+    async def stop(self) -> None:
+        """Stop the clients while their brokers still run."""
+        nodes = [f"node-{node}" for node in self.nodes]
+        last = [*nodes, "registry", "mqtt"]
+        await self.processes.stop(*(name for name in self.processes.programs if name not in last))
+        await self.processes.stop("registry", "mqtt", *nodes[3:])
+        await self.processes.stop(*nodes)
+
+    async def start_node(self, node: int) -> None:
+        name = f"node-{node}"
+        properties = node_properties(node, self.ports) | (
+            self.security.node_properties() if self.security else {}
+        )
+        file = self._write(name, properties)
+        if not (self.directory / name / "data/meta.properties").exists():
+            formatting = ["ottla", "storage", "format", "--cluster-id", CLUSTER_ID, "--config", file]
+            await self.processes.run(
+                name, Program(formatting + (self.security.format_arguments() if self.security else []))
+            )
+        self.processes.start(name, Program(["ottla", "start", file]))
+
+    async def wait_for(self, name: str, is_ready: Callable[[], Awaitable[bool]]) -> None:
+        try:
+            async with asyncio.timeout(_START_S):
+                while not await is_ready():
+                    await asyncio.sleep(0.1)
+        except TimeoutError:
+            raise StartFailed(
+                f"The hospital did not start within {_START_S} s. See {self.processes.log(name)}."
+            ) from None
+
+    async def _prepare_cluster(self) -> bool:
+        with suppress(KafkaError):
+            async with Admin(properties=self.client("admin")) as admin:
+                if len((await admin.describe_cluster()).nodes) >= len(self.nodes):
+                    await create_topics(admin)
+                    if self.security:
+                        await self.security.create_users(admin)
+                    return True
+        return False
+
+    def _platform(self) -> dict[str, Program]:
+        def ottla(*command: str, user: str) -> list[str]:
+            address = [f"--bootstrap-server={self.bootstrap}", f"--port={self.ports[command[0]]}"]
+            return ["ottla", *command, *address, *self._login(user)]
+
+        worker = [
+            "--override=exactly.once.source.support=enabled",
+            "--override=scheduled.rebalance.max.delay.ms=0",
+            "--override=config.providers=env",
+            "--override=config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider",
+            "--override=config.providers.env.param.allowlist.pattern=(ADMISSIONS|MQTT|ANALYSER|RESULTS)_.*",
+        ]
+        for_connectors = {
+            "ADMISSIONS_DATABASE": f"jdbc:sqlite:{self.directory}/admissions/admissions.db",
+            "MQTT_ADDRESS": self.ports.address("mqtt"),
+            **{f"{name}_HOST": "localhost" for name in ("ANALYSER", "RESULTS")},
+            **{f"{name}_PORT": str(self.ports[name.lower()]) for name in ("ANALYSER", "RESULTS")},
+        }
+        console = [f"--{name}={self.ports.url(name)}" for name in ("registry", "connect")]
+        return {
+            "registry": Program(ottla("registry", user="registry")),
+            "connect": Program(
+                [
+                    *ottla("connect", "start", user="connect"),
+                    *worker,
+                    f"--override=allowed.paths={self.directory}/admissions",
+                ],
+                for_connectors,
+            ),
+            "console": Program([*ottla("console", user="admin"), *console]),
+        }
+
+    def _world(self) -> Program:
+        addresses = {
+            f"{name.upper()}_ADDRESS": self.ports.address(name) for name in ("mqtt", "analyser", "results")
+        }
+        return Program(
+            ["hospital.world"],
+            {"ADMISSIONS_URL": self.ports.url("admissions"), "SEED": str(self._seed), **addresses},
+        )
+
+    def _web(self, name: str, module: str) -> list[str]:
+        return ["uvicorn", f"{module}:app", f"--port={self.ports[name]}", "--no-access-log", "--ws=none"]
+
+    def _login(self, user: str) -> list[str]:
+        return [f"--command-config={self._write(user, self.security.login(user))}"] if self.security else []
+
+    def _write(self, name: str, properties: Mapping[str, str]) -> str:
+        path = self.directory / f"{name}.properties"
+        path.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
+        return str(path)

@@ -1,0 +1,122 @@
+"""Ways to break the hospital. The first sentence of a docstring is its button, and the rest explains it."""
+
+import asyncio
+import random
+import shutil
+import signal
+from collections.abc import Awaitable, Callable
+from typing import Final
+
+from hospital.demo.deployment import Deployment
+from hospital.demo.ports import NODES_MAX
+from ottla.client import Admin, TopicPartition
+
+Fault = Callable[[Deployment], Awaitable[None]]
+
+
+class Impossible(Exception):
+    """The fault does not fit this deployment."""
+
+
+async def kill_broker(hospital: Deployment) -> None:
+    """Kill a broker.
+
+    Replicas on the others take over within seconds. It is back after 30 s.
+    """
+    name = f"node-{random.choice(_nodes(hospital))}"
+    await hospital.processes.stop(name, how=signal.SIGKILL)
+    await asyncio.sleep(30)
+    hospital.processes.start(name)
+
+
+async def stop_billing(hospital: Deployment) -> None:
+    """Stop billing for a minute.
+
+    No other service notices. Admissions wait in Kafka, and are billed later.
+    """
+    await hospital.processes.stop("billing")
+    await asyncio.sleep(60)
+    hospital.processes.start("billing")
+
+
+async def kill_everything(hospital: Deployment) -> None:
+    """Kill everything.
+
+    All processes die at once, and recover from their disks.
+    """
+    names = list(hospital.processes.running)
+    await hospital.processes.stop(*names, how=signal.SIGKILL)
+    await asyncio.sleep(2)
+    await hospital.start(report=lambda _: None)
+    for name in names:
+        hospital.processes.start(name)
+
+
+async def second_pharmacy(hospital: Deployment) -> None:
+    """Start or stop a second pharmacy.
+
+    Both take prescriptions from one partition. The timelines show who dispenses.
+    """
+    if "pharmacy-2" in hospital.processes.running:
+        await hospital.processes.stop("pharmacy-2")
+    else:
+        hospital.processes.start(
+            "pharmacy-2", hospital.service("pharmacy", "hospital.services.pharmacy", "pharmacy-2")
+        )
+
+
+async def add_broker(hospital: Deployment) -> None:
+    """Add a broker.
+
+    Its share of the partitions moves to it, while all services go on.
+    """
+    if (new := max(_nodes(hospital)) + 1) > NODES_MAX:
+        raise Impossible(f"{NODES_MAX} brokers are enough for one machine.")
+    hospital.nodes.append(new)
+    await hospital.start_node(new)
+    async with Admin(properties=hospital.client("admin")) as admin:
+        while new not in [node.id for node in (await admin.describe_cluster()).nodes]:
+            await asyncio.sleep(0.2)
+        topics = await admin.describe_topics([topic.name for topic in await admin.list_topics()])
+        partitions = {
+            TopicPartition(topic.name, each.partition): each.replicas
+            for topic in topics
+            for each in topic.partitions
+        }
+        # Of each `new` partitions, one gets a new first replica, one a new second, and one a new third.
+        moves = {
+            name: [new if place == at % new else broker for place, broker in enumerate(replicas)]
+            for at, (name, replicas) in enumerate(sorted(partitions.items()))
+        }
+        for error in filter(None, (await admin.alter_reassignments(moves)).values()):
+            raise error
+        while await admin.list_reassignments():
+            await asyncio.sleep(0.5)
+
+
+async def replay_board(hospital: Deployment) -> None:
+    """Delete the board's data.
+
+    The board reads all topics again from their start, and shows the same ward.
+    """
+    await hospital.processes.stop("board")
+    shutil.rmtree(hospital.directory / "board")
+    hospital.processes.start("board")
+
+
+def _nodes(hospital: Deployment) -> list[int]:
+    if not hospital.nodes:
+        raise Impossible("The brokers belong to another cluster.")
+    return hospital.nodes
+
+
+FAULTS: Final[dict[str, Fault]] = {
+    fault.__name__.replace("_", "-"): fault
+    for fault in (kill_broker, stop_billing, kill_everything, second_pharmacy, add_broker, replay_board)
+}
+
+
+def describe(name: str) -> tuple[str, str]:
+    """Return the button and the explanation of a fault."""
+    title, _, rest = (FAULTS[name].__doc__ or "").partition(".")
+    return title, rest.strip()

@@ -1,0 +1,38 @@
+"""The configuration of Kafka's nodes. Three are brokers and controllers, further ones only brokers."""
+
+from typing import Final
+
+from hospital.demo.ports import Ports
+
+CLUSTER_ID: Final = "aG9zcGl0YWwtZXhhbXBsZQ"
+_SHARED: Final = {
+    "log.dirs": "data",
+    "controller.listener.names": "CONTROLLER",
+    "inter.broker.listener.name": "BROKERS",
+    "listener.security.protocol.map": "CLIENTS:PLAINTEXT,BROKERS:PLAINTEXT,CONTROLLER:PLAINTEXT",
+    "auto.create.topics.enable": "false",
+    "default.replication.factor": "3",
+    "min.insync.replicas": "2",
+    # A ward needs fewer partitions and shorter waits than Kafka's defaults.
+    "offsets.topic.num.partitions": "3",
+    "transaction.state.log.num.partitions": "3",
+    "share.coordinator.state.topic.num.partitions": "3",
+    "group.initial.rebalance.delay.ms": "0",
+    "group.streams.initial.rebalance.delay.ms": "0",
+    "group.streams.topology.description.plugin.class": (
+        "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
+    ),
+}
+
+
+def node_properties(node: int, ports: Ports) -> dict[str, str]:
+    listeners = ["clients", "brokers"] + ["controller"] * (node <= 3)
+    return {
+        "node.id": str(node),
+        "process.roles": "broker,controller" if node <= 3 else "broker",
+        "listeners": ",".join(f"{name.upper()}://{ports.address(f'{name}-{node}')}" for name in listeners),
+        "controller.quorum.voters": ",".join(
+            f"{each}@{ports.address(f'controller-{each}')}" for each in (1, 2, 3)
+        ),
+        **_SHARED,
+    }

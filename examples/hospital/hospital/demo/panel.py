@@ -1,0 +1,60 @@
+"""The page with the buttons and the check. The demo itself serves it, so it survives "kill everything"."""
+
+import asyncio
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+from fastapi import FastAPI, HTTPException, Request
+from fastapi.middleware.trustedhost import TrustedHostMiddleware
+from fastapi.responses import FileResponse
+
+from hospital.demo.check import Check
+from hospital.demo.deployment import Deployment, StartFailed
+from hospital.demo.faults import FAULTS, Impossible, describe
+from ottla.client import KafkaError
+
+
+def panel(hospital: Deployment, check: Check, running: dict[str, asyncio.Task[None]]) -> FastAPI:
+    """`running` gets the faults that have not ended."""
+    app, errors = FastAPI(), dict[str, str]()
+    app.add_middleware(TrustedHostMiddleware, allowed_hosts=["localhost", "127.0.0.1"])
+
+    async def cause(name: str) -> None:
+        try:
+            await FAULTS[name](hospital)
+        except (Impossible, StartFailed, KafkaError) as error:
+            errors[name] = str(error)
+        finally:
+            del running[name]
+
+    @app.get("/")
+    async def page() -> FileResponse:
+        return FileResponse(Path(__file__).parent / "panel.html")
+
+    @app.get("/state")
+    async def state() -> dict[str, Any]:
+        faults = {
+            name: {
+                "title": describe(name)[0],
+                "text": errors.get(name, describe(name)[1]),
+                "is_running": name in running,
+            }
+            for name in FAULTS
+        }
+        up = hospital.processes.running
+        pids = {name: up[name].pid if name in up else None for name in hospital.processes.programs}
+        return {"check": asdict(check.verdict), "faults": faults, "processes": pids}
+
+    @app.post("/faults/{name}")
+    async def press(name: str, request: Request) -> str:
+        if request.headers.get("Origin") not in (None, f"http://{request.headers['Host']}"):
+            raise HTTPException(403, "Other sites may not break the hospital.")
+        if name not in FAULTS or name in running:
+            raise HTTPException(409, "That is unknown, or still under way.")
+        errors.pop(name, None)
+        running[name] = asyncio.create_task(cause(name))
+        await asyncio.wait([running[name]], timeout=0.1)
+        return errors.get(name, describe(name)[1])
+
+    return app

@@ -1,0 +1,67 @@
+"""Runs the hospital until Ctrl-C."""
+
+import asyncio
+import logging
+import signal
+import time
+from contextlib import nullcontext, suppress
+
+import uvicorn
+
+from hospital.calls import call
+from hospital.demo.check import Check
+from hospital.demo.deployment import Deployment, StartFailed
+from hospital.demo.panel import panel
+
+
+async def run(hospital: Deployment) -> None:
+    """Raises StartFailed."""
+    ports, task, began_s = hospital.ports, asyncio.current_task(), time.monotonic()
+    assert task is not None
+    if taken := [ports[name] for name in ports if ports.is_open(name)]:
+        raise StartFailed(
+            f"Port {taken[0]} is taken. Does the hospital run already? --port chooses other ports."
+        )
+    hospital.processes.log("demo").parent.mkdir(parents=True, exist_ok=True)
+    logging.basicConfig(filename=hospital.processes.log("demo"))
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        asyncio.get_running_loop().add_signal_handler(number, task.cancel)
+    try:
+        await hospital.start(report=lambda part: print(f"Starting {part} …", flush=True))
+        await hospital.wait_for("board", lambda: _shows_a_pulse(ports.url("board")))
+        await _serve(hospital, f"The hospital is ready, after {time.monotonic() - began_s:.0f} s.")
+    except asyncio.CancelledError:
+        with suppress(OSError):  # the terminal may be gone
+            print("\nStopping …", flush=True)
+    finally:
+        await hospital.stop()
+
+
+async def _serve(hospital: Deployment, greeting: str) -> None:
+    ports, faults = hospital.ports, dict[str, asyncio.Task[None]]()
+    check = Check(hospital.client("admin"), *map(ports.url, ("registry", "admissions", "board")))
+    server = uvicorn.Server(
+        uvicorn.Config(panel(hospital, check, faults), port=ports["panel"], log_config=None, lifespan="off")
+    )
+    server.capture_signals = nullcontext  # type: ignore[method-assign,assignment]  # the signals are ours
+    serving = asyncio.gather(server.serve(), check.run())
+    try:
+        await hospital.wait_for("demo", lambda: asyncio.to_thread(ports.is_open, "panel"))
+        login = f"  (user admin, password {hospital.security.password('admin')})" if hospital.security else ""
+        print(
+            f"\n{greeting}\n  ward board  {ports.url('board')}\n  console     {ports.url('console')}{login}"
+        )
+        print(f"  data, logs  {hospital.directory}\n  stop        Ctrl-C", flush=True)
+        await serving
+    finally:
+        serving.cancel()
+        for each in faults.values():
+            each.cancel()
+
+
+async def _shows_a_pulse(board_url: str) -> bool:
+    """A new pulse has passed nearly all programs."""
+    with suppress(OSError):
+        state = await call("GET", f"{board_url}/state")
+        return any(state["now_ms"] - each["at_ms"] < 5_000 for bed in state["beds"] for each in bed["pulses"])
+    return False

@@ -1,0 +1,95 @@
+"""All that the services know of each other: the events and their topics.
+
+Only `Patient` has a name. All other events refer to an id, so erasing a person concerns one topic.
+"""
+
+from dataclasses import dataclass
+from datetime import date
+from typing import Literal
+
+from hospital.settings import registry
+from ottla.client import Topic, nullable
+from ottla.client.schemas import JsonSchema, OneOf
+
+
+@dataclass
+class Patient:
+    name: str
+    born: date
+
+
+@dataclass
+class Admitted:
+    admission: str
+    patient: str
+    bed: str
+
+
+@dataclass
+class Discharged:
+    admission: str
+    bed: str
+
+
+@dataclass
+class Pulse:
+    admission: str
+    per_minute: int
+
+
+@dataclass
+class Alert:
+    admission: str
+    kind: Literal["fast pulse", "no signal"]
+    text: str
+
+
+@dataclass
+class LabResult:
+    admission: str
+    test: str
+    value: str
+    is_abnormal: bool
+
+
+@dataclass
+class Prescribed:
+    prescription: str
+    admission: str
+    drug: str
+
+
+@dataclass
+class Dispensed:
+    prescription: str
+    admission: str
+    drug: str
+    pharmacy: str
+
+
+@dataclass
+class Bill:
+    admission: str
+    cents: int
+
+
+# The key is the patient's id. A null value erases the patient.
+patients = Topic("patients", key=str, value=nullable(JsonSchema(registry, Patient)))
+
+# The key is the bed, so that a bed is always freed before it is taken again.
+admissions = Topic(
+    "admissions",
+    key=str,
+    value=OneOf(
+        JsonSchema(registry, Admitted, subject_strategy="topic_record"),
+        JsonSchema(registry, Discharged, subject_strategy="topic_record"),
+    ),
+)
+pulses = Topic("pulses", key=str, value=JsonSchema(registry, Pulse))
+alerts = Topic("alerts", key=str, value=JsonSchema(registry, Alert))
+
+# The key is the admission's id.
+lab_results = Topic("lab-results", key=str, value=JsonSchema(registry, LabResult))
+prescriptions = Topic("prescriptions", key=str, value=JsonSchema(registry, Prescribed))
+dispensed = Topic("dispensed", key=str, value=JsonSchema(registry, Dispensed))
+bills = Topic("bills", key=str, value=JsonSchema(registry, Bill))

@@ -1,0 +1,1 @@
+"""The six services. Each owns its data, and none imports another."""

@@ -1,0 +1,150 @@
+"""Admissions: a web service with a database, and the source of most events.
+
+It never talks to Kafka. It stores each event in the table `outbox`, in the same transaction as the rows
+that the event is about, and Connect copies that table to the topics. So a row and its event are never
+apart, and patients can be admitted while Kafka is down.
+"""
+
+import os
+import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from datetime import date
+from typing import Any, Final, TypeVar
+
+import sqlalchemy as sql
+from fastapi import FastAPI, HTTPException
+
+from hospital import events
+from hospital.events import Admitted, Discharged, Patient, Prescribed
+from ottla.client import Topic
+
+Event = TypeVar("Event")
+BEDS: Final = [f"{ward}{number}" for ward in "AB" for number in range(1, 7)]
+
+tables = sql.MetaData()
+patients = sql.Table(
+    "patients",
+    tables,
+    sql.Column("id", sql.Text, primary_key=True),
+    sql.Column("name", sql.Text),
+    sql.Column("born", sql.Date),
+)
+stays = sql.Table(
+    "stays",
+    tables,
+    sql.Column("id", sql.Text, primary_key=True),
+    sql.Column("patient", sql.Text),
+    sql.Column("bed", sql.Text),
+    sql.Column("taken_bed", sql.Text, unique=True),  # null after the discharge
+    sql.Column("admitted_s", sql.Float),
+)
+outbox = sql.Table(
+    "outbox",
+    tables,
+    sql.Column("id", sql.Integer, primary_key=True),
+    sql.Column("topic", sql.Text),
+    sql.Column("key", sql.Text),
+    sql.Column("payload", sql.LargeBinary),
+    sqlite_autoincrement=True,  # never use an id again: Connect asks for higher ones
+)
+database = sql.create_engine(os.environ.get("DATABASE_URL", "sqlite:///admissions.db"))
+
+
+@sql.event.listens_for(database, "connect")
+def configure(connection: Any, _: object) -> None:
+    if database.name == "sqlite":  # let Connect read while we write, and overwrite what is deleted
+        connection.executescript("PRAGMA journal_mode = WAL; PRAGMA secure_delete = ON")
+
+
+@dataclass
+class Arrival:
+    patient: str
+    name: str
+    born: date
+
+
+@asynccontextmanager
+async def lifespan(_: FastAPI) -> AsyncIterator[None]:
+    tables.create_all(database)
+    for topic in (events.patients, events.admissions, events.prescriptions):
+        await topic.register()
+    yield
+    database.dispose()
+
+
+app = FastAPI(title="Admissions", lifespan=lifespan)
+
+
+@app.put("/admissions/{admission}")
+def admit(admission: str, arrival: Arrival) -> str:
+    """Give a patient a bed, and return it. The caller chooses the id, so a repeat changes nothing."""
+    with database.begin() as connection:
+        if known := connection.scalar(sql.select(stays.c.bed).where(stays.c.id == admission)):
+            return str(known)
+        taken = set(connection.scalars(sql.select(stays.c.taken_bed).where(stays.c.taken_bed.is_not(None))))
+        if not (bed := next((each for each in BEDS if each not in taken), None)):
+            raise HTTPException(409, "All beds are taken.")
+        stay = {
+            "id": admission,
+            "patient": arrival.patient,
+            "bed": bed,
+            "taken_bed": bed,
+            "admitted_s": time.time(),
+        }
+        try:
+            connection.execute(stays.insert().values(stay))
+        except sql.exc.IntegrityError:
+            raise HTTPException(409, "Another request was faster. Try again.") from None
+        connection.execute(patients.delete().where(patients.c.id == arrival.patient))
+        connection.execute(patients.insert().values(id=arrival.patient, name=arrival.name, born=arrival.born))
+        publish(connection, events.patients, arrival.patient, Patient(arrival.name, arrival.born))
+        publish(connection, events.admissions, bed, Admitted(admission, arrival.patient, bed))
+    return bed
+
+
+@app.post("/admissions/{admission}/discharge")
+def discharge(admission: str) -> None:
+    with database.begin() as connection:
+        freeing = (
+            stays.update()
+            .where(stays.c.id == admission, stays.c.taken_bed.is_not(None))
+            .values(taken_bed=None)
+        )
+        if bed := connection.scalar(freeing.returning(stays.c.bed)):
+            publish(connection, events.admissions, bed, Discharged(admission, bed))
+
+
+@app.put("/admissions/{admission}/prescriptions/{drug}")
+def prescribe(admission: str, drug: str) -> None:
+    with database.begin() as connection:
+        publish(
+            connection, events.prescriptions, admission, Prescribed(f"{admission}/{drug}", admission, drug)
+        )
+
+
+@app.get("/admissions")
+def list_admissions(current: bool = False) -> list[dict[str, Any]]:
+    query = stays.select().where(stays.c.taken_bed.is_not(None)) if current else stays.select()
+    with database.connect() as connection:
+        return [row._asdict() for row in connection.execute(query.order_by(stays.c.admitted_s))]
+
+
+@app.delete("/patients/{patient}")
+def erase(patient: str) -> None:
+    """Delete a patient's name here, and tell all services to do the same."""
+    with database.begin() as connection:
+        connection.execute(patients.delete().where(patients.c.id == patient))
+        connection.execute(
+            outbox.delete().where(outbox.c.topic == events.patients.name, outbox.c.key == patient)
+        )
+        publish(connection, events.patients, patient, None)
+    if database.name == "sqlite":
+        with database.connect() as connection:
+            connection.exec_driver_sql("PRAGMA wal_checkpoint(TRUNCATE)")  # its log has the old pages
+
+
+def publish(connection: sql.Connection, topic: Topic[str, Event], key: str, event: Event) -> None:
+    payload, _ = topic.serialize(event, key)
+    connection.execute(outbox.insert().values(topic=topic.name, key=key, payload=payload))

@@ -1,0 +1,1 @@
+"""The ward board: beds, pulses, alerts and timelines, built only from events."""

@@ -1,0 +1,77 @@
+"""Follows the topics, and serves the page."""
+
+import asyncio
+import os
+import signal
+import time
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager, closing
+from pathlib import Path
+from typing import Any, Final
+
+from fastapi import FastAPI, Request
+from fastapi.staticfiles import StaticFiles
+
+from hospital import events
+from hospital.services.board.view import View
+from hospital.settings import KAFKA
+from ottla.client import Consumer, RebalanceListener, Topic, TopicPartition
+
+TOPICS: Final[list[Topic[str, Any]]] = [
+    *(events.patients, events.admissions, events.pulses, events.alerts),
+    *(events.lab_results, events.prescriptions, events.dispensed, events.bills),
+]
+
+
+async def follow(view: View) -> None:
+    """The board has no group: it needs all partitions, and its own database says how far it is."""
+    consumer = Consumer(
+        TOPICS, properties=KAFKA, auto_offset_reset="earliest", isolation_level="read_committed"
+    )
+
+    class Continue(RebalanceListener):
+        async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
+            for partition, offset in view.offsets().items():
+                if partition in partitions:
+                    consumer.seek(partition, offset)
+
+    consumer.rebalance_listener = Continue()
+    async with consumer:
+        async for records in consumer.batches(max_records=2_000, max_wait_ms=300):
+            view.apply(records)
+
+
+def end_unless_cancelled(following: asyncio.Task[None]) -> None:
+    """A board that no longer follows would show old data as new. It ends instead, and is started again."""
+    if not following.cancelled():
+        signal.raise_signal(signal.SIGTERM)
+
+
+@asynccontextmanager
+async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, View]]:
+    with closing(View("board.db")) as view:
+        following = asyncio.create_task(follow(view))
+        following.add_done_callback(end_unless_cancelled)
+        yield {"view": view}
+        if following.cancel():
+            await asyncio.wait([following])
+        else:
+            following.result()
+
+
+app = FastAPI(title="Ward board", lifespan=lifespan)
+
+
+@app.get("/state")
+async def state(request: Request) -> dict[str, Any]:
+    links = {name: os.environ.get(f"{name.upper()}_URL") for name in ("console", "panel")}
+    return {"now_ms": int(time.time() * 1000), "beds": request.state.view.beds(), **links}
+
+
+@app.get("/stays")
+async def stays(request: Request) -> dict[str, str]:
+    view: View = request.state.view
+    return view.stays()
+
+
+app.mount("/", StaticFiles(directory=Path(__file__).parent / "page", html=True))

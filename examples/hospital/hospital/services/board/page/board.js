@@ -1,0 +1,70 @@
+// Asks the board for its state each second, and draws it. All values become text, never HTML.
+
+const $ = (selector, root = document) => root.querySelector(selector);
+const cards = new Map();
+let state, chosen;
+
+function fill(element, texts) {
+  for (const [selector, text] of Object.entries(texts)) $(selector, element).textContent = text;
+  return element;
+}
+
+function copyOf(template) {
+  return $(template).content.firstElementChild.cloneNode(true);
+}
+
+/** An alert for a fast pulse lasts until the next window, and one for silence until the next pulse. */
+function alertOf(bed) {
+  const lastPulseMs = bed.pulses.at(-1)?.at_ms ?? 0;
+  return bed.timeline.findLast(({ kind, at_ms }) =>
+    kind === "fast pulse" ? state.now_ms - at_ms < 22000 : kind === "no signal" && at_ms > lastPulseMs);
+}
+
+function drawBed(bed) {
+  if (!cards.has(bed.bed)) {
+    cards.set(bed.bed, Object.assign(copyOf("#bed"), { onclick: () => ((chosen = bed.bed), draw()) }));
+    $("#beds").replaceChildren(...[...cards.keys()].sort().map((name) => cards.get(name)));
+  }
+  const alert = alertOf(bed), last = bed.pulses.at(-1);
+  const card = fill(cards.get(bed.bed), {
+    ".label": bed.bed,
+    ".name": bed.admission ? (bed.name ?? "(no name)") : "Free",
+    ".pulse": last && state.now_ms - last.at_ms < 5000 ? last.per_minute : bed.admission ? "–" : "",
+    ".news": (alert ?? bed.timeline.at(-1))?.text ?? "",
+  });
+  const points = bed.pulses.map(({ at_ms, per_minute }) => `${60 - (state.now_ms - at_ms) / 1000},${180 - per_minute}`);
+  $("polyline", card).setAttribute("points", points.join(" "));
+  card.dataset.state = alert?.kind ?? (bed.admission ? "taken" : "free");
+  card.ariaPressed = bed.bed === chosen;
+}
+
+function drawTimeline(bed) {
+  $("#patient h2").textContent = bed.admission ? `${bed.name ?? "(no name)"}, bed ${bed.bed}` : `Bed ${bed.bed} is free`;
+  const entries = bed.timeline.map(({ at_ms, kind, text }) =>
+    fill(copyOf("#entry"), { time: new Date(at_ms).toLocaleTimeString("sv"), ".text": text, ".kind": kind }));
+  $("#patient ol").replaceChildren(...entries);
+}
+
+function draw() {
+  chosen ??= state.beds[0]?.bed;
+  state.beds.forEach(drawBed);
+  state.beds.filter(({ bed }) => bed === chosen).forEach(drawTimeline);
+  const taken = state.beds.filter(({ admission }) => admission).length, alerts = state.beds.filter(alertOf).length;
+  $("#status").textContent = `${taken} beds taken, ${alerts} with an alert`;
+  if (state.console) Object.assign($("#console"), { href: state.console, hidden: false });
+  if (state.panel && $("#panel").hidden) Object.assign($("#panel"), { src: state.panel, hidden: false });
+}
+
+async function update() {
+  try {
+    state = await (await fetch("state", { signal: AbortSignal.timeout(5000) })).json();
+    draw();
+    document.body.className = "";
+  } catch {
+    $("#status").textContent = "The board is down. This is its last state.";
+    document.body.className = "stale";
+  }
+  setTimeout(update, 1000);
+}
+
+update();

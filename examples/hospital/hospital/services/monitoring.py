@@ -1,0 +1,93 @@
+"""Monitoring: a Streams application that watches the bedside monitors.
+
+Monitors publish with MQTT, and Connect copies their messages to the topic `vitals`. They know only their bed,
+so this service joins them with the patient who lies in it.
+"""
+
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Final
+
+from hospital import events
+from hospital.events import Admitted, Alert, Discharged, Pulse
+from hospital.settings import KAFKA
+from ottla.streams import App, Context, StateStore, TimeWindows, Topic
+
+FAST_PER_MINUTE: Final = 120
+WINDOW: Final = timedelta(seconds=10)
+SILENCE_MS: Final = 15_000
+
+
+@dataclass
+class Vitals:
+    """What a monitor sends."""
+
+    pulse: int
+
+
+@dataclass
+class Mean:
+    admission: str = ""
+    total: int = 0
+    count: int = 0
+
+    def add(self, pulse: Pulse) -> "Mean":
+        return Mean(pulse.admission, self.total + pulse.per_minute, self.count + 1)
+
+    def alert(self) -> Alert:
+        return Alert(self.admission, "fast pulse", f"Mean pulse of {self.total // self.count} for 10 s")
+
+
+@dataclass
+class LastSign:
+    admission: str
+    at_ms: int
+
+
+class Silence:
+    """Alerts once if an occupied bed sends nothing, also if its monitor has never worked."""
+
+    def __init__(self, context: Context[str, Alert]) -> None:
+        self.context, self.last_signs = context, context.store(last_signs)
+        context.every(timedelta(seconds=2), self.check)
+
+    def process(self, bed: str, admission: str | None) -> None:
+        if admission is None:
+            self.last_signs.pop(bed, None)
+        else:
+            self.last_signs[bed] = LastSign(admission, self.context.timestamp)
+
+    def check(self) -> None:
+        for bed, last in list(self.last_signs.items()):
+            if self.context.timestamp - last.at_ms > SILENCE_MS:
+                self.context.forward(bed, Alert(last.admission, "no signal", "No signal for 15 s"))
+                del self.last_signs[bed]
+
+
+def occupant(event: Admitted | Discharged) -> str | None:
+    return event.admission if isinstance(event, Admitted) else None
+
+
+def with_admission(vitals: Vitals, admission: str) -> Pulse:
+    return Pulse(admission, vitals.pulse)
+
+
+vitals = Topic("vitals", key=str, value=Vitals)
+last_signs = StateStore("last-signs", key=str, value=LastSign)
+
+app = App("monitoring", properties=KAFKA, errors_dead_letter_queue_topic_name="monitoring-dead-letters")
+occupants = app.stream(events.admissions).map_values(occupant)
+pulses = app.stream(vitals).join(occupants.to_table("occupants"), with_admission)
+pulses.to(events.pulses)
+
+means = (
+    pulses.group_by_key().windowed_by(TimeWindows(WINDOW), emit="close").aggregate("means", Mean, Mean.add)
+)
+fast = means.to_stream().filter(lambda mean: mean.total > FAST_PER_MINUTE * mean.count)
+fast.map(lambda window, mean: (window.key, mean.alert()), key=str, value=Alert).to(events.alerts)
+
+signs = occupants.merge(pulses.map_values(lambda pulse: pulse.admission, value=str))
+signs.process(Silence, last_signs).to(events.alerts)
+
+if __name__ == "__main__":
+    app.main()

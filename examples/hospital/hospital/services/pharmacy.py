@@ -1,0 +1,57 @@
+"""Pharmacy: a work queue. Each prescription goes to one of the pharmacies, however many there are.
+
+The topic has one partition. A consumer group could use only one worker for it, but a share group any number.
+"""
+
+import asyncio
+import random
+import sys
+from typing import Final
+
+from hospital import events
+from hospital.events import Dispensed, Prescribed
+from hospital.settings import KAFKA
+from ottla.client import ConsumerRecord, Producer, ShareConsumer
+
+STOCK: Final = {"amoxicillin", "heparin", "insulin", "omeprazole", "paracetamol"}
+
+
+class CabinetJammed(Exception):
+    """Another attempt can succeed."""
+
+
+class NotInStock(Exception):
+    """No attempt succeeds. The prescription becomes a dead letter, for a pharmacist to look at."""
+
+
+async def take_from_cabinet(drug: str) -> None:
+    if drug not in STOCK:
+        raise NotInStock
+    await asyncio.sleep(1)
+    if random.random() < 0.1:
+        raise CabinetJammed
+
+
+async def main(name: str) -> None:
+    async with (
+        Producer(properties=KAFKA) as producer,
+        ShareConsumer(
+            events.prescriptions, properties=KAFKA, group_id="pharmacy", client_id=name, max_poll_records=1
+        ) as consumer,
+    ):
+
+        async def dispense(record: ConsumerRecord[str, Prescribed]) -> None:
+            it = record.value
+            await take_from_cabinet(it.drug)
+            await producer.send(
+                events.dispensed, Dispensed(it.prescription, it.admission, it.drug, name), key=it.admission
+            )
+
+        with consumer.stop_on_signals():
+            await consumer.process(
+                dispense, retry_delays_ms=(100, 200, 400), dead_letter_topic="pharmacy-dead-letters"
+            )
+
+
+if __name__ == "__main__":
+    asyncio.run(main(sys.argv[1] if len(sys.argv) > 1 else "pharmacy"))

@@ -1,0 +1,64 @@
+"""Staff who admit, prescribe and discharge over HTTP, and monitors that publish with MQTT."""
+
+import asyncio
+import json
+import re
+import time
+from contextlib import suppress
+from random import Random
+from typing import Any, Final
+from urllib.parse import quote
+
+from paho.mqtt.client import Client
+from paho.mqtt.enums import CallbackAPIVersion
+
+from hospital.calls import call
+from hospital.world.patients import invent
+
+_BEDS: Final = 12
+_ARRIVAL_S: Final = 6
+
+
+class Ward:
+    """It keeps nothing on disk. After a restart, it asks admissions who is in bed."""
+
+    def __init__(self, admissions_url: str, seed: int) -> None:
+        self._url, self._seed = f"{admissions_url}/admissions", seed
+        self._stays: list[dict[str, Any]] = []
+
+    async def run_staff(self) -> None:
+        while True:
+            with suppress(OSError):  # admissions is down, so the patient waits
+                await self._admit_next()
+            await asyncio.sleep(_ARRIVAL_S if len(self._stays) >= _BEDS - 1 else 0.3)
+
+    async def run_monitors(self, mqtt: tuple[str, int]) -> None:
+        client, noise = Client(CallbackAPIVersion.VERSION2), Random(self._seed)
+        client.max_queued_messages_set(1_000)
+        client.reconnect_delay_set(1, 2)
+        client.connect_async(*mqtt)
+        client.loop_start()
+        while True:
+            for stay in self._stays:
+                if pulse := invent(self._seed, stay["id"]).pulse(time.time() - stay["admitted_s"], noise):
+                    client.publish(f"ward/{stay['bed']}/vitals", json.dumps({"pulse": pulse}), qos=1)
+            await asyncio.sleep(1)
+
+    async def _admit_next(self) -> None:
+        """Patients whom you admit yourself have other ids, and stay until you discharge them."""
+        numbers = await self._invented_stays()
+        if len(self._stays) < _BEDS:
+            number = max(numbers, default=0) + 1
+            person = invent(self._seed, f"A-{number}")
+            arrival = {"patient": f"P-{number}", "name": person.name, "born": person.born.isoformat()}
+            await call("PUT", f"{self._url}/A-{number}", arrival)
+            for drug in person.drugs:
+                await call("PUT", f"{self._url}/A-{number}/prescriptions/{quote(drug)}")
+        if len(numbers := await self._invented_stays()) > 1 and len(self._stays) >= _BEDS:
+            await call("POST", f"{self._url}/A-{min(numbers)}/discharge")
+            await self._invented_stays()
+
+    async def _invented_stays(self) -> list[int]:
+        """Ask who is in bed, and return the numbers of our own patients."""
+        self._stays = await call("GET", f"{self._url}?current=true")
+        return [int(stay["id"][2:]) for stay in self._stays if re.fullmatch(r"A-\d+", stay["id"])]

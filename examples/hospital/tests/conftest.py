@@ -1,0 +1,23 @@
+"""The services run against a real broker in this process, and a registry in memory."""
+
+import asyncio
+import os
+from collections.abc import Iterator
+
+import pytest
+
+from ottla.testing import Kafka, broker
+
+os.environ["SCHEMA_REGISTRY_URL"] = "mock://hospital"
+os.environ["DATABASE_URL"] = "sqlite://"
+
+
+@pytest.fixture
+def cluster() -> Iterator[Kafka]:
+    """A new broker with the topics of the hospital."""
+    from hospital import settings, topics  # they read the variables above
+
+    with broker() as kafka:
+        settings.KAFKA["bootstrap.servers"] = kafka.bootstrap
+        asyncio.run(topics.main())
+        yield kafka

@@ -1,0 +1,38 @@
+from contextlib import closing
+from datetime import date
+from itertools import permutations
+from types import SimpleNamespace
+from typing import Any
+
+from hospital.events import Admitted, Bill, Discharged, Patient, Pulse
+from hospital.services.board.view import View
+
+ADMITTED = Admitted("A-1", "P-1", "A1")
+ANA = Patient("Ana", date(1980, 2, 3))
+
+
+def beds_after(*events: object) -> list[dict[str, Any]]:
+    fields = {"key": "P-1", "timestamp": 0, "topic": "any", "partition": 0, "offset": 0}
+    records: list[Any] = [SimpleNamespace(value=each, **fields) for each in events]
+    with closing(View(":memory:")) as view:
+        view.apply(records)
+        return view.beds()
+
+
+def test_the_order_between_topics_does_not_matter() -> None:
+    first, *others = [
+        beds_after(*each) for each in permutations([ANA, ADMITTED, Pulse("A-1", 72), Bill("A-1", 1)])
+    ]
+    assert all(each == first for each in others)
+
+
+def test_a_repeated_event_is_in_the_timeline_once() -> None:
+    assert beds_after(ADMITTED, Bill("A-1", 1), Bill("A-1", 1)) == beds_after(ADMITTED, Bill("A-1", 1))
+
+
+def test_a_discharge_frees_the_bed() -> None:
+    assert beds_after(ADMITTED, Discharged("A-1", "A1"))[0]["admission"] is None
+
+
+def test_a_tombstone_erases_the_name() -> None:
+    assert beds_after(ANA, ADMITTED, None)[0]["name"] is None

@@ -1,0 +1,18 @@
+from hospital import events
+from hospital.events import Admitted, LabResult
+from hospital.services.laboratory import Observation, hl7_orders, hl7_results, main
+from ottla.testing import Kafka
+
+
+def test_an_admission_becomes_an_order(cluster: Kafka) -> None:
+    cluster.produce(events.admissions, Admitted("A-1", "P-1", "A1"), key="A1")
+    with cluster.running(main()):
+        [order] = cluster.read(hl7_orders, 1)
+    assert [each["segment"] for each in order.value["segments"]] == ["MSH", "PID", "OBR"]
+
+
+def test_an_observation_becomes_a_result(cluster: Kafka) -> None:
+    cluster.produce(hl7_results, Observation("A-1", "Glucose", "150", "mg/dL", "H"))
+    with cluster.running(main()):
+        [result] = cluster.read(events.lab_results, 1)
+    assert result.value == LabResult("A-1", "Glucose", "150 mg/dL", is_abnormal=True)

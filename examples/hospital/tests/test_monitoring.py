@@ -1,0 +1,39 @@
+from datetime import timedelta
+
+import pytest
+
+from hospital import events
+from hospital.events import Admitted, Alert, Discharged, Pulse
+from hospital.services.monitoring import Vitals, app, vitals
+from ottla.streams import TopologyTestDriver
+
+
+@pytest.fixture
+def ward() -> TopologyTestDriver:
+    driver = TopologyTestDriver(app)
+    driver.send(events.admissions, Admitted("A-1", "P-1", "A1"), key="A1")
+    return driver
+
+
+def test_a_pulse_belongs_to_the_patient_in_its_bed(ward: TopologyTestDriver) -> None:
+    ward.send(vitals, Vitals(72), key="A1")
+    ward.send(vitals, Vitals(80), key="A2")
+    assert ward.read(events.pulses) == [("A1", Pulse("A-1", 72))]
+
+
+def test_only_a_whole_window_of_fast_pulses_is_an_alert(ward: TopologyTestDriver) -> None:
+    for second, pulse in [(0, 150), (5, 70), (10, 130), (15, 140), (20, 70)]:
+        ward.send(vitals, Vitals(pulse), key="A1", timestamp_ms=second * 1000)
+    assert ward.read(events.alerts) == [("A1", Alert("A-1", "fast pulse", "Mean pulse of 135 for 10 s"))]
+
+
+def test_a_silent_monitor_is_one_alert(ward: TopologyTestDriver) -> None:
+    for _ in range(3):
+        ward.advance(timedelta(seconds=20))
+    assert [alert.kind for _, alert in ward.read(events.alerts)] == ["no signal"]
+
+
+def test_a_free_bed_may_be_silent(ward: TopologyTestDriver) -> None:
+    ward.send(events.admissions, Discharged("A-1", "A1"), key="A1")
+    ward.advance(timedelta(seconds=20))
+    assert ward.read(events.alerts) == []

@@ -1,0 +1,21 @@
+import random
+
+from hospital import events
+from hospital.events import Prescribed
+from hospital.services.pharmacy import main
+from ottla.testing import Kafka
+
+
+def test_an_unknown_drug_is_a_dead_letter_and_blocks_no_other(cluster: Kafka) -> None:
+    random.seed(0)
+    cluster.produce(
+        events.prescriptions,
+        Prescribed("1", "A-1", "snake oil"),
+        Prescribed("2", "A-1", "insulin"),
+        key="A-1",
+    )
+    with cluster.running(main("north")):
+        [dispensed] = cluster.read(events.dispensed, 1, timeout_ms=60_000)
+        [dead] = cluster.read("pharmacy-dead-letters", 1)
+    assert dispensed.value.drug == "insulin"
+    assert events.prescriptions.value.deserialize(dead.value).drug == "snake oil"

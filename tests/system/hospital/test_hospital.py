@@ -1,0 +1,87 @@
+"""The hospital runs, survives each of its buttons, and forgets a patient."""
+
+import json
+import subprocess
+import sys
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+from ottla.server.node.ports import is_free
+from tests.support.console import Visitor
+from tests.support.http_calls import call
+from tests.support.waiting import wait_until
+from tests.system.e2e.our_cluster import our_cluster
+from tests.system.hospital.running import ENVIRONMENT, EXAMPLE, running_hospital
+
+
+def test_the_services_pass_their_own_tests(tmp_path: Path) -> None:
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", f"--basetemp={tmp_path}"]
+    done = subprocess.run(command, cwd=EXAMPLE, env=ENVIRONMENT, capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout
+
+
+def test_the_hospital_serves_a_patient_and_stops_with_ctrl_c(tmp_path: Path) -> None:
+    with running_hospital(tmp_path) as hospital:
+        wait_until(lambda: hospital.state()["check"]["state"], equals="green", timeout_s=200, interval_s=0.5)
+        pids = hospital.state()["processes"].values()
+        assert hospital.stop() == 0
+        assert not [pid for pid in pids if Path(f"/proc/{pid}").exists()]
+    assert "Traceback" not in hospital.output.read_text()
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("options", [(), ("--secure",)])
+def test_the_check_is_green_after_each_button_and_after_a_restart(
+    tmp_path: Path, options: tuple[str, ...]
+) -> None:
+    with running_hospital(tmp_path, *options) as hospital:
+        for name in hospital.state()["faults"]:
+            hospital.run(name)
+            hospital.wait_until_whole()
+        assert all(hospital.state()["processes"][each] for each in ("node-4", "pharmacy-2"))
+        assert list((hospital.directory / "node-4/data").glob("admissions-*"))
+        assert "exactly one bill" in hospital.run("check")
+        assert hospital.stop() == 0
+        assert all(map(is_free, hospital.ports))
+        hospital.start(*options)
+        hospital.wait_until_whole()
+
+
+@pytest.mark.proof
+@pytest.mark.needs("kafka")
+def test_the_services_run_unchanged_on_apache_kafka(tmp_path: Path) -> None:
+    with (
+        our_cluster(tmp_path, combined=3, apache={1, 2, 3}) as cluster,
+        running_hospital(tmp_path, f"--bootstrap-server={cluster.bootstrap}") as hospital,
+    ):
+        hospital.wait_until_whole()
+        hospital.run("kill-everything")
+        hospital.wait_until_whole()
+
+
+@pytest.mark.proof
+def test_the_name_of_an_erased_patient_is_in_no_file(tmp_path: Path) -> None:
+    name = "Zacarias Quixote"
+
+    def files_with_the_name() -> list[Path]:
+        found = []
+        for path in tmp_path.rglob("*"):
+            with suppress(OSError):  # a folder, or a segment that was just deleted
+                found += [path] * (name.encode() in path.read_bytes())
+        return found
+
+    with running_hospital(tmp_path) as hospital:
+        arrival = json.dumps({"patient": "Z", "name": name, "born": "1947-09-29"}).encode()
+        headers = {"Content-Type": "application/json"}
+        wait_until(
+            lambda: call(f"{hospital.admissions}/admissions/Z-1", "PUT", arrival, headers=headers).status,
+            equals=200,
+        )
+        wait_until(lambda: [bed for bed in hospital.beds() if bed["name"] == name and bed["pulses"]])
+        assert name in Visitor(hospital.console).get("/topics/patients/messages", value=name).text
+        holders = {path.relative_to(hospital.directory).parts[0] for path in files_with_the_name()}
+        assert holders >= {"admissions", "board", "node-1", "node-2", "node-3"}
+        assert call(f"{hospital.admissions}/patients/Z", "DELETE").status == 200
+        wait_until(files_with_the_name, equals=[], timeout_s=240, interval_s=2)
