@@ -70,6 +70,7 @@ def test_a_group_may_be_called_like_an_address(node: Kafka, capsys: pytest.Captu
     with Admin(bootstrap_servers=node.bootstrap) as admin:
         admin.alter_group_offsets("ward:7", {TopicPartition(topic, 0): 0})
     assert run(["explain", "group", "ward:7", node.bootstrap]) == 0
+    assert run(["groups", "--bootstrap-server", node.bootstrap, "ward:7"]) == 0
     printed = capsys.readouterr().out
     assert printed.startswith(
         "Why does the group ward:7 not advance?\n  It has no members, and 1 record waits.\n  Evidence:"

@@ -14,6 +14,8 @@ from ottla.protocol.ids import TopicPartition
 from ottla.testing import Kafka
 from tests.console.conftest import Audit
 from tests.support.console import Shown, Visitor, console
+from tests.support.guarded import guarded_broker
+from tests.support.waiting import wait_until
 
 HOUR_AGO_S = int(time.time()) - 3_600
 
@@ -125,3 +127,29 @@ def test_prometheus_gets_the_lag_in_records_and_seconds(visitor: Visitor, name: 
         "kafka_topic_partition_current_offset": 10,
         "kafka_topic_partition_oldest_offset": 0,
     }
+
+
+def test_a_user_who_may_only_describe_sees_the_lag_but_not_its_age_and_changes_nothing() -> None:
+    with (
+        guarded_broker() as (kafka, keys),
+        console("", keys) as root,
+        Admin(bootstrap_servers=kafka.bootstrap) as admin,
+    ):
+        topic = kafka.topic()
+        kafka.produce(topic, b"waits")
+        for group in ("ward", "secret"):
+            admin.alter_group_offsets(group, {TopicPartition(topic, 0): 0})
+        ana = Visitor(root.url)
+        root.post("/login", name="root", password="secret")
+        acl = {"principal": "ana", "pattern_type": "LITERAL", "host": "*", "permission_type": "ALLOW"}
+        for kind, name in (("TOPIC", topic), ("GROUP", "ward")):
+            root.post("/access/acls", **acl, operation="DESCRIBE", resource_type=kind, resource_name=name)
+        ana.post("/login", name="ana", password="secret")
+        wait_until(lambda: "It has no members, and 1 record waits." in ana.get("/groups/ward").text)
+        assert (
+            "secret"
+            not in ana.get("/groups").text + ana.get("/metrics").html + ana.get(f"/topics/{topic}/why").text
+        )
+        assert "kafka_consumergroup_group_lag_seconds" not in samples(ana, topic)
+        assert ana.post("/groups/ward/offsets", plan=f"{topic}:0:0:1").status == 403
+        assert ana.post("/groups/ward/delete", name="ward").status == 403

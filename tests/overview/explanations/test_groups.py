@@ -61,6 +61,18 @@ def test_a_member_that_commits_nothing_is_named_with_its_next_record(
     commands_work(found)
 
 
+def test_groups_without_members_share_one_answer(commands_work: Verify) -> None:
+    async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
+        await committed(cluster, records=5, offset=2)
+        await alter_offsets(cluster.client, "x-ray", {ORDERS: 4})
+        return await explain_cluster(cluster.client)
+
+    found = explained(situation, "no-members")
+    assert found.question == "Why do the groups ward, x-ray not advance?"
+    assert found.evidence[1] == "x-ray: It has no members, and 1 record waits."
+    commands_work(found)
+
+
 def test_young_records_that_wait_for_a_commit_are_no_problem() -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
         await committed(cluster, records=5, offset=2)
@@ -153,6 +165,7 @@ def test_a_group_whose_partition_of_the_offsets_topic_is_offline_has_no_coordina
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await committed(cluster, records=1, offset=0)
         await (await cluster.coordinator("ward")).stop()
+        assert "groups-missing" in [each.cause for each in await explain_cluster(cluster.client)]
         return await explain_group(cluster.client, "ward")
 
     commands_work(explained(situation, "no-coordinator", offsets_topic_replication_factor="1"))
@@ -218,3 +231,15 @@ def test_a_member_that_left_is_told_from_one_that_vanished(protocol: str, leaves
         group_consumer_min_session_timeout_ms="6000",
         group_consumer_session_timeout_ms="6000",
     )
+
+
+@pytest.mark.parametrize(("grows", "cause"), [(False, "member-joined"), (True, "topics-changed")])
+def test_a_rebalance_without_a_failure_is_no_problem(grows: bool, cause: str) -> None:
+    async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:
+        await stack.enter_async_context(member(cluster, group_protocol="consumer"))
+        if grows:
+            await cluster.client.call(create_partitions({ORDERS.topic: 2}))
+            await asyncio.sleep(6)
+        return await explain_group(cluster.client, "ward")
+
+    assert explained(situation, cause).severity is None

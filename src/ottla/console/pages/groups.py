@@ -11,6 +11,7 @@ from ottla.console.visit import Page, Visit
 from ottla.overview.explanations.progress import is_stuck
 from ottla.overview.explanations.questions import Watched, explain_missing_group, explain_watched_group
 from ottla.overview.explanations.rebalances import is_rebalancing
+from ottla.overview.group_coordinator import Member
 from ottla.overview.groups import GroupProgress
 from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, ErrorCode, GroupNotEmpty
@@ -81,12 +82,12 @@ async def show_group(visit: Visit) -> Response:
 
 async def show_members(visit: Visit) -> Response:
     row = await find_group(visit)
-    lags = {name: each.lag or 0 for name, each in row.group.partitions.items()}
     members = listing(
         visit.query,
-        sorted(
-            (each, sum(lags.get(name, 0) for name in each.assignment)) for each in row.group.member_details
-        ),
+        [
+            (each, _lag_of(row.group, each))
+            for each in sorted(row.group.member_details, key=lambda each: each.name)
+        ],
         lambda each: " ".join((*each[0][:3], *map(str, each[0].assignment))),
         client=lambda each: each[0].client_id,
         host=lambda each: each[0].host,
@@ -123,6 +124,11 @@ async def find_group(visit: Visit) -> GroupRow:
     return _row(visit, snapshot.groups[name])
 
 
+def _lag_of(group: GroupProgress, member: Member) -> int | None:
+    known = [lag for name in member.assignment if (lag := group.partitions[name].lag) is not None]
+    return sum(known) if known else None
+
+
 def _row(visit: Visit, group: GroupProgress) -> GroupRow:
     listed = group.listing
     kind = _KINDS.get(listed.type, _KINDS[GroupType.CLASSIC])
@@ -140,6 +146,8 @@ def _state(visit: Visit, group: GroupProgress) -> tuple[str, str]:
         return Text("Not ready"), "bad"
     if state is not GroupState.STABLE:
         return Text("No members"), ""
+    if offline := sum(each.end is None and bool(each.readers) for each in group.partitions.values()):
+        return Text("{n} offline", n=offline), "bad"
     movement = watched.movements.get(group.listing.id)
     if any(is_stuck(movement, *each, watched.state.now_ms) for each in group.partitions.items()):
         return Text("Not advancing"), "bad"

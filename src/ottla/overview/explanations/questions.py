@@ -15,6 +15,7 @@ from ottla.overview.explanations.progress import GroupFacts, explain_progress
 from ottla.overview.explanations.rebalances import RECENT_MS, explain_rebalances, fetch_histories
 from ottla.overview.explanations.replica_facts import add_configs, fetch_replica_facts, unhealthy_among
 from ottla.overview.explanations.replicas import describe_replicas, explain_replicas, refuses_writes
+from ottla.overview.explanations.summaries import explain_gap, summarised
 from ottla.overview.explanations.transactions import Blocker, explain_blocker, fetch_blockers
 from ottla.overview.findings import NotFound, Severity, Suggestion
 from ottla.overview.groups import OFFSETS_TOPIC, GroupProgress, GroupsState, fetch_groups, with_delays
@@ -164,7 +165,7 @@ async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Bloc
     histories = await fetch_histories(
         cluster, [each for each in groups if state.is_one or _has_rebalanced(each, state.now_ms)]
     )
-    found = []
+    found: dict[str, list[Explanation]] = {}
     for group in groups:
         id_ = group.listing.id
         facts = GroupFacts(
@@ -178,10 +179,13 @@ async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Bloc
             blockers=blocked,
             refusing_shard=shards[id_] if shards.get(id_) in refusing else None,
         )
-        found += explain_progress(facts)
+        found[id_] = explain_progress(facts)
         if state.is_one or id_ in histories:
-            found.append(explain_rebalances(group, histories.get(id_, ()), state.now_ms, cluster.address))
-    return found
+            found[id_].append(
+                explain_rebalances(group, histories.get(id_, ()), state.now_ms, cluster.address)
+            )
+    gaps = [] if state.is_one or state.gap is None else [explain_gap(state.gap, cluster.address)]
+    return summarised(found, cluster.address) + gaps
 
 
 async def _with_delays(cluster: Cluster, state: GroupsState) -> list[GroupProgress]:

@@ -186,6 +186,6 @@ def group_tool(group: GroupProgress) -> str:
 
 
 def members_command(group: GroupProgress, bootstrap: str) -> tuple[str, ...]:
-    if group.members is None:  # Kafka's tools can't describe groups such as Connect's
+    if not group.members:  # Kafka's tools print nothing then, or refuse groups such as Connect's
         return command("groups", bootstrap, group.listing.id)
     return command(group_tool(group), bootstrap, "--describe", "--members", "--group", group.listing.id)

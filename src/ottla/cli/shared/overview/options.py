@@ -43,6 +43,7 @@ def wants_overview(arguments: list[str]) -> bool:
 def parse(arguments: list[str], *, named: bool = False) -> OverviewOptions:
     """Parse a command line. `named` allows a name as argument. Raises UsageError."""
     options, words = OverviewOptions(), list(arguments)
+    has_servers = any(word.partition("=")[0] == "--bootstrap-server" for word in words)
     while words:
         word = words.pop(0)
         option, equals, value = word.partition("=")
@@ -57,7 +58,7 @@ def parse(arguments: list[str], *, named: bool = False) -> OverviewOptions:
             if not _is_number(text):
                 raise UsageError(f"--watch takes seconds, not '{text}'.")
             options.interval_s = float(text)
-        elif ADDRESS.fullmatch(word) and not word.startswith("-"):
+        elif ADDRESS.fullmatch(word) and not word.startswith("-") and not (named and has_servers):
             options.bootstrap = word
         elif named and options.name is None and not word.startswith("-"):
             options.name = word

@@ -1,0 +1,59 @@
+"""Keeps an answer about many groups short: groups with the same common cause share one explanation."""
+
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from ottla.overview.explanations.explanation import Explanation, command, explain_command, worst_first
+from ottla.overview.findings import Severity, Suggestion
+from ottla.overview.phrases import listed
+from ottla.overview.text import Text
+
+_SHOWN_GROUPS: Final = 5
+_COMMON: Final = {
+    "no-members": Text("They have no members."),
+    "partition-offline": Text("Partitions that they read have no leader that answers."),
+    "commits-refused": Text("They can't commit offsets, because __consumer_offsets lacks replicas in sync."),
+}
+"""Causes that often hit many groups at once, with the answer for all of them."""
+
+
+def summarised(by_group: Mapping[str, Iterable[Explanation]], bootstrap: str) -> list[Explanation]:
+    """Return the explanations of all groups, with one for each common cause."""
+    found: list[Explanation] = []
+    shared: dict[str, dict[str, Explanation]] = {}
+    for group, explanations in by_group.items():
+        for each in explanations:
+            if each.cause in _COMMON:
+                shared.setdefault(each.cause, {})[group] = each
+            else:
+                found.append(each)
+    for alike in shared.values():
+        found += alike.values() if len(alike) == 1 else [_summary(alike, bootstrap)]
+    return found
+
+
+def _summary(alike: Mapping[str, Explanation], bootstrap: str) -> Explanation:
+    groups, worst = list(alike), worst_first(alike.values())[0]
+    return Explanation(
+        worst.cause,
+        worst.severity,
+        Text("Why do the groups {groups} not advance?", groups=listed(groups, most=3)),
+        _COMMON[worst.cause],
+        tuple(
+            Text("{group}: {answer}", group=each, answer=alike[each].answer)
+            for each in groups[:_SHOWN_GROUPS]
+        ),
+        (Suggestion(Text("To explain one of them:"), explain_command(bootstrap, "group", groups[0])),),
+    )
+
+
+def explain_gap(gap: Text, bootstrap: str) -> Explanation:
+    """Say that the answers leave out some groups."""
+    return Explanation(
+        "groups-missing",
+        Severity.RISKY,
+        Text("Are all groups included?"),
+        Text("No. A group can't commit offsets or rebalance until its coordinator answers."),
+        (gap,),
+        (Suggestion(Text("To see what is wrong:"), command("cluster", bootstrap)),),
+    )
