@@ -83,7 +83,7 @@ groups:
 
       - alert: OttlaOneMoreFailureStopsQuorum
         expr: >-
-          count by (job) (kafka_server_raftmetrics_current_state{current_state=~"leader|follower"})
+          sum by (job) (ottla_node_in_quorum)
           == floor(max by (job) (kafka_server_raftmetrics_number_of_voters > 1) / 2) + 1
         for: 2m
         labels: {severity: critical}

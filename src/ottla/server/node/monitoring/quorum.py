@@ -9,6 +9,7 @@ from ottla.server.core.raft.replica import Replica
 from ottla.server.core.raft.roles.candidate import Candidate
 from ottla.server.core.raft.roles.follower import Follower
 from ottla.server.core.raft.roles.leader import Leader
+from ottla.server.node.monitoring.readiness import reaches_leader
 from ottla.server.node.monitoring.slices import Slices
 from ottla.server.node.quorum_replica import QuorumReplica
 from ottla.server.requests.controller import Controller
@@ -55,6 +56,11 @@ def _state(replica: Replica) -> list[Family]:
         gauge(f"{_RAFT}high_watermark", "The committed offset, or -1.", _or_unknown(replica.high_watermark)),
         gauge(f"{_RAFT}log_end_offset", "The end of the metadata log.", replica.log.end_offset),
         gauge(f"{_RAFT}number_of_voters", "Voters of the quorum.", len(replica.voter_set.ids)),
+        gauge(
+            "ottla_node_in_quorum",
+            "1 on a voter that leads, or reaches the leader.",
+            replica.is_voter and reaches_leader(replica),
+        ),
     ]
 
 

@@ -2,6 +2,10 @@
 
 from typing import TYPE_CHECKING
 
+from ottla.server.core.raft.replica import Replica
+from ottla.server.core.raft.roles.follower import Follower
+from ottla.server.core.raft.roles.leader import Leader
+
 if TYPE_CHECKING:
     from ottla.server.node.node import Node
 
@@ -18,6 +22,12 @@ def reason_not_ready(node: "Node") -> str | None:
     if node.broker is not None:
         is_active = node.replica.metadata.image.brokers.is_active(node.config.node_id)
         return None if is_active else "The controller has fenced this broker."
-    if node.replica.driver.core.leader_id is None:
-        return "This controller knows no leader of the quorum."
+    if not reaches_leader(node.replica.driver.core.replica):
+        return "This controller reaches no leader of the quorum."
     return None if node.replica.metadata.caught_up.is_set() else "This controller is loading the metadata."
+
+
+def reaches_leader(replica: Replica) -> bool:
+    """A voter that is cut off still knows its last leader, and follows it again after each lost pre-vote."""
+    state = replica.state
+    return isinstance(state, Leader) or (isinstance(state, Follower) and state.has_fetched_from_leader)
