@@ -10,7 +10,8 @@ scrape_configs:
     static_configs:
       - targets: [controller-1:9404, controller-2:9404, controller-3:9404, broker-1:9404, broker-2:9404, broker-3:9404]
 
-  # Add the services that you run. The console has the lag of groups.
-  # - job_name: ottla-services
-  #   static_configs:
-  #     - targets: [console:8080, connect:8083, registry:8081]
+  # The console of compose.console.yaml has the lag of groups. Without the console, remove this job.
+  # Add your workers of Connect, registries and Streams applications here too.
+  - job_name: ottla-services
+    static_configs:
+      - targets: [console:9021]

@@ -25,9 +25,9 @@ def rules() -> list[dict[str, Any]]:
     return list(yaml.safe_load((MONITORING / "alerts.yml").read_text())["groups"][0]["rules"])
 
 
-def targets_of(cluster: ComposedCluster) -> list[str]:
-    """Return the local addresses of the targets in prometheus.yml."""
-    (targets,) = _config()["scrape_configs"][0]["static_configs"]
+def targets_of(cluster: ComposedCluster, job: int = 0) -> list[str]:
+    """Return the local addresses of the targets in prometheus.yml: 0 for nodes, 1 for services."""
+    (targets,) = _config()["scrape_configs"][job]["static_configs"]
     return [
         cluster.address(host, int(port)) for host, port in (each.split(":") for each in targets["targets"])
     ]
@@ -75,10 +75,8 @@ def watching(directory: Path, nodes: Sequence[str], services: Sequence[str] = ()
     """Scrape these addresses, and yield when all have answered."""
     config = _config()
     config["global"] = {"scrape_interval": "1s", "evaluation_interval": "500ms"}
-    config["scrape_configs"][0]["static_configs"] = [{"targets": list(nodes)}]
-    config["scrape_configs"][1:] = [
-        {"job_name": "ottla-services", "static_configs": [{"targets": list(services)}]}
-    ]
+    for job, targets in zip(config["scrape_configs"], (nodes, services), strict=True):
+        job["static_configs"] = [{"targets": list(targets)}]
     (directory / "prometheus.yml").write_text(yaml.safe_dump(config))
     (directory / "alerts.yml").write_text(
         re.sub(

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from ottla.client import TopicPartition
 from ottla.client.blocking import Admin, Producer
 from ottla.protocol.errors import KafkaError
 from tests.support.paths import ROOT
@@ -37,14 +38,15 @@ def test_prometheus_accepts_the_files_unchanged() -> None:
 @pytest.mark.proof
 @pytest.mark.needs("prometheus")
 def test_each_query_has_a_result(tmp_path: Path) -> None:
-    with composed(tmp_path) as cluster:
+    with composed(tmp_path, "compose.console.yaml") as cluster:
         bootstrap = cluster.address("broker-1", 19092)
         with (
             Admin(bootstrap_servers=bootstrap) as admin,
             Producer(bootstrap_servers=bootstrap) as producer,
-            watching(tmp_path, targets_of(cluster)) as prometheus,
+            watching(tmp_path, targets_of(cluster), targets_of(cluster, 1)) as prometheus,
         ):
             admin.create_topic("vitals", 3, 3)
+            admin.alter_offsets("nurses", {TopicPartition("vitals", 0): 0})
 
             def work() -> None:
                 producer.send("vitals", b"72")
@@ -53,13 +55,7 @@ def test_each_query_has_a_result(tmp_path: Path) -> None:
 
             with Repeated(work, 0.2):
                 wait_until(
-                    lambda: [
-                        each
-                        for each in queries()
-                        if not prometheus.query(each)
-                        and "consumergroup" not in each
-                        and "current_offset" not in each
-                    ],
+                    lambda: [each for each in queries() if not prometheus.query(each)],
                     equals=[],
                     interval_s=1,
                 )
@@ -71,6 +67,10 @@ def test_each_query_has_a_result(tmp_path: Path) -> None:
         > broker.total("kafka_server_raftchannelmetrics_response_total")
         > 0
     )
-    assert broker("kafka_server_brokertopicmetrics_bytesout_total", topic="vitals") == 0, (
-        "only followers have read"
+    assert (
+        broker.total("kafka_server_brokertopicmetrics_totalfetchrequests_total", topic="__consumer_offsets")
+        > 0
+    )
+    assert broker("kafka_server_brokertopicmetrics_bytesout_total", topic="__consumer_offsets") == 0, (
+        "replication"
     )

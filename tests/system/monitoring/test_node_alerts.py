@@ -9,8 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from ottla.client.blocking import Producer
+from ottla.client import TopicPartition
+from ottla.client.blocking import Admin, Producer
 from ottla.protocol.errors import ErrorCode
+from tests.support.console import console
 from tests.support.oracle.ports import free_ports
 from tests.support.repeated import Repeated
 from tests.system.connect.worker_process import WorkerProcess
@@ -85,6 +87,22 @@ def test_a_task_that_keeps_failing_raises_an_alert(tmp_path: Path) -> None:
                 "out", "FileStreamSink", file=tmp_path / "lines", topics="vitals", value_converter=converter
             )
             prometheus.expect("OttlaConnectTaskFailed")
+
+
+def test_a_group_that_does_not_read_old_records_raises_two_alerts(tmp_path: Path) -> None:
+    with serving(tmp_path) as node:
+        assert node.create("vitals") == ErrorCode.NONE
+        assert node.produce("vitals", timestamp=int(time.time() - 600) * 1000) == ErrorCode.NONE
+        bootstrap, partition = f"127.0.0.1:{node.port}", TopicPartition("vitals", 0)
+        with (
+            Admin(bootstrap_servers=bootstrap) as admin,
+            console(bootstrap) as visitor,
+            watching(tmp_path, [], [visitor.url.removeprefix("http://")]) as prometheus,
+        ):
+            admin.alter_offsets("nurses", {partition: 0})
+            prometheus.expect("OttlaGroupBehind", "OttlaGroupStuck")
+            admin.alter_offsets("nurses", {partition: 1})
+            prometheus.expect_none_of("OttlaGroupBehind", "OttlaGroupStuck")
 
 
 class _NodeOnSmallDisk(OttlaNode):
