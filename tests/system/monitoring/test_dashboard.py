@@ -46,7 +46,7 @@ def test_each_query_has_a_result(tmp_path: Path) -> None:
             watching(tmp_path, targets_of(cluster), targets_of(cluster, 1)) as prometheus,
         ):
             admin.create_topic("vitals", 3, 3)
-            admin.alter_offsets("nurses", {TopicPartition("vitals", 0): 0})
+            admin.alter_group_offsets("nurses", {TopicPartition("vitals", 0): 0})
 
             def work() -> None:
                 producer.send("vitals", b"72")

@@ -99,9 +99,9 @@ def test_a_group_that_does_not_read_old_records_raises_two_alerts(tmp_path: Path
             console(bootstrap) as visitor,
             watching(tmp_path, [], [visitor.url.removeprefix("http://")]) as prometheus,
         ):
-            admin.alter_offsets("nurses", {partition: 0})
+            admin.alter_group_offsets("nurses", {partition: 0})
             prometheus.expect("OttlaGroupBehind", "OttlaGroupStuck")
-            admin.alter_offsets("nurses", {partition: 1})
+            admin.alter_group_offsets("nurses", {partition: 1})
             prometheus.expect_none_of("OttlaGroupBehind", "OttlaGroupStuck")
 
 

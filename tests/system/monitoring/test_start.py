@@ -1,6 +1,7 @@
 """`ottla start` and its port for metrics."""
 
 import socket
+import struct
 from pathlib import Path
 
 import pytest
@@ -62,3 +63,21 @@ def test_a_node_that_waits_for_its_quorum_is_healthy_but_not_ready(tmp_path: Pat
         assert b"Traceback" not in node.output_since_start
     finally:
         node.kill()
+
+
+def test_clients_that_reset_their_connections_leave_nothing_in_the_log(tmp_path: Path) -> None:
+    (port,) = free_ports(1)
+    with started(["--port", "0", "--metrics-port", str(port)], tmp_path):
+        for sent in (
+            b"",
+            b"GET /metrics HTTP/1.1\r\n\r\n",
+            b"GET /health HTTP/1.1\r\n\r\n",
+            bytes(20_000),
+        ) * 3:
+            with socket.create_connection(("127.0.0.1", port)) as connection:
+                connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                connection.sendall(sent)
+                get(f"localhost:{port}", "/health")
+        for _ in range(2):  # the first one may end together with those that were reset
+            assert get(f"localhost:{port}", "/metrics")[0] == 200
+    assert "Traceback" not in (tmp_path / "out").read_text()

@@ -41,6 +41,7 @@ class Endpoint:
         """Serve a new connection. At the limit, it replaces another one."""
         if len(self._clients) >= CONNECTIONS_MAX:
             self._close(self._least_deserving())
+        writer.transport.set_write_buffer_limits(0)  # so `drain` waits until the kernel has all bytes
         client = _Client((writer.get_extra_info("peername") or ("",))[0], writer)
         task = self._clients[client] = self._node.tasks.start_for_client(self._serve(client, reader))
         task.add_done_callback(lambda _: self._close(client))
@@ -103,7 +104,6 @@ async def _read_request(reader: asyncio.StreamReader) -> Request | None:
 
 
 async def _write(writer: asyncio.StreamWriter, pieces: list[bytes]) -> None:
-    writer.transport.set_write_buffer_limits(0)  # so `drain` waits until the kernel has all bytes
     for piece in pieces:
         if writer.is_closing():
             return

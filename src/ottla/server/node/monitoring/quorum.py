@@ -9,6 +9,8 @@ from ottla.server.core.raft.replica import Replica
 from ottla.server.core.raft.roles.candidate import Candidate
 from ottla.server.core.raft.roles.follower import Follower
 from ottla.server.core.raft.roles.leader import Leader
+from ottla.server.core.raft.roles.prospective import Prospective
+from ottla.server.core.raft.roles.resigned import Resigned
 from ottla.server.node.monitoring.readiness import reaches_leader
 from ottla.server.node.monitoring.slices import Slices
 from ottla.server.node.quorum_replica import QuorumReplica
@@ -41,13 +43,15 @@ def replica_families(replica: QuorumReplica, rates: Rates, now_s: float) -> list
 
 def _state(replica: Replica) -> list[Family]:
     state = replica.state
-    is_observer = isinstance(state, Follower) and not replica.is_voter
-    role = "observer" if is_observer else type(state).__name__.lower()
     voted = (
         replica.identity.key if isinstance(state, Leader | Candidate) else state.election_state().voted_key
     )
     return [
-        gauge(f"{_RAFT}current_state", "Always 1. The label is the role.", [({"current_state": role}, 1)]),
+        gauge(
+            f"{_RAFT}current_state",
+            "Always 1. The label is the role.",
+            [({"current_state": _role(replica)}, 1)],
+        ),
         gauge(f"{_RAFT}current_epoch", "The epoch of the quorum.", state.epoch),
         gauge(f"{_RAFT}current_leader", "The id of the leader, or -1.", _or_unknown(state.leader_id)),
         gauge(
@@ -62,6 +66,22 @@ def _state(replica: Replica) -> list[Family]:
             replica.is_voter and reaches_leader(replica),
         ),
     ]
+
+
+def _role(replica: Replica) -> str:
+    """Return Kafka's name for the role."""
+    state = replica.state
+    match state:
+        case Leader():
+            return "leader"
+        case Candidate():
+            return "candidate"
+        case Follower():
+            return "follower" if replica.is_voter else "observer"
+        case Resigned():
+            return "unattached"
+    name = "prospective" if isinstance(state, Prospective) else "unattached"
+    return name if state.voted_key is None else f"{name}-voted"
 
 
 def _or_unknown(value: int | None) -> int:
