@@ -10,9 +10,11 @@ from ottla.server.runtime.partitions.partition import Partition
 
 
 async def families(broker: Broker, slices: Slices) -> list[Family]:
-    partitions, replicas = list(broker.partitions), partial(_replication_factor, broker)
+    partitions, replicas = list[Partition](), partial(_replication_factor, broker)
+    topics = list(broker.partitions.traffic)  # listing all partitions at once would take too long
     leaders = under_replicated = under_min_isr = 0
-    async for some in slices.batches(partitions):
+    async for some in slices.batches(each for topic in topics for each in broker.partitions.of_topic(topic)):
+        partitions += some
         for partition in some:
             if partition.leader is not None:
                 leaders += 1
