@@ -4,6 +4,7 @@ import asyncio
 from collections import deque
 from collections.abc import Iterator
 from contextlib import closing
+from functools import partial
 from random import Random
 
 import pytest
@@ -15,8 +16,12 @@ from ottla.client.offsets import delete_before
 from ottla.overview.findings import NotFound
 from ottla.overview.records.chunks import Sieve, backwards_offset, sift_backwards
 from ottla.overview.records.cursor import Cursor, Range, Refused
+from ottla.overview.records.decoding import Decoder
 from ottla.overview.records.leaders import Leaders
+from ottla.overview.records.masking import Mask
 from ottla.overview.records.opening import Selection, at_end, extend, open_cursor
+from ottla.overview.records.reading import read_step
+from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Search
 from ottla.overview.records.single import read_record, write_record
 from ottla.protocol.ids import TopicPartition
@@ -84,6 +89,21 @@ def test_records_that_are_larger_than_a_fetch_are_read_backwards(kafka: Kafka) -
     values = [(number % 2, b"%d" % number * 1_200_000) for number in range(6)]
     write(kafka.bootstrap, topic, values, max_request_size=2_000_000)
     assert [each[0] for each in texts(read_all(kafka.bootstrap, topic).records)] == list("543210")
+
+
+def test_the_cursor_of_a_masked_topic_does_not_depend_on_the_sizes_of_records(kafka: Kafka) -> None:
+    async def span_after_step(topic: str, cluster: Cluster) -> int:
+        leaders = await Leaders.of(cluster, topic)
+        cursor, _ = await open_cursor(leaders, Selection())
+        await read_step(leaders, cursor, Decoder(Schemas(None), Mask(["name"])), limit=5)
+        return cursor.ranges[0].span
+
+    topics = {size: kafka.topic() for size in (10, 300_000)}
+    for size, topic in topics.items():
+        kafka.produce(topic, bytes(size))
+    assert (
+        len({with_cluster(kafka.bootstrap, partial(span_after_step, each)) for each in topics.values()}) == 1
+    )
 
 
 def test_reading_backwards_crosses_the_gaps_of_compaction_in_few_fetches() -> None:

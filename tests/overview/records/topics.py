@@ -51,14 +51,19 @@ def write(bootstrap: str, topic: str, records: Iterable[tuple[int, bytes]], **se
 
 
 async def read_rest(
-    cluster: Cluster, topic: str, cursor: Cursor, search: Search | None = None, limit: int = 37
+    cluster: Cluster,
+    topic: str,
+    cursor: Cursor,
+    search: Search | None = None,
+    limit: int = 37,
+    decoder: Decoder = PLAIN,
 ) -> Step:
     """Only the text of the cursor passes from step to step."""
     found = Step([], [])
     while cursor.remaining:
         cursor = Cursor.from_text(cursor.to_text())
         step = await read_step(
-            await Leaders.of(cluster, topic), cursor, PLAIN, search or Search(), limit=limit
+            await Leaders.of(cluster, topic), cursor, decoder, search or Search(), limit=limit
         )
         assert len(step.records) <= limit
         found.records.extend(step.records)
@@ -67,11 +72,16 @@ async def read_rest(
 
 
 def read_all(
-    bootstrap: str, topic: str, search: Search | None = None, limit: int = 37, **selection: Any
+    bootstrap: str,
+    topic: str,
+    search: Search | None = None,
+    limit: int = 37,
+    decoder: Decoder = PLAIN,
+    **selection: Any,
 ) -> Step:
     async def read(cluster: Cluster) -> Step:
         cursor, notices = await open_cursor(await Leaders.of(cluster, topic), Selection(**selection))
-        step = await read_rest(cluster, topic, cursor, search, limit)
+        step = await read_rest(cluster, topic, cursor, search, limit, decoder)
         return Step(step.records, notices + step.notices)
 
     return with_cluster(bootstrap, read)

@@ -41,6 +41,7 @@ class Reading(NamedTuple):
     notices: list[Text]
     cursor: Cursor
     search: Search
+    partitions: int
 
 
 async def list_messages(visit: Visit) -> Response:
@@ -64,7 +65,7 @@ async def list_messages(visit: Visit) -> Response:
 
 async def export_messages(visit: Visit) -> Response:
     """Return a line with the state of the export, and the lines of one step."""
-    records, notices, cursor, _ = await _read(visit, "messages.export", _EXPORTED_PER_STEP, is_live=False)
+    records, notices, cursor, *_ = await _read(visit, "messages.export", _EXPORTED_PER_STEP, is_live=False)
     language = visit.templates.language
     state = {
         "cursor": cursor.to_text() if cursor.remaining else "",
@@ -134,13 +135,13 @@ async def _read(visit: Visit, action: str, limit: int, *, is_live: bool) -> Read
         cursor, backlog_max = Cursor.from_text(given), _ROWS if search == Search() else None
         notices = await extend(leaders, cursor, selection, backlog_max) if is_live else []
         if not cursor.remaining:
-            return Reading([], notices, cursor, search)
+            return Reading([], notices, cursor, search, len(leaders.topic.partitions))
     else:
         cursor, notices = await open_cursor(leaders, selection)
         cursor = at_end(cursor) if is_live else cursor
     step = await read_step(leaders, cursor, _decoder(visit), search, limit=limit)
     await visit.audit(action, **details, count=len(step.records), offsets=_offsets(step.records))
-    return Reading(step.records, notices + step.notices, cursor, search)
+    return Reading(step.records, notices + step.notices, cursor, search, len(leaders.topic.partitions))
 
 
 def _wanted(visit: Visit) -> tuple[Selection, Search]:

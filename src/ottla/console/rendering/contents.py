@@ -31,12 +31,20 @@ def line(content: Content, *needles: str) -> Pieces:
     text = one_line(content, _SEARCHED_MAX if pattern else _LINE_MAX)
     if not pattern or (found := re.search(pattern, text, re.IGNORECASE)) is None:
         return _coloured(content, text[: _LINE_MAX + 1])
-    start = max(0, found.start() - _BEFORE_MATCH)
-    return [
-        ("", "…" * (start > 0) + text[start : found.start()]),
-        ("match", found[0]),
-        ("", text[found.end() : found.end() + _LINE_MAX]),
-    ]
+    start, end = max(0, found.start() - _BEFORE_MATCH), found.end() + _LINE_MAX
+    coloured = _coloured(content, text[:end])
+    before, after = _between(coloured, start, found.start()), _between(coloured, found.end(), end)
+    return [("", "…" * (start > 0)), *before, ("match", found[0]), *after]
+
+
+def _between(pieces: Pieces, start: int, end: int) -> Pieces:
+    """Slice the text of the pieces."""
+    kept, at = [], 0
+    for kind, text in pieces:
+        if part := text[max(0, start - at) : max(0, end - at)]:
+            kept.append((kind, part))
+        at += len(text)
+    return kept
 
 
 def headers(record: Shown) -> list[tuple[str, str | None]]:

@@ -91,18 +91,13 @@ def sift_backwards(
         return Chunk(hits, Range(unread.low, hits[-1].offset, hits[-1].timestamp, unread.span))
     used = sum(each.size for each in headers if each.base_offset < unread.high)
     room = min(bytes_max // max(used, 1), _DECODED_BYTES_MAX // max(decoded, 1), 16)
-    span = min(SPAN_MAX, _power_of_two(unread.span * max(1, room * 3 // 4)))
+    span = min(SPAN_MAX, unread.span * max(1, room * 3 // 4))
     return Chunk(hits, Range(unread.low, low, next_ms, span))
 
 
 def _with_shorter_span(unread: Range, covered: int) -> Chunk:
-    span = _power_of_two(min(covered, unread.span // 2))
+    span = max(1, min(covered * 3 // 4, unread.span // 2))
     return Chunk(deque(), Range(unread.low, unread.high, unread.next_ms, span))
-
-
-def _power_of_two(number: int) -> int:
-    """Round down, to at least 1."""
-    return 1 << (max(number, 1).bit_length() - 1)
 
 
 def _below(records: list[RawRecord], high: int) -> list[RawRecord]:

@@ -8,7 +8,7 @@ from msgspec import Meta, MsgspecError, Struct, msgpack
 
 from ottla.overview.text import Text
 
-SPAN_MAX: Final = 2**40
+FIRST_SPAN, SPAN_MAX = 64, 2**40
 _BYTES_MAX: Final = 2**23
 _Offset = Annotated[int, Meta(ge=0, le=2**63 - 1)]
 
@@ -29,8 +29,8 @@ class Range(Struct, array_like=True):
     high: _Offset
     next_ms: int | None = None
     """Estimated timestamp of the next record. The partitions are merged by it."""
-    span: Annotated[int, Meta(ge=1, le=SPAN_MAX)] = 64
-    """How many offsets to fetch when reading backwards. A power of two, which hides the sizes of records."""
+    span: Annotated[int, Meta(ge=1, le=SPAN_MAX)] = FIRST_SPAN
+    """How many offsets to fetch when reading backwards."""
 
     @property
     def size(self) -> int:

@@ -97,7 +97,9 @@ class Decoder:
             return None
         if self.mask and self.mask.hides_value:
             return _MASKED
-        return self._decode(record.value, _id_in(record, VALUE_HEADER), needs_fields=True)
+        return self._decode(
+            record.value, _id_in(record, VALUE_HEADER) if record.headers else None, needs_fields=True
+        )
 
     def headers(self, record: RawRecord) -> tuple[tuple[str, Content | None], ...]:
         return tuple((name, self._header(name, data)) for name, data in record.headers)

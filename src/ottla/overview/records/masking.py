@@ -12,7 +12,6 @@
 import re
 from collections.abc import Iterable, Mapping
 from fnmatch import fnmatchcase
-from functools import lru_cache
 from typing import Any, Final
 
 from msgspec import MsgspecError, Raw, json
@@ -36,8 +35,27 @@ _PARTS_MAX: Final = 500_000
 """Each part of a parsed value takes about 100 bytes."""
 _decode_json: Final = json.Decoder(float_hook=Raw).decode
 
-_Paths = frozenset[tuple[str, ...]]
-"""The rules for fields, and the rests of those whose beginning has matched."""
+_CONTAINERS: Final = frozenset({dict, list, bytes})
+_CACHED_MAX: Final = 1_000
+
+
+class _Paths(dict[str, "_Paths | None"]):
+    """The rules for fields, and the rests of those whose beginning has matched.
+
+    `paths[field]` has the rules for the content of a field, or is None if the field is hidden.
+    """
+
+    def __init__(self, rules: frozenset[tuple[str, ...]]) -> None:
+        self.rules = rules
+
+    def __missing__(self, field: str) -> "_Paths | None":
+        rules = self.rules
+        for name in _names(field):
+            rules |= {each[1:] for each in rules if each[:1] == (name,)}
+        below = None if () in rules else self if rules == self.rules else _Paths(rules)
+        if len(self) < _CACHED_MAX and len(field) < _CACHED_MAX:
+            self[field] = below
+        return below
 
 
 class Unmaskable(Exception):
@@ -68,11 +86,11 @@ class Mask:
                 )
             elif rule not in ("key", "value"):
                 paths.append(_names(rule))
-        self._paths: _Paths = frozenset(paths)
-        self.has_fields = bool(self._paths or self._segments)
+        self._paths = _Paths(frozenset(paths))
+        self.has_fields = bool(paths or self._segments)
 
     def hides_header(self, name: str) -> bool:
-        is_field = _below(self._paths, name) is None
+        is_field = self._paths[name] is None
         return is_field or any(fnmatchcase(name.lower(), each) for each in self._headers)
 
     def in_json(self, data: str | bytes) -> str:
@@ -82,7 +100,7 @@ class Mask:
     def in_tree(self, tree: Any) -> str:
         """Return a parsed value as masked JSON. Raises Unmaskable."""
         for each in tree if type(tree) is list else [tree]:
-            if type(each) is not dict or not (self._paths or _is_hl7(each)):
+            if type(each) is not dict or not (self._paths.rules or _is_hl7(each)):
                 raise Unmaskable  # the rules were written for something else
         try:
             return json.encode(self._walk(tree, self._paths)).decode()
@@ -108,19 +126,24 @@ class Mask:
         try:
             if text.lstrip().startswith("MSH"):
                 return self.in_hl7(text)
-            return json.encode(self._walk(_parsed(text), paths or self._paths)).decode()
+            return json.encode(self._walk(_parsed(text), self._paths if paths is None else paths)).decode()
         except (Unmaskable, RecursionError):
             return MASK
 
     def _walk(self, tree: Any, paths: _Paths) -> Any:
+        """Mask a tree in place. A search calls this for each record, so plain values cost no call."""
         kind = type(tree)
         if kind is dict:
             if "segment" in tree and _is_segment(tree):
                 tree = self._in_segment(tree)
-            return {
-                name: MASK if (below := _below(paths, name)) is None else self._walk(value, below)
-                for name, value in tree.items()
-            }
+            for name, value in tree.items():
+                if (below := paths[name]) is None:
+                    tree[name] = MASK
+                elif (kind := type(value)) in _CONTAINERS or (
+                    kind is str and ("{" in value or "MSH" in value)
+                ):
+                    tree[name] = self._walk(value, below)
+            return tree
         if kind is list:
             return [self._walk(each, paths) for each in tree]
         if kind is bytes:
@@ -162,18 +185,6 @@ class Masks:
 def _names(path: str) -> tuple[str, ...]:
     """`birth_date`, `birthDate` and `BIRTH-DATE` are the same name."""
     return tuple(re.sub(r"[\s_-]", "", path).casefold().split("."))
-
-
-def _below(paths: _Paths, field: str) -> _Paths | None:
-    """Return the rules for the content of a field, or None if the field is hidden."""
-    return _cached_below(paths, field) if len(field) < 200 else _cached_below.__wrapped__(paths, field)
-
-
-@lru_cache(10_000)
-def _cached_below(paths: _Paths, field: str) -> _Paths | None:
-    for name in _names(field):
-        paths |= {each[1:] for each in paths if each[:1] == (name,)}
-    return None if () in paths else paths
 
 
 def _parsed(data: str | bytes) -> Any:

@@ -20,7 +20,7 @@ from ottla.overview.records.chunks import (
     sift_forwards,
     weight,
 )
-from ottla.overview.records.cursor import Cursor, Range, Refused
+from ottla.overview.records.cursor import FIRST_SPAN, Cursor, Range, Refused
 from ottla.overview.records.decoding import Decoder, Shown
 from ottla.overview.records.leaders import Leaders, bytes_per_partition, unavailable_notices
 from ottla.overview.records.search import Matcher, Search
@@ -57,6 +57,8 @@ async def read_step(
     matcher = Matcher(search, decoder)
     merge = _Merge(leaders, cursor, Sieve(matcher.matching, limit, cursor.is_committed_only))
     found = await merge.run()
+    for unread in cursor.ranges.values() if decoder.mask else ():
+        unread.span = FIRST_SPAN  # it would reveal the sizes of records
     shown = await asyncio.to_thread(lambda: [decoder.show(each) for each in found]) if found else []
     return Step(shown, [*unavailable_notices(merge.unavailable), *merge.notices, *matcher.notices])
 
@@ -69,7 +71,7 @@ class _Merge:
         self._chunks: dict[int, Chunk] = {}
         """Those with hits."""
         self._failures = Counter[int]()
-        self._held_bytes = 0
+        self._held_bytes, self._has_advanced = 0, False
         self._clock = asyncio.get_running_loop().time
         self._deadline_s = self._clock() + _STEP_S
         self.unavailable: list[int] = []
@@ -92,7 +94,7 @@ class _Merge:
 
     def _is_spent(self) -> bool:
         """A step does not end between the attempts for a partition, or each step would begin them anew."""
-        is_late = self._clock() > self._deadline_s and not self._failures
+        is_late = self._clock() > self._deadline_s and self._has_advanced and not self._failures
         return is_late or self._held_bytes > _HELD_BYTES_MAX
 
     def _rank(self, partition: int) -> tuple[float, int]:
@@ -133,7 +135,7 @@ class _Merge:
         first = partitions[0]
         before = ranges[first].size, ranges[first].span
         await asyncio.to_thread(
-            self._sift, {each: fetched[each] for each in partitions if each not in failed}
+            self._sift, {each: fetched[each] for each in partitions if each not in failed}, len(partitions)
         )
         is_stuck = first not in self._chunks and (ranges[first].size, ranges[first].span) == before
         if is_stuck and first not in failed:
@@ -142,9 +144,9 @@ class _Merge:
         if failed:
             await self._recover(failed, [each for each in failed if each in fetched])
 
-    def _sift(self, fetched: dict[int, PartitionData]) -> None:
+    def _sift(self, fetched: dict[int, PartitionData], requested: int) -> None:
         """Runs in a thread, because a search can wait for the schema registry."""
-        bytes_max = bytes_per_partition(len(fetched) or 1)
+        bytes_max = bytes_per_partition(requested)
         for partition, data in fetched.items():
             name, unread = TopicPartition(self._leaders.topic.name, partition), self._cursor.ranges[partition]
             try:
@@ -158,6 +160,7 @@ class _Merge:
                 )
                 self.notices.append(text)
                 chunk = Chunk(deque(), Range(unread.high, unread.high))
+            self._has_advanced |= bool(chunk.hits) or chunk.rest.size < unread.size
             self._held_bytes += weight(chunk.hits)
             self._advance(partition, chunk)
             if self._held_bytes > _HELD_BYTES_MAX or self._clock() > self._deadline_s + _STEP_S:

@@ -41,7 +41,10 @@ class _Needle:
 
     def is_in(self, text: str) -> bool:
         folded = text.casefold()
-        return any(map(folded.__contains__, self.texts))
+        for each in self.texts:  # noqa: SIM110  # `any` takes twice as long
+            if each in folded:
+                return True
+        return False
 
     def may_be_in(self, parts: list[bytes]) -> bool:
         """Return False only if no part has the needle, in any spelling."""
@@ -122,7 +125,9 @@ class Matcher:
 
     def _has_text(self, record: RawRecord) -> bool:
         needle, decoder = self._text, self._decoder
-        if self._is_in(needle, decoder.value(record)) or self._is_in(needle, decoder.key(record)):
+        if self._is_in(needle, decoder.value(record)):
+            return True
+        if record.key and self._is_in(needle, decoder.key(record)):
             return True
         if not record.headers:
             return False
@@ -146,7 +151,7 @@ class Matcher:
         if content.format == "masked":
             return False
         return needle.is_in(content.text) or (
-            content.is_json and "\\" in content.text and needle.is_in(unescaped(content.text))
+            "\\" in content.text and content.is_json and needle.is_in(unescaped(content.text))
         )
 
 
