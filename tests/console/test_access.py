@@ -72,6 +72,15 @@ def test_a_user_sees_only_the_topics_that_kafka_allows(stranger: Visitor, guarde
         assert [name for name in (own, foreign) if name in ana.get(path).html] == [own]
 
 
+def test_messages_need_the_permission_to_read(stranger: Visitor, guarded: Guarded, audit: Audit) -> None:
+    guarded[0].produce(topic := guarded[0].topic(), b"private")
+    allow(logged_in(stranger, "root"), "DESCRIBE", topic)
+    ana, path = logged_in(stranger, "ana"), f"/topics/{topic}"
+    pages = [ana.get(f"{path}/messages"), ana.get(f"{path}/messages/0/0"), ana.post(f"{path}/export")]
+    assert [each.status for each in pages] == [403, 403, 403]
+    assert audit()[-1]["error"] == "TOPIC_AUTHORIZATION_FAILED"
+
+
 def test_a_change_has_the_permissions_of_its_user(stranger: Visitor, guarded: Guarded, audit: Audit) -> None:
     topic = guarded[0].topic()
     assert logged_in(stranger, "ana").post(f"/topics/{topic}/delete", name=topic).status == 403
@@ -102,7 +111,8 @@ def test_a_login_does_not_lead_to_another_site(stranger: Visitor, back: str) -> 
 
 def test_a_read_only_console_refuses_each_change(kafka: Kafka) -> None:
     with console(kafka.bootstrap, {"read.only": "true"}) as visitor:
-        assert {status_of(visitor, each) for each in _PRIVATE if each.method == "POST"} == {403}
+        changes = [each for each in _PRIVATE if each.method == "POST" and not each.only_reads]
+        assert {status_of(visitor, each) for each in changes} == {403}
         assert "Create a topic" not in visitor.get("/topics").text
 
 

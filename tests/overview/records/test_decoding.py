@@ -74,6 +74,12 @@ def test_data_with_a_schema_is_shown_and_searched_as_json(schema: Schema) -> Non
             assert finds(decoder, record, value=text)
 
 
+def test_indentation_does_not_multiply_the_size_of_deep_json() -> None:
+    value = PLAIN.value(stored(data := b'{"a":[' * 100 + b"1," * 1000 + b"1" + b"]}" * 100))
+    assert value is not None
+    assert in_full(value, 2**30) == (data.decode(), False)
+
+
 def test_a_registry_that_is_away_is_named_as_the_reason() -> None:
     with socket.socket() as unused:
         unused.bind(("127.0.0.1", 0))

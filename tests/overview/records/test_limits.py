@@ -40,7 +40,7 @@ def test_a_search_reads_enough_records_per_second_of_cpu(kafka: Kafka, kind: str
     decoder, began_s = masking() if kind == "masked" else Decoder(Schemas(REGISTRY)), time.process_time()
     assert read_all(kafka.bootstrap, topic, Search("p0815"), decoder=decoder) == ([], [])
     rate = _COUNT / (time.process_time() - began_s)
-    print(f"{kind}: {rate:,.0f} records per second of CPU")
+    print(f"{kind}: {rate:,.0f} records per second of CPU")  # noqa: T201
     assert rate >= rate_min
 
 
@@ -63,5 +63,5 @@ def test_records_of_10_mb_are_read_with_bounded_memory(kafka: Kafka, compression
         peak = tracemalloc.get_traced_memory()[1]
     finally:
         tracemalloc.stop()
-    print(f"{peak / 1e6:.0f} MB at most")
+    print(f"{peak / 1e6:.0f} MB at most")  # noqa: T201
     assert peak < 150_000_000

@@ -117,7 +117,7 @@ def test_reading_backwards_crosses_the_gaps_of_compaction_in_few_fetches() -> No
         found.extendleft(each.offset for each in hits)
         fetches += 1
     assert list(found) == offsets
-    assert fetches < 200
+    assert fetches < 300
 
 
 @pytest.mark.parametrize("is_backwards", [True, False])

@@ -30,6 +30,7 @@ from ottla.overview.text import Text
 from ottla.overview.topics import fetch_topics
 
 _REGISTRY: Final = "http://localhost:8081"
+_INCOMPLETE: Final = 3
 _POLL_S: Final = 0.2
 _STEP_RECORDS: Final = 2_000
 _LINE_MAX, _VALUE_MAX = 100, 10_000
@@ -64,7 +65,8 @@ def _parser() -> argparse.ArgumentParser:
         usage="%(prog)s TOPIC [HOST:PORT] [OPTIONS]",
         description="Show the newest records of a topic, and then those that arrive, until Ctrl+C. "
         "It decodes JSON, Avro, Protobuf and HL7. It joins no group and creates no topic.",
-        epilog="A TIME is like 15m, 2h or 7d ago, or like '2026-03-01 14:30'. Searches ignore case.",
+        epilog="A TIME is like 15m, 2h or 7d ago, or like '2026-03-01 14:30'. Searches ignore case. "
+        f"The exit code is {_INCOMPLETE} if records are left out, such as those of an offline partition.",
     )
     add = parser.add_argument
     add("topic", metavar="TOPIC", help="the topic to read")
@@ -108,13 +110,12 @@ async def _tail(options: argparse.Namespace) -> int:
     decoder = Decoder(_schemas(properties, options.registry))
     async with connected("tail", options.bootstrap, options.command_config) as cluster:
         try:
-            await _Tail(cluster, decoder, options).run()
+            return await _Tail(cluster, decoder, options).run()
         except NotFound:
             await fetch_topics(cluster, options.topic)  # raises it with suggestions
             raise
         except Refused as error:
             raise Failure(error.text) from None
-    return 0
 
 
 def _schemas(properties: dict[str, str], url: str | None) -> Schemas:
@@ -154,7 +155,7 @@ class _Tail:
         )
         self._paint, self._reported, self._count = Paint(on=sys.stdout.isatty()), set[str](), 0
 
-    async def run(self) -> None:
+    async def run(self) -> int:
         leaders = await Leaders.of(self._cluster, self._options.topic)
         cursor, notices = await open_cursor(leaders, self._selection)
         self._report(notices)
@@ -162,6 +163,7 @@ class _Tail:
             cursor = await self._before_last(leaders, cursor)
         await self._print_all(leaders, cursor)
         is_following = self._options.follow and self._options.until is None
+        code = _INCOMPLETE if self._reported else 0
         if not self._count:
             self._report([f"No records found.{' Waiting for new ones, until Ctrl+C.' * is_following}"])
         while is_following:
@@ -172,6 +174,7 @@ class _Tail:
                 await self._print_all(leaders, cursor)
             except CallTimedOut:
                 self._report([f"No broker answers at {self._cluster.address}. Trying again."])
+        return code
 
     async def _before_last(self, leaders: Leaders, backwards: Cursor) -> Cursor:
         """Return a cursor over the last records. They are read twice, so that none is kept in memory."""

@@ -31,6 +31,9 @@ from ottla.web.messages import Response
 _ROWS, _EXPORTED_PER_STEP = 50, 5_000
 _FILTERS: Final = ("q", "key", "value", "header", "since", "until", "partition", "offset", "uncommitted")
 _SEARCHES: Final = _FILTERS[:4]
+_PARTITIONS_AT_ONCE: Final = 200
+"""With more, finding their offsets would delay the page. The script then asks for the first step too."""
+_START: Final = "start"
 _JSON_LINES: Final = "application/x-ndjson"
 
 
@@ -39,9 +42,22 @@ class Reading(NamedTuple):
 
     records: list[Shown]
     notices: list[Text]
-    cursor: Cursor
+    cursor: Cursor | None
+    """None if reading has not begun."""
     search: Search
     partitions: int
+
+    @property
+    def has_more(self) -> bool:
+        return self.cursor is None or self.cursor.remaining > 0
+
+    @property
+    def cursor_text(self) -> str:
+        return _START if self.cursor is None else self.cursor.to_text()
+
+    @property
+    def progress(self) -> float:
+        return 0 if self.cursor is None else self.cursor.progress
 
 
 async def list_messages(visit: Visit) -> Response:
@@ -65,13 +81,13 @@ async def list_messages(visit: Visit) -> Response:
 
 async def export_messages(visit: Visit) -> Response:
     """Return a line with the state of the export, and the lines of one step."""
-    records, notices, cursor, *_ = await _read(visit, "messages.export", _EXPORTED_PER_STEP, is_live=False)
-    language = visit.templates.language
+    reading = await _read(visit, "messages.export", _EXPORTED_PER_STEP, is_live=False)
+    records, language = reading.records, visit.templates.language
     state = {
-        "cursor": cursor.to_text() if cursor.remaining else "",
-        "progress": cursor.progress,
+        "cursor": reading.cursor_text if reading.has_more else "",
+        "progress": reading.progress,
         "count": len(records),
-        "notices": [language.translated(each) for each in notices],
+        "notices": [language.translated(each) for each in reading.notices],
     }
     lines = await asyncio.to_thread(lambda: [json_line(visit.parts["topic"], each) for each in records])
     return Response(HTTPStatus.OK, b"".join([json.encode(state), b"\n", *lines]), _JSON_LINES)
@@ -131,7 +147,9 @@ async def _read(visit: Visit, action: str, limit: int, *, is_live: bool) -> Read
     visit.audited = action, details  # a refusal gets an entry too
     given = (visit.form if visit.request.method == "POST" else visit.query).get("cursor")
     leaders = await Leaders.of(visit.cluster, topic)
-    if given:
+    if not given and len(leaders.topic.partitions) > _PARTITIONS_AT_ONCE and visit.request.method == "GET":
+        return Reading([], [], None, search, len(leaders.topic.partitions))
+    if given and given != _START:
         cursor, backlog_max = Cursor.from_text(given), _ROWS if search == Search() else None
         notices = await extend(leaders, cursor, selection, backlog_max) if is_live else []
         if not cursor.remaining:

@@ -10,7 +10,7 @@ from ottla.schemas.hl7.names import NO_NAMES, SEGMENT_NAMES
 _LINE_MAX, _FULL_MAX, _COLOURED_MAX = 240, 200_000, 50_000
 _SEARCHED_MAX: Final = 20_000
 """How far into a value a row looks for the match to show."""
-_BEFORE_MATCH: Final = 30
+_BEFORE_MATCH: Final = 22
 _HEADERS_MAX: Final = 200
 
 Pieces = list[tuple[str, str]]

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from itertools import accumulate
 from typing import Final, Literal
 
 from msgspec import MsgspecError, json
@@ -15,7 +16,8 @@ _TOKEN: Final = re.compile(
 )
 _ESCAPE: Final = re.compile(r"\\\\|(?:\\u(?!00[01]|0022|005[cC])[0-9a-fA-F]{4})++|\\/")
 _INVISIBLE: Final = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
-_INDENTED_MAX: Final = 2**18
+_STRING: Final = r'"(?:[^"\\]|\\.)*+"'
+_INDENTED_MAX, _DEPTH_MAX = 2**18, 24
 _BYTES_PER_LINE: Final = 16
 
 
@@ -71,12 +73,18 @@ def tokens(json_text: str) -> Iterator[tuple[Token, str]]:
 def _formatted(content: Content, indent: int) -> str:
     """Large or deep JSON stays as it is, because indentation could multiply its size."""
     text = content.text
-    if len(text) > _INDENTED_MAX or "[" * 50 in text:
+    if len(text) > _INDENTED_MAX or (indent and _depth(text) > _DEPTH_MAX):
         return text
     try:
         return unescaped(json.format(text, indent=indent))
     except (MsgspecError, RecursionError):  # Avro can have NaN
         return text
+
+
+def _depth(json_text: str) -> int:
+    """Return how deeply arrays and objects are nested."""
+    brackets = re.findall(r"[][{}]", re.sub(_STRING, "", json_text))
+    return max(accumulate(1 if each in "[{" else -1 for each in brackets), default=0)
 
 
 def _hex_lines(data: bytes) -> Iterator[str]:

@@ -22,6 +22,8 @@ _CONNECTION: Final = "records"
 _BY_NAME_MAX: Final = 12
 """The last version of Fetch and Produce with topic names instead of ids."""
 _OFFSETS_TIMEOUT_S, _RECORDS_TIMEOUT_S = 3, 5
+_OFFSETS_PER_REQUEST: Final = 500
+"""A broker that searches more logs for a time could seem frozen."""
 _ATTEMPTS: Final = 3
 _FETCH_BYTES: Final = 2**22
 _PARTITION_BYTES_MAX: Final = 2**20
@@ -62,6 +64,13 @@ class Leaders:
         """Look up a timestamp, or one such as LATEST. Raises ApiError."""
 
         async def ask(node: int, led: list[int]) -> dict[int, FoundOffset]:
+            found: dict[int, FoundOffset] = {}
+            for start in range(0, len(led), _OFFSETS_PER_REQUEST):
+                if node not in self._silent:
+                    found |= await ask_for_some(node, led[start : start + _OFFSETS_PER_REQUEST])
+            return found
+
+        async def ask_for_some(node: int, led: list[int]) -> dict[int, FoundOffset]:
             wanted = {TopicPartition(self.topic.name, each): time for each in led}
             call = list_offsets(
                 node, wanted, read_committed=is_committed_only, timeout_ms=_OFFSETS_TIMEOUT_S * 1000

@@ -91,9 +91,9 @@ async def write_record(
         name=leaders.topic.name, partition_data=[PartitionProduceData(index=partition, records=batch)]
     )
     request = ProduceRequest(acks=-1, timeout_ms=_WRITE_TIMEOUT_S * 1000, topic_data=[data])
-    if (leader := leaders.leader(partition)) == NO_LEADER:
+    if not await leaders.offsets([partition], LATEST):  # waits for a new leader: the write has no retries
         raise _unavailable(partition)
-    response = await leaders.request(leader, request, _WRITE_TIMEOUT_S + 1)
+    response = await leaders.request(leaders.leader(partition), request, _WRITE_TIMEOUT_S + 1)
     result = response and response.responses[0].partition_responses[0]
     if result is None or result.error_code in _UNCERTAIN:
         raise Refused(Text("The broker has not confirmed the message. Look for it before you send it again."))
