@@ -17,7 +17,7 @@ export PYTHONPATH := src
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: start test integration coverage check lint types wheel messages docs site bench budgets simulate chaos fuzz
-.PHONY: hospital buttons proof oracle peers lock clean
+.PHONY: screenshots hospital buttons proof oracle peers lock clean
 
 start: $(VENV)/run $(COMPILED)
 	@$(RUN) -m ottla start $(ARGS)
@@ -63,6 +63,10 @@ docs: $(VENV)/test
 # Build the documentation site in site/. `make site ARGS=serve` serves it and updates it on changes.
 site: $(VENV)/test
 	PYTHONPATH=. $(VENV)/bin/zensical $(or $(ARGS),build --strict)
+
+# Take the pictures in docs/images/ from the running hospital. Needs Chromium.
+screenshots: $(VENV)/test $(COMPILED)
+	$(RUN) -m tests.system.hospital.screenshots $(ARGS)
 
 simulate: $(VENV)/test
 	$(RUN) -m ottla.sim $(if $(SECONDS),--last $(SECONDS)) $(ARGS)

@@ -1,6 +1,7 @@
 """The hospital runs, survives each of its buttons, and forgets a patient."""
 
 import json
+import re
 import subprocess
 import sys
 from contextlib import suppress
@@ -20,6 +21,15 @@ def test_the_services_pass_their_own_tests(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", f"--basetemp={tmp_path}"]
     done = subprocess.run(command, cwd=EXAMPLE, env=ENVIRONMENT, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout
+
+
+def test_the_example_uses_only_the_public_api() -> None:
+    imported = {
+        name for path in EXAMPLE.rglob("*.py") for name in re.findall(r"from (ottla\S*)", path.read_text())
+    }
+    assert imported <= {
+        f"ottla.{name}" for name in ("client", "client.admin", "client.schemas", "streams", "testing")
+    }
 
 
 def test_the_hospital_serves_a_patient_and_stops_with_ctrl_c(tmp_path: Path) -> None:

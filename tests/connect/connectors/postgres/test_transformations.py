@@ -65,7 +65,9 @@ def test_an_expanded_payload_loses_nothing(payload: str, value: object) -> None:
 
 
 def test_a_polled_row_of_an_outbox_is_routed_like_a_captured_one() -> None:
-    assert EventRouter().apply(Record(topic="t", value=OUTBOX)) == EventRouter().apply(event("c", after=OUTBOX))
+    assert EventRouter().apply(Record(topic="t", value=OUTBOX)) == EventRouter().apply(
+        event("c", after=OUTBOX)
+    )
 
 
 def test_a_row_of_another_table_is_a_wrong_record() -> None:

@@ -138,8 +138,9 @@ def _data_loss_message(progress: Progress, offset: int, *, is_voter: bool) -> st
     if not is_voter:
         return text
     return (
-        f"{text}. It seems that this controller lost its disk or was started on an old copy of it. It now "
-        "copies the log again. Records that a majority of the controllers has lost can't be restored"
+        f"{text}. Unless an older request has arrived late, this controller lost its disk or was started "
+        "on an old copy of it. It now copies the log again. Records that a majority of the controllers "
+        "has lost can't be restored"
     )
 
 

@@ -1,0 +1,66 @@
+"""Take the pictures in docs/images/ from the running hospital, and check each page with axe.
+
+If OTTLA_SCREENSHOTS names a folder, it gets all pages in both themes and three widths.
+"""
+
+import time
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from playwright.sync_api import Page
+
+from tests.support.console import Visitor
+from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
+from tests.system.console.browser import check_page, chromium, new_page
+from tests.system.hospital.running import Hospital, running_hospital
+
+_PAGES = {
+    "overview": "/",
+    "map": "/map",
+    "topics": "/topics",
+    "messages": "/topics/admissions/messages",
+    "topic": "/topics/vitals",
+    "groups": "/groups",
+    "group": "/groups/billing",
+    "application": "/groups/monitoring",
+    "connectors": "/connectors",
+    "schemas": "/schemas",
+    "transactions": "/transactions",
+}
+_IN_DOCS = ("board", "overview", "map", "messages", "group")
+_HISTORY_S = 55
+"""Charts and pulses have filled their width by then."""
+
+
+def take(page: Page, name: str, url: str) -> None:
+    page.goto(url, wait_until="networkidle" if "messages" in url else "load")
+    page.wait_for_timeout(1_500 * (name == "board"))
+    if name in _IN_DOCS:
+        page.screenshot(path=ROOT / f"docs/images/{name}.png")
+    check_page(page, f"hospital-{name}")
+
+
+def take_all(page: Page, hospital: Hospital) -> None:
+    Visitor(hospital.console).get("/")
+    time.sleep(_HISTORY_S / 2)
+    hospital.run("second-pharmacy")
+    time.sleep(_HISTORY_S / 2)
+    take(page, "board", hospital.board)
+    hospital.run("stop-billing")
+    for name, path in _PAGES.items():
+        take(page, name, hospital.console + path)
+    hospital.run("kill-broker")
+    wait_until(lambda: "is down" in Visitor(hospital.console).get("/").text, interval_s=1)
+    for name in ("overview", "topic"):
+        take(page, f"{name}-without-a-broker", hospital.console + _PAGES[name])
+
+
+if __name__ == "__main__":
+    with (
+        TemporaryDirectory() as directory,
+        running_hospital(Path(directory)) as running,
+        chromium() as browser,
+        new_page(browser) as opened,
+    ):
+        take_all(opened, running)
