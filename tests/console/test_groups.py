@@ -3,6 +3,7 @@
 import html
 import re
 import time
+from base64 import b64encode
 from collections.abc import Iterator
 from datetime import UTC, datetime
 
@@ -17,7 +18,7 @@ from tests.support.console import Shown, Visitor, console
 from tests.support.guarded import guarded_broker
 from tests.support.waiting import wait_until
 
-HOUR_AGO_S = int(time.time()) - 3_600
+WRITTEN_S = int(time.time()) - 3 * 86_400
 
 
 @pytest.fixture
@@ -28,11 +29,11 @@ def admin(kafka: Kafka) -> Iterator[Admin]:
 
 @pytest.fixture
 def name(kafka: Kafka, admin: Admin) -> str:
-    """A topic with ten messages from an hour ago, one a second, and a group of its name at offset 4."""
+    """A topic with ten messages from three days ago, one a second, and a group of its name at offset 4."""
     topic = kafka.topic()
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:
         for second in range(10):
-            producer.enqueue(topic, b"x", timestamp_ms=(HOUR_AGO_S + second) * 1000)
+            producer.enqueue(topic, b"x", timestamp_ms=(WRITTEN_S + second) * 1000)
     admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 4})
     return topic
 
@@ -46,13 +47,13 @@ def offset_of(admin: Admin, name: str) -> int:
 
 
 def test_a_group_is_found_by_its_topic_with_its_lag_in_messages_and_time(visitor: Visitor, name: str) -> None:
-    assert f"{name} No members 6 60 min 0 Classic" in visitor.get("/groups", q=name).text
+    assert f"{name} No members 6 3 d 0 Classic" in visitor.get("/groups", q=name).text
     assert "Nothing matches." in visitor.get("/groups", q=name, kind="Share").text
     assert "It has no members, and 6 records wait." in visitor.get(f"/topics/{name}/why").text
 
 
 def test_each_target_of_a_reset_stays_within_the_partition(visitor: Visitor, name: str) -> None:
-    seventh = datetime.fromtimestamp(HOUR_AGO_S + 7, UTC).replace(tzinfo=None).isoformat()
+    seventh = datetime.fromtimestamp(WRITTEN_S + 7, UTC).replace(tzinfo=None).isoformat()
     for query, offset in (
         ({"to": "earliest"}, 0),
         ({"to": "latest"}, 10),
@@ -123,12 +124,13 @@ def test_prometheus_gets_the_lag_in_records_and_seconds(visitor: Visitor, name: 
     assert samples(visitor, name) == {
         "kafka_consumergroup_lag": 6,
         "kafka_consumergroup_current_offset": 4,
-        "kafka_consumergroup_group_lag_seconds": pytest.approx(time.time() - HOUR_AGO_S - 4, abs=30),
+        "kafka_consumergroup_group_lag_seconds": pytest.approx(time.time() - WRITTEN_S - 4, abs=30),
         "kafka_topic_partition_current_offset": 10,
         "kafka_topic_partition_oldest_offset": 0,
     }
 
 
+@pytest.mark.integration
 def test_a_user_who_may_only_describe_sees_the_lag_but_not_its_age_and_changes_nothing() -> None:
     with (
         guarded_broker() as (kafka, keys),
@@ -150,6 +152,10 @@ def test_a_user_who_may_only_describe_sees_the_lag_but_not_its_age_and_changes_n
             "secret"
             not in ana.get("/groups").text + ana.get("/metrics").html + ana.get(f"/topics/{topic}/why").text
         )
+        scraped = Visitor(root.url).get(
+            "/metrics", {"Authorization": f"Basic {b64encode(b'ana:secret').decode()}"}
+        )
+        assert 'kafka_consumergroup_lag{consumergroup="ward"' in scraped.html
         assert "kafka_consumergroup_group_lag_seconds" not in samples(ana, topic)
         assert ana.post("/groups/ward/offsets", plan=f"{topic}:0:0:1").status == 403
         assert ana.post("/groups/ward/delete", name="ward").status == 403
