@@ -58,6 +58,8 @@ async def show_map(visit: Visit) -> Response:
     parties, writers = _with_own_writers(parties, writers)
     producers = _producers(writers, unknown)
     parties = [each for each in (*producers, *parties) if not each.topics.isdisjoint(topics)]
+    if parties and not wanted:  # topics without arrows would only be in the way
+        topics = {name: box for name, box in topics.items() if any(name in each.topics for each in parties)}
     is_cut = len(matching) > _TOPICS_MAX or len(parties) > _PARTIES_MAX
     return visit.render("map.html", drawing=_draw(topics, parties[:_PARTIES_MAX], active), is_cut=is_cut)
 
