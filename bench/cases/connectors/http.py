@@ -95,14 +95,17 @@ def _server_cpu_s(port: int, count: int, bootstrap: str) -> float:
 
 
 def _copy_cpu_s(url: str, pages: int, bootstrap: str) -> float:
-    """Return the time of this thread for reading pages, and writing their resources."""
+    """Return the time of this thread for reading pages, and writing their resources.
+
+    Each gets its own key, as in the connector. The producer would hash the keys of a repeated page only once.
+    """
 
     async def copy() -> None:
         async with ClientSession() as session, Producer(bootstrap_servers=bootstrap) as producer:
-            for _ in range(pages):
+            for page in range(pages):
                 async with session.get(url) as response:
-                    for each in json.loads(await response.read())["entry"]:
-                        value, key = json.dumps(each["resource"]), f"Patient/{each['resource']['id']}"
+                    for at, each in enumerate(json.loads(await response.read())["entry"]):
+                        value, key = json.dumps(each["resource"]), f"Patient/{page * 100 + at}"
                         await producer.enqueue(TOPIC, value, key=key)
 
     before_s = time.thread_time()

@@ -4,6 +4,7 @@ import asyncio
 import errno
 import socket
 from contextlib import ExitStack
+from functools import lru_cache
 from ipaddress import ip_address
 from typing import NamedTuple
 from urllib.parse import urlsplit
@@ -46,6 +47,7 @@ def parse_listener(text: str) -> Listener:
     return Listener(url.scheme, url.hostname or "", url.port)
 
 
+@lru_cache(maxsize=16)
 def is_loopback(host: str) -> bool:
     """Return whether only this machine can reach a host. Other names than `localhost` could change."""
     try:

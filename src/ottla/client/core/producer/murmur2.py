@@ -1,5 +1,7 @@
 """The hash that assigns keys to partitions, as in Kafka's clients."""
 
+from struct import unpack_from
+
 _SEED, _FACTOR, _SHIFT = 0x9747B28C, 0x5BD1E995, 24
 _MASK, _POSITIVE = 0xFFFFFFFF, 0x7FFFFFFF
 
@@ -8,10 +10,9 @@ def murmur2(data: bytes) -> int:
     """Return the unsigned 32-bit hash of `data`."""
     value = _SEED ^ len(data)
     whole = len(data) & ~3
-    for at in range(0, whole, 4):
-        word = int.from_bytes(data[at : at + 4], "little") * _FACTOR & _MASK
-        word = (word ^ word >> _SHIFT) * _FACTOR & _MASK
-        value = value * _FACTOR & _MASK ^ word
+    for word in unpack_from(f"<{whole >> 2}I", data) if whole else ():
+        mixed = word * _FACTOR & _MASK
+        value = (value * _FACTOR ^ (mixed ^ mixed >> _SHIFT) * _FACTOR) & _MASK
     if len(data) > whole:
         value = (value ^ int.from_bytes(data[whole:], "little")) * _FACTOR & _MASK
     value = (value ^ value >> 13) * _FACTOR & _MASK
