@@ -3,16 +3,17 @@
 import asyncio
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import aclosing, suppress
 from pathlib import Path
 from typing import Any
 
 import psycopg
 import pytest
 
-from ottla.connect import ConnectError, SourceRecord
+from ottla.connect import ConnectError, Retry, SourceRecord
 from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres import stream
+from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.source import PostgresSource
 from ottla.connect.connectors.sql import hanging
 from ottla.connect.connectors.sql.sink import SqlSink
@@ -440,3 +441,19 @@ def test_a_snapshot_that_waits_for_a_transaction_is_not_taken_for_a_hang(
         thread.submit(slow.execute, "select pg_sleep(0.5); commit")
         assert summary(source.read(1)) == [("r", 1, 0)]
     assert "does not respond" not in caplog.text
+
+
+def test_a_query_does_not_wait_for_a_process_that_hangs(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def query() -> None:
+        keys = PostgresSource.configured({"topic.prefix": "db", **database.capture_keys()})
+        async with aclosing(await Session.connect(keys.libpq_options())) as session:
+            waiting = "select 1 from pg_stat_activity where pid = %s and wait_event = 'ClientRead'"
+            wait_until(lambda: database.execute(waiting, session.pid))
+            with frozen(session.pid):
+                await asyncio.wait_for(session.query("select 1"), 30)
+
+    monkeypatch.setattr(hanging, "SILENCE_S", 0.05)
+    with pytest.raises(Retry):
+        asyncio.run(query())
