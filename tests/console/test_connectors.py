@@ -9,6 +9,8 @@ from ottla.console.watching.connectors import HIDDEN, without_secrets
     "config",
     [
         {"database.password": "x"},
+        {"db.pwd": "x"},
+        {"connection.url": "jdbc:oracle:thin:ana/x@db:1521/ward"},
         {"aws.secret.access.key": "x"},
         {"producer.override.sasl.jaas.config": "x"},
         {"connection.url": "postgresql://ana:x@db/ward"},

@@ -1,15 +1,22 @@
 """The rules of the pages of messages: audit trail, masking and read-only mode."""
 
+import html
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from functools import partial
 
 import pytest
 
+from ottla.client.cluster import Cluster
 from ottla.console.config import ConsoleConfig
+from ottla.overview.records.leaders import Leaders
+from ottla.overview.records.single import write_record
 from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.records.records import Header
 from ottla.testing import Kafka
 from tests.console.conftest import Audit
+from tests.overview.records.topics import with_cluster
 from tests.schemas.hl7_samples import admission
 from tests.support.console import Visitor, console
 
@@ -115,3 +122,60 @@ def test_each_format_of_the_form_gives_its_bytes(visitor: Visitor, kafka: Kafka)
 def test_a_wrong_address_is_explained(masked: tuple[Visitor, str], query: dict[str, str], text: str) -> None:
     visitor, path = masked
     assert text in visitor.get(path, **query).text
+
+
+@pytest.mark.parametrize("header", ["__connect.errors.topic", "__streams.errors.topic"])
+def test_a_dead_letter_has_the_mask_of_its_origin(
+    masked: tuple[Visitor, str], kafka: Kafka, header: str
+) -> None:
+    visitor, path = masked[0], f"/topics/dead{header}/messages"
+    visitor.post("/topics", name=f"dead{header}", partitions=1, replicas=1)
+    origin = f"{header}={masked[1].split('/')[2]}"
+    visitor.post(f"{path}/new", key_format="null", value_format="json", value=SECRET.decode(), headers=origin)
+    pages = [visitor.get(path + end) for end in ("", "/0/0", "/0/0/edit", "/0/0/download")]
+    assert all("pulse" in each.html and "Quixote" not in each.html for each in pages)
+    assert visitor.get(path, q="Quixote").text == visitor.get(path, q="Sancho").text
+    assert visitor.get(f"{path}/0/0/download", bytes="").status == 403
+    assert visitor.post(f"{path}/0/0/copy", to=kafka.topic()).status == 403
+
+
+@pytest.mark.parametrize("path", ["/connectors", "/connectors/ward/config"])
+def test_a_console_with_masks_configures_no_connector(masked: tuple[Visitor, str], path: str) -> None:
+    assert "a connector could copy them" in masked[0].post(path, name="a", config="{}", shown="{}").text
+
+
+def test_the_audit_topic_is_not_changed_and_attempts_are_in_it(kafka: Kafka) -> None:
+    kafka.produce(topic := kafka.topic(), b"forged")
+    with console(kafka.bootstrap, {"audit.topic": (trail := kafka.topic())}) as visitor:
+        form = {"name": trail, "to": trail, "key": "retention.ms", "value": "1"}
+        paths = [
+            f"{trail}/messages/new",
+            f"{trail}/settings",
+            f"{trail}/delete",
+            f"{topic}/messages/0/0/copy",
+        ]
+        assert {visitor.post(f"/topics/{each}", **form).status for each in paths} == {403}
+    assert sum(b'"error"' in (each.value or b"") for each in kafka.read(trail)) == len(paths)
+
+
+@pytest.mark.parametrize("key", [b'{"id": 1}', b'{\r\n"id":1}', b""])
+@pytest.mark.parametrize("rules", ["name", ""])
+def test_an_edited_message_keeps_its_key_partition_and_headers(kafka: Kafka, key: bytes, rules: str) -> None:
+    topic, headers = kafka.topic(2), (("a=b", b"c"), (" 5%41", None), ("d:base64", b"e"))
+    with console(kafka.bootstrap, {"mask.*": rules} if rules else {}) as visitor:
+        path = f"/topics/{topic}/messages"
+        for partition in (0, 1):
+            with_cluster(kafka.bootstrap, partial(_write, topic, partition, key, headers))
+            page = visitor.get(f"{path}/{partition}/0/edit").html
+            fields = re.findall(r'(?s)<textarea name="(\w+)".*?>\n(.*?)</textarea>', page)
+            fields += re.findall(r'(?s)<select name="(\w+)">.*?value="(\w+)" selected', page)
+            fields += re.findall(r'name="(partition)"[^>]* value="(\d+)"', page)
+            visitor.post(f"{path}/new", **{name: html.unescape(text) for name, text in fields})
+    found = sorted((each.partition, each.key, each.headers) for each in kafka.read(topic))
+    assert found == [(partition, key, headers) for partition in (0, 0, 1, 1)]
+
+
+async def _write(topic: str, partition: int, key: bytes, headers: Sequence[Header], cluster: Cluster) -> None:
+    await write_record(
+        await Leaders.of(cluster, topic), key=key, value=b"{}", headers=headers, partition=partition
+    )

@@ -70,9 +70,13 @@ async def _respond(console: Console, page: Page, request: Request) -> Response:
     try:
         if is_change and console.config.is_read_only:
             raise HttpError(HTTPStatus.FORBIDDEN, Text("This console is read-only."))
+        if is_change:
+            visit.check_not_audit_topic(request.parts.get("topic"))
         response = await page.handler(visit)
     except (HttpError, KafkaError, NotFound, Refused) as error:
         refusal = error if isinstance(error, HttpError) else _refusal(error)
+        if visit.audited is None and is_change and refusal.status == HTTPStatus.FORBIDDEN:
+            visit.audited = "change.refused", {"path": request.raw_path}
         if visit.audited is not None:
             action, details = visit.audited
             with suppress(HttpError):  # it is logged

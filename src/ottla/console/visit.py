@@ -115,6 +115,11 @@ class Visit:
         await self.console.audit.write(self.user_name or "ANONYMOUS", self.request.address, action, details)
         self.audited = action, details
 
+    def check_not_audit_topic(self, topic: str | None) -> None:
+        """Users can share the login that writes the trail, so ACLs can't protect it. Raises HttpError."""
+        if topic and topic == self.config.audit_topic:
+            raise HttpError(HTTPStatus.FORBIDDEN, Text("The audit trail can't be changed in the console."))
+
     def render(self, template: str, /, **values: object) -> Response:
         return self.console.render(
             self.request.headers, self.here(), template, HTTPStatus.OK, {"visit": self, **values}

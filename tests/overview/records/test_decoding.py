@@ -94,6 +94,8 @@ def test_a_registry_that_is_away_is_named_as_the_reason() -> None:
     [
         (stored(b'{"n":"M\\u00fcller"}'), {"text": "MÜLLER"}, True),
         (stored(admission(name="Müller").decode().encode("latin-1")), {"text": "müller"}, True),
+        (stored("Müller".encode("latin-1")), {"text": "müller"}, True),
+        (stored(b"MSH|^~\\&|A\rPID|||1||M\xfcller\rno segment"), {"text": "müller"}, True),
         (stored(b'{"bed":7}'), {"value": '"bed": 7'}, True),
         (stored(b"a", key=b"Ana"), {"text": "ana"}, True),
         (stored(b"a", key=b"Ana"), {"value": "ana"}, False),
@@ -125,6 +127,9 @@ def with_secret(secret: str) -> list[RawRecord]:
         json.dumps([secret]),
         "[" * 5000 + nested + "]" * 5000,
         secret,
+        json.dumps({"text": {"div": f"<div><b>{secret}</b></div>"}}),
+        json.dumps({"line": f"PID|1||7||{secret}"}),
+        json.dumps({"log": f"{{name: {secret}}}"}),
     ]
     return [
         *(stored(each.encode()) for each in values),
@@ -140,6 +145,10 @@ def with_secret(secret: str) -> list[RawRecord]:
         stored(hl7_json(secret)),
         stored(hl7_json(f"\\H\\{secret}")),
         stored(None, key=nested.encode()),
+        stored(None, key=f"Struct{{name={secret}}}".encode()),
+        stored(None, **{"__streams.errors.message": secret.encode()}),
+        stored(None, **{"__streams.errors.stacktrace": secret.encode()}),
+        stored(None, **{"kafka_dlt-exception-message": secret.encode()}),
         stored(None, key=registered(AVRO, secret)),
         stored(None, SSN=secret.encode(), name=secret.encode(), context=nested.encode()),
         stored(None, **{"__connect.errors.exception.message": secret.encode()}),
@@ -202,3 +211,33 @@ def test_any_bytes_are_shown_without_control_characters(data: bytes, prefix: byt
         assert not {"\x1b", "\r", "\0"} & set(one_line(shown.value, 50) + in_full(shown.value, 50)[0])
         json.loads(json_line("t", shown))
         finds(decoder, record, text="a")
+
+
+def test_the_last_header_with_a_schema_id_counts() -> None:
+    old, new = registered(PROTOBUF, "May"), registered(AVRO, "May")
+    record = stored(new[5:])._replace(headers=((VALUE_HEADER, old[:5]), (VALUE_HEADER, new[:5])))
+    assert finds(Decoder(Schemas(REGISTRY)), record, value='"birth_date": "may"')
+
+
+@pytest.mark.parametrize("schema", [None, AVRO, PROTOBUF, JSON_SCHEMA], ids=lambda each: each and each.kind)
+@pytest.mark.parametrize("rules", ["", "name", "birth_date", "key", "value"])
+def test_a_search_in_many_records_finds_the_same_as_in_each(schema: Schema | None, rules: str) -> None:
+    def value(text: str) -> bytes:
+        return registered(schema, text) if schema else json.dumps({"birth_date": text}).encode()
+
+    decoder, usual = masking(rules) if rules else Decoder(Schemas(REGISTRY)), stored(value("May"), key=b"k")
+    odd = [
+        stored(value("1980-02")),
+        stored(value("1980") + b"\2"),
+        stored(value("1980")[:-1]),
+        stored(None, key=b"1980"),
+        stored(None, key=(1980).to_bytes(4)),
+        stored(None, key=b'{"name": 1980}'),
+        stored(None, trace=b"1980"),
+        stored(b"1980"),
+    ]
+    for search in (Search("1980"), Search(key="1980"), Search(value="1980"), Search("birth_date")):
+        for record in odd:
+            records = [usual, usual, record, usual, usual]
+            together, singly = Matcher(search, decoder), Matcher(search, decoder)
+            assert together.matching(records) == [each for each in records if singly.matching([each])]

@@ -30,18 +30,17 @@ def kafka() -> Iterator[Kafka]:
         yield running
 
 
-@pytest.mark.parametrize(
-    ("kind", "rate_min"), [("JSON", 100_000), ("Avro", 100_000), ("Protobuf", 100_000), ("masked", 40_000)]
-)
-def test_a_search_reads_enough_records_per_second_of_cpu(kafka: Kafka, kind: str, rate_min: int) -> None:
+@pytest.mark.parametrize("text", ["p0815", "0815"])
+@pytest.mark.parametrize("kind", ["JSON", "Avro", "Protobuf", "masked"])
+def test_a_search_reads_enough_records_per_second_of_cpu(kafka: Kafka, kind: str, text: str) -> None:
     schema = {"Avro": AVRO, "Protobuf": PROTOBUF}.get(kind)
     topic, value = kafka.topic(6), registered(schema, "1980-02-03") if schema else _JSON
     write(kafka.bootstrap, topic, ((number % 6, value) for number in range(_COUNT)))
     decoder, began_s = masking() if kind == "masked" else Decoder(Schemas(REGISTRY)), time.process_time()
-    assert read_all(kafka.bootstrap, topic, Search("p0815"), decoder=decoder) == ([], [])
+    assert read_all(kafka.bootstrap, topic, Search(text), decoder=decoder) == ([], [])
     rate = _COUNT / (time.process_time() - began_s)
-    print(f"{kind}: {rate:,.0f} records per second of CPU")  # noqa: T201
-    assert rate >= rate_min
+    print(f"{kind}, {text}: {rate:,.0f} records per second of CPU")  # noqa: T201
+    assert rate >= (50_000 if (kind, text) == ("Avro", "0815") else 100_000)  # fastavro takes most of it
 
 
 @pytest.mark.parametrize("compression", ["none", "zstd"])

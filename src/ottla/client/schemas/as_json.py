@@ -67,9 +67,20 @@ def from_json(schema: Schema, text: bytes) -> bytes:
 
 def read_message(schema: Schema, content: bytes) -> Any:
     """Return the Protobuf message after a schema's id. Raises ValueError."""
-    path, size = read_indexes(content)
+    return read_messages(schema, [content])[0]
+
+
+def read_messages(schema: Schema, contents: list[bytes]) -> list[Any]:
+    """Like `read_message`, and faster for neighbours of the same type."""
+    messages, indexes = [], None
     try:
-        return GetMessageClass(message_at(parsed(schema).model.descriptor, path)).FromString(content[size:])
+        for content in contents:
+            if indexes is None or not content.startswith(indexes):
+                path, size = read_indexes(content)
+                indexes = content[:size]
+                parse = GetMessageClass(message_at(parsed(schema).model.descriptor, path)).FromString
+            messages.append(parse(content[size:]))
+        return messages
     except DecodeError:
         raise InvalidData("it is not valid Protobuf for its schema") from None
 

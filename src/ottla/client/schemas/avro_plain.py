@@ -1,5 +1,6 @@
 """Avro data without a Python type, in the shape of Avro's JSON: a union's value is `{"string": "a"}`."""
 
+import secrets
 from collections.abc import Callable
 from functools import lru_cache
 from io import BytesIO
@@ -36,7 +37,10 @@ class PlainAvro:
     def __init__(self, root: Type, is_labelled: Callable[[Type], bool] = lambda union: True) -> None:
         """The values of unions that are not `is_labelled` have no dictionary around them."""
         self._is_labelled, self._defined, self._numbers = is_labelled, set[str](), count()
-        self._schema = parse_schema(self._holder("value", root))
+        holder = self._holder("value", root)
+        self._schema = parse_schema(holder)
+        end = {"name": "end", "type": {"type": "fixed", "name": "ottla.End", "size": 8}}
+        self._array = parse_schema({"type": "array", "items": holder | {"fields": [*holder["fields"], end]}})
         self._is_bytes = root.kind == "bytes"
         self._root, self._needs_check = root, needs_check(root)
 
@@ -54,6 +58,24 @@ class PlainAvro:
         except Exception as error:  # noqa: BLE001  # fastavro raises many kinds, and quotes the data
             raise InvalidData(f"it is not valid Avro for its schema: {type(error).__name__}") from None
         return read["value"]
+
+    def decode_all(self, contents: list[bytes]) -> list[Any]:
+        """Decode values as one array, which is faster. Raises InvalidData.
+
+        Random bytes follow each value, so that one with a wrong length can't shift the others unnoticed.
+        """
+        if self._needs_check or self._is_bytes or not contents:
+            return list(map(self.decode, contents))
+        schemaless_writer(length := BytesIO(), "long", len(contents))
+        end = secrets.token_bytes(8)
+        stream = BytesIO(length.getvalue() + end.join([*contents, b"\0"]))
+        try:
+            read: Any = schemaless_reader(stream, self._array, None)
+        except Exception:  # noqa: BLE001  # as in `decode`
+            read = []
+        if [each["end"] for each in read] != [end] * len(contents):
+            return list(map(self.decode, contents))
+        return [each["value"] for each in read]
 
     def encode(self, datum: Any) -> bytes:
         """Fastavro converts what it can, so the caller checks the types. Raises InvalidData."""

@@ -24,7 +24,7 @@ _ACTIONS: Final = {
 
 async def all_connectors(visit: Visit) -> list[Connector]:
     """Raises HttpError."""
-    hides_content = any(key.startswith("mask.") for key in visit.config.properties)
+    hides_content = bool(visit.config.masks)
     return await fetch_connectors(await _connect(visit, Operation.DESCRIBE), hides_content=hides_content)
 
 
@@ -61,6 +61,7 @@ async def show_connector(visit: Visit) -> Response:
 
 
 async def create_connector(visit: Visit) -> Response:
+    _check_no_masks(visit)
     name, config, connect = visit.form["name"].strip(), _config(visit.form["config"]), await _connect(visit)
     await visit.audit("connector.create", connector=name, keys=sorted(config))
     await connect.call("POST", "connectors", body={"name": name, "config": config})
@@ -69,6 +70,7 @@ async def create_connector(visit: Visit) -> Response:
 
 async def configure_connector(visit: Visit) -> Response:
     """Send only what the user has changed (KIP-477). Secrets and the changes of others thus stay."""
+    _check_no_masks(visit)
     name, connect = visit.parts["name"], await _connect(visit)
     old, new = _config(visit.form["shown"]), _config(visit.form["config"])
     changes = {key: new.get(key) for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
@@ -110,6 +112,16 @@ async def _connect(visit: Visit, operation: Operation = Operation.ALTER) -> Rest
         raise HttpError(HTTPStatus.NOT_FOUND, Text("The console does not know the address of Kafka Connect."))
     await visit.request.user.require(operation, None)
     return connect
+
+
+def _check_no_masks(visit: Visit) -> None:
+    """No check of a configuration would do: a connector can also read a file or a table that a sink wrote."""
+    if visit.config.masks:
+        text = Text(
+            "This console masks fields, and a connector could copy them. "
+            "Create and change connectors in a console without masks, or with the REST interface of Connect."
+        )
+        raise HttpError(HTTPStatus.FORBIDDEN, text)
 
 
 def _config(text: str) -> dict[str, object]:

@@ -100,18 +100,19 @@ async def show_message(visit: Visit) -> Response:
         topic=topic,
         record=await shown(visit, found.record),
         transaction=found.transaction,
-        mask=visit.config.masks.of(topic),
+        mask=_decoder(visit).of(found.record).mask,
         contents=contents,
     )
 
 
 async def download_message(visit: Visit) -> Response:
     """Return the record as JSON, or with `bytes` the stored value."""
-    record = await shown(visit, (await audited_record(visit, "messages.export")).record)
+    stored = (await audited_record(visit, "messages.export")).record
+    record = await shown(visit, stored)
     name, topic = f"{visit.parts['topic']}-{record.partition}-{record.offset}", visit.parts["topic"]
     if "bytes" not in visit.query:
         return _file(f"{name}.json", json_line(topic, record))
-    check_not_masked(visit)
+    check_not_masked(visit, stored)
     return _file(f"{name}.bin", (record.value and record.value.data) or b"")
 
 
@@ -129,15 +130,16 @@ async def shown(visit: Visit, record: RawRecord) -> Shown:
     return await asyncio.to_thread(_decoder(visit).show, record)
 
 
-def check_not_masked(visit: Visit) -> None:
+def check_not_masked(visit: Visit, record: RawRecord) -> None:
     """Stored bytes never leave a masked topic. Even a copy within it would reveal their size."""
-    if visit.config.masks.of(visit.parts["topic"]):
+    if _decoder(visit).of(record).mask:
         text = Text("This topic has masked fields, so its stored bytes can't be copied or downloaded.")
         raise HttpError(HTTPStatus.FORBIDDEN, text)
 
 
 def _decoder(visit: Visit) -> Decoder:
-    return Decoder(visit.watcher.services.record_schemas, visit.config.masks.of(visit.parts["topic"]))
+    masks = visit.config.masks
+    return Decoder(visit.watcher.services.record_schemas, masks.of(visit.parts["topic"]), masks)
 
 
 async def _read(visit: Visit, action: str, limit: int, *, is_live: bool) -> Reading:

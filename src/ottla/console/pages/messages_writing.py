@@ -7,10 +7,10 @@ from typing import Final
 
 from ottla.console.pages.messages import audited_record, check_not_masked, shown
 from ottla.console.visit import Page, Visit
-from ottla.overview.records.drafts import Draft, draft_of, encode, header_lines, parse_headers
+from ottla.overview.records.drafts import Draft, draft_of, encode, header_lines, key_draft, parse_headers
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.masking import MASK
-from ottla.overview.records.single import write_record
+from ottla.overview.records.single import has_usual_partition, write_record
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
@@ -26,8 +26,11 @@ async def new_message(visit: Visit) -> Response:
 
 async def edit_message(visit: Visit) -> Response:
     """The form has only what the page of the message shows."""
-    record = await shown(visit, (await audited_record(visit, "messages.read")).record)
-    return _form(visit, draft_of(record.key), draft_of(record.value), header_lines(record))
+    stored = (await audited_record(visit, "messages.read")).record
+    record, leaders = await shown(visit, stored), await Leaders.of(visit.cluster, stored.topic)
+    key = key_draft(record.key)
+    partition = None if MASK in key.text or has_usual_partition(leaders, stored) else stored.partition
+    return _form(visit, key, draft_of(record.value), header_lines(record), partition=partition)
 
 
 async def produce(visit: Visit) -> Response:
@@ -44,7 +47,7 @@ async def produce(visit: Visit) -> Response:
     await visit.audit("messages.produce", topic=topic, tombstone=value is None)
     place = await write_record(
         await Leaders.of(visit.cluster, topic),
-        key=key or None,
+        key=key if key or drafts[0].format == "base64" else None,
         value=value,
         headers=headers,
         partition=None if number < 0 else number,
@@ -56,7 +59,8 @@ async def copy_message(visit: Visit) -> Response:
     """Write the same key, value and headers. In its own topic, the copy has the same partition."""
     target = visit.form["to"].strip()
     record = (await audited_record(visit, "messages.copy", to=target)).record
-    check_not_masked(visit)
+    check_not_masked(visit, record)
+    visit.check_not_audit_topic(target)
     place = await write_record(
         await Leaders.of(visit.cluster, target),
         key=record.key,
@@ -86,7 +90,7 @@ async def _first_draft(visit: Visit, part: str) -> Draft:
     return Draft()
 
 
-def _form(visit: Visit, key: Draft, value: Draft, headers: str) -> Response:
+def _form(visit: Visit, key: Draft, value: Draft, headers: str, partition: int | None = None) -> Response:
     topic = visit.parts["topic"]
     return visit.render(
         "message_form.html",
@@ -94,6 +98,7 @@ def _form(visit: Visit, key: Draft, value: Draft, headers: str) -> Response:
         key=key,
         value=value,
         headers=headers,
+        partition=partition,
         has_registry=bool(visit.watcher.services.schemas.urls),
         is_masked=MASK in key.text + value.text + headers and visit.config.masks.of(topic) is not None,
     )

@@ -12,12 +12,12 @@ from ottla.web.errors import HttpError
 
 HIDDEN: Final = "[hidden]"
 _SECRET_KEY: Final = re.compile(
-    r"password|passwd|passphrase|secret|token|credential|jaas|user\.info|header|authorization"
+    r"password|passwd|passphrase|pwd|\bpass$|ssl\.key$|secret|token|credential|jaas|user\.info|header|authorization"
     r"|(?:private|api|access|account|keystore)[._-]?key|keyfile",
     re.IGNORECASE,
 )
 _SECRET_VALUE: Final = re.compile(
-    r"://[^/@\s]*:[^@\s]*@|(?:password|pwd|secret|token|key|sig)=", re.IGNORECASE
+    r"://[^/@\s]*:[^@\s]*@|jdbc:oracle:\w+:[^@\s]+@|(?:password|pwd|secret|token|key|sig)=", re.IGNORECASE
 )
 _EXCEPTION: Final = re.compile(r"^(?:Caused by: )?(?:\w+\.)+\w*(?:Exception|Error)\b", re.MULTILINE)
 

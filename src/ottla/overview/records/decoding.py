@@ -6,6 +6,7 @@ no sizes, and no errors that depend on the content.
 
 import json as standard_json
 import re
+from functools import lru_cache
 from typing import Any, Final, Literal, NamedTuple
 
 from msgspec import MsgspecError, Raw, json
@@ -13,8 +14,8 @@ from msgspec import MsgspecError, Raw, json
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, split_id
 from ottla.client.serde import RegistryError
-from ottla.overview.records.masking import MASK, Mask, Unmaskable
-from ottla.overview.records.registered import NoSchema, Schemas, tree_of
+from ottla.overview.records.masking import MASK, ORIGIN_HEADERS, Mask, Masks, Unmaskable
+from ottla.overview.records.registered import NoSchema, Schemas, digits_of, tree_of, trees_of
 from ottla.overview.text import Text
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import Message
@@ -28,6 +29,9 @@ _ID_MAX: Final = 2**24
 """Binary data that begins with a zero rarely looks like a lower id."""
 _PARSED_BYTES_MAX: Final = 2**20
 """Larger HL7 is not parsed to find its character set."""
+_JOINED_BYTES_MAX: Final = 2**20
+_PLAIN_KEYS: Final = re.compile(rb"[\w\n .:@/+=#,-]*").fullmatch
+"""Keys with other characters can have fields or a schema."""
 _check_json: Final = json.Decoder(Raw).decode
 
 
@@ -76,13 +80,26 @@ _UNMASKABLE: Final = _MASKED._replace(
 class Decoder:
     """Decodes the records of one topic. Its calls can block while they wait for the registry."""
 
-    def __init__(self, schemas: Schemas, mask: Mask | None = None) -> None:
-        self._schemas, self.mask = schemas, mask
+    def __init__(self, schemas: Schemas, mask: Mask | None = None, masks: Masks | None = None) -> None:
+        """`mask` has the rules of the topic. `masks` has those for dead letters from other topics."""
+        self._schemas, self.mask, self._masks = schemas, mask, masks
         self._fields = mask if mask is not None and mask.has_fields else None
+        self._with_origins = lru_cache(100)(self._new_with_origins)
+
+    def of(self, record: RawRecord) -> "Decoder":
+        """Return the decoder for a record. A dead letter also has the rules of its original topic."""
+        if not (record.headers and self._masks):
+            return self
+        origins = [data.decode("latin-1") for name, data in record.headers if name in ORIGIN_HEADERS and data]
+        return self._with_origins(record.topic, *origins) if origins else self
+
+    def _new_with_origins(self, *topics: str) -> "Decoder":
+        return Decoder(self._schemas, self._masks.of(*topics) if self._masks else None)
 
     def show(self, record: RawRecord) -> Shown:
-        size = None if self.mask else len(record.key or b"") + len(record.value or b"")
-        key, value, headers = self.key(record), self.value(record), self.headers(record)
+        own = self.of(record)
+        size = None if own.mask else len(record.key or b"") + len(record.value or b"")
+        key, value, headers = own.key(record), own.value(record), own.headers(record)
         return Shown(record.partition, record.offset, record.timestamp, key, value, headers, size)
 
     def key(self, record: RawRecord) -> Content | None:
@@ -102,7 +119,38 @@ class Decoder:
         )
 
     def headers(self, record: RawRecord) -> tuple[tuple[str, Content | None], ...]:
-        return tuple((name, self._header(name, data)) for name, data in record.headers)
+        return tuple((name, self.header(name, data)) for name, data in record.headers)
+
+    def joined_keys(self, records: list[RawRecord]) -> str | None:
+        """Return a text with all that the keys show, or None if they must be decoded one by one."""
+        if self.mask and self.mask.hides_key:
+            return ""
+        data = b"\n".join([each.key for each in records if each.key])
+        is_plain = _PLAIN_KEYS(data) and b"MSH" not in data and not _has_header(records, KEY_HEADER)
+        return data.decode() if is_plain else None
+
+    def joined_values(self, records: list[RawRecord], *, needs_only_digits: bool) -> str | None:
+        """Like `joined_keys`. Decoding values of one format together takes less than half of the time."""
+        mask, values = self._fields, [each.value for each in records if each.value is not None]
+        if not values or (self.mask and self.mask.hides_value):
+            return ""
+        if sum(map(len, values)) > _JOINED_BYTES_MAX or _has_header(records, VALUE_HEADER):
+            return None
+        id_, start = split_id(values[0])
+        try:
+            if not isinstance(id_, int) or _plausible(id_) is None:
+                return mask.in_objects(values) if mask else None
+            if len({each[:start] for each in values}) > 1:
+                return None
+            schema, contents = self._schemas.find(id_), [each[start:] for each in values]
+            if schema.kind == "JSON":
+                return mask.in_objects(contents) if mask else None
+            if schema.kind == "PROTOBUF":
+                return digits_of(schema, contents) if needs_only_digits and not mask else None
+            trees = trees_of(schema, contents)
+            return mask.in_tree(trees) if mask else _to_json(trees)
+        except (Unmaskable, NoSchema, ValueError, RecursionError, RegistryError):
+            return None  # decoding each value gives the reason
 
     def schema_text(self, prefix: bytes) -> str | None:
         """Return the texts that decoding can add to data with this id, or None if they are not known."""
@@ -116,7 +164,7 @@ class Decoder:
         has_base64 = schema.kind == "PROTOBUF" and re.search("(?i)bytes|protobuf.any", text)
         return None if has_base64 else "" if schema.kind == "JSON" else text
 
-    def _header(self, name: str, data: bytes | None) -> Content | None:
+    def header(self, name: str, data: bytes | None) -> Content | None:
         if self.mask and self.mask.hides_header(name):
             return _MASKED
         return None if data is None else self._plain(data, needs_fields=False)
@@ -179,7 +227,7 @@ def _recognize(data: bytes) -> tuple[Format, str]:
                 return "HL7", Message.parse(data).to_text()
         except Hl7Error:
             pass
-        return "HL7", data.decode(errors="replace")
+        return "HL7", as_text(data)
     try:
         text = data.decode()
     except UnicodeError:
@@ -194,12 +242,24 @@ def _recognize(data: bytes) -> tuple[Format, str]:
     return ("binary", "") if _CONTROL(data) else ("text", text)
 
 
+def as_text(data: bytes) -> str:
+    """Decode UTF-8, or else Latin-1, which loses no byte."""
+    try:
+        return data.decode()
+    except UnicodeError:
+        return data.decode("latin-1")
+
+
+def _has_header(records: list[RawRecord], header: str) -> bool:
+    return any(name == header for each in records for name, _ in each.headers)
+
+
 def _plausible(id_: int | str | None) -> int | str | None:
     return None if isinstance(id_, int) and not 0 < id_ < _ID_MAX else id_
 
 
 def _id_in(record: RawRecord, header: str) -> int | str | None:
-    for name, data in record.headers:
+    for name, data in reversed(record.headers):  # the last one counts, as for deserializers
         if name == header:
             return split_id(data or b"")[0]
     return None

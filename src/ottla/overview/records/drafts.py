@@ -1,7 +1,9 @@
 """A record as texts that a person can edit, and the bytes for such texts."""
 
+import re
 from base64 import b64decode, b64encode
 from typing import Final, NamedTuple
+from urllib.parse import quote, unquote
 
 from msgspec import MsgspecError, Raw, json
 
@@ -10,6 +12,7 @@ from ottla.client.serde import RegistryError
 from ottla.overview.records.cursor import Refused
 from ottla.overview.records.decoding import Content, Shown
 from ottla.overview.records.display import in_full, visible
+from ottla.overview.records.masking import MASK
 from ottla.overview.records.registered import Schemas
 from ottla.overview.text import Text
 from ottla.protocol.records.records import Header
@@ -18,6 +21,7 @@ from ottla.schemas.hl7.message import Message
 
 _EDITED_MAX: Final = 2**20
 _BASE64: Final = ":base64"
+_ESCAPED_IN_NAMES: Final = re.compile(r"[%=\0-\x1f]|^\s|\s$|:(?=base64$)").sub
 
 
 class Draft(NamedTuple):
@@ -36,7 +40,7 @@ def draft_of(content: Content | None) -> Draft:
         return Draft("null")
     if max(len(content.text), len(content.data or b"")) > _EDITED_MAX:
         raise Refused(Text("The message is too large to edit here."))
-    if content.is_json or content.format == "HL7":
+    if content.is_json or (content.format == "HL7" and not _has_controls(content)):
         format_ = "schema" if content.schema_id else "json" if content.is_json else "hl7"
         return Draft(
             format_,
@@ -48,12 +52,23 @@ def draft_of(content: Content | None) -> Draft:
     return Draft("text", content.text)
 
 
+def key_draft(key: Content | None) -> Draft:
+    """Return a draft with the very bytes of a key, because they decide its partition and its compaction."""
+    draft = draft_of(key)
+    if key is None or draft.format not in ("json", "hl7", "text"):
+        return draft
+    if key.text and _is_typable(key):
+        return Draft("text", key.text)
+    return draft if MASK in key.text else Draft("base64", b64encode(key.data or key.text.encode()).decode())
+
+
 def header_lines(record: Shown) -> str:
     """Return the text for `parse_headers`. The id of a schema is left out: `encode` writes its own."""
     lines = []
     for name, content in record.headers:
         if name in (KEY_HEADER, VALUE_HEADER):
             continue
+        name = _ESCAPED_IN_NAMES(lambda found: quote(found[0]), name)  # noqa: PLW2901
         if content is None:
             lines.append(name)
         elif _is_typable(content) and "\n" not in content.text:
@@ -64,12 +79,15 @@ def header_lines(record: Shown) -> str:
 
 
 def parse_headers(text: str) -> list[Header]:
-    """Read lines such as `name=text`, `name:base64=AAE=`, or `name` for null. Raises Refused."""
+    """Read lines such as `name=text`, `name:base64=AAE=`, or `name` for null. Raises Refused.
+
+    In a name, `%3D` is `=`, as in a URL.
+    """
     headers: list[Header] = []
     for line in filter(str.strip, text.replace("\r\n", "\n").split("\n")):
         name, equals, value = line.partition("=")
         data = _from_base64(value) if name.endswith(_BASE64) else value.encode()
-        headers.append((name.removesuffix(_BASE64).strip(), data if equals else None))
+        headers.append((unquote(name.removesuffix(_BASE64).strip()), data if equals else None))
     return headers
 
 
@@ -93,6 +111,12 @@ def encode(draft: Draft, schemas: Schemas) -> bytes | None:
     except Hl7Error as error:
         raise Refused(Text("This is not HL7: {reason}", reason=str(error))) from None
     raise Refused(Text("Choose a format."))
+
+
+def _has_controls(content: Content) -> bool:
+    """Return whether the form would change characters other than the ends of lines."""
+    text = content.text.replace("\r", "")
+    return content.data is not None and visible(text) != text
 
 
 def _is_typable(content: Content) -> bool:

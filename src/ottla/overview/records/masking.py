@@ -26,11 +26,18 @@ _HL7_RULE: Final = re.compile(r"([A-Z][A-Z0-9]{2})(?:-([1-9]\d{0,3})(?:\.([1-9]\
 _LIKE_HL7_RULE: Final = re.compile(r"[A-Za-z][A-Za-z0-9]{2}(\[\d*\])?[-.]\d")
 _FIELD_RULE: Final = re.compile(r"[\w@$-]+(\.[\w@$-]+)*")
 _TOPIC_PATTERN: Final = re.compile(r"[A-Za-z0-9._*-]+")
-_NESTED: Final = re.compile(r'\{\s*\\*["\']|MSH[^\w\s]{3}').search
-"""Finds JSON or HL7 in a text."""
+_NESTED: Final = re.compile(
+    r"""\{\s*(\\*["']|[\w.$@-]+\s*[=:])|MSH[^\w\s]{3}|\b[A-Z][A-Z0-9]{2}\|[^|]*\||</[\w:.-]+>|"\s*/>"""
+).search
+"""Finds fields in a text: JSON, `Struct{name=Ana}`, a message or a segment of HL7, or XML."""
 _SWALLOWED_SEGMENT: Final = re.compile(r"\n\s*[A-Z][A-Z0-9]{2}$|MSH$").search
 """Finds the name of a segment at the end of a field. Its fields would have the wrong numbers."""
-_QUOTING_HEADERS: Final = ("__connect.errors.exception.message", "__connect.errors.exception.stacktrace")
+_QUOTING_HEADERS: Final = ("__*.errors*.message", "kafka_*exception-message", "*stacktrace")
+"""The errors in dead letters of Connect, Streams and Spring."""
+ORIGIN_HEADERS: Final = frozenset(
+    {"__connect.errors.topic", "__streams.errors.topic", "kafka_dlt-original-topic"}
+)
+"""The topic that a dead letter comes from."""
 _PARTS_MAX: Final = 500_000
 """Each part of a parsed value takes about 100 bytes."""
 _decode_json: Final = json.Decoder(float_hook=Raw).decode
@@ -97,6 +104,13 @@ class Mask:
         """Return masked JSON. Raises Unmaskable."""
         return self.in_tree(_parsed(data))
 
+    def in_objects(self, values: list[bytes]) -> str:
+        """Return small JSON objects as one masked array. Raises Unmaskable."""
+        try:
+            return self.in_tree(list(map(_decode_json, values)))
+        except (MsgspecError, ValueError, RecursionError):
+            raise Unmaskable from None
+
     def in_tree(self, tree: Any) -> str:
         """Return a parsed value as masked JSON. Raises Unmaskable."""
         for each in tree if type(tree) is list else [tree]:
@@ -120,14 +134,16 @@ class Mask:
             raise Unmaskable from None
 
     def in_text(self, text: str, paths: _Paths | None = None) -> str:
-        """Return a text in which JSON or HL7 is masked. If that fails, the whole text is."""
+        """Return a text in which JSON or HL7 is masked. With fields in another format, the whole text is."""
         if not _NESTED(text):
             return text
         try:
             if text.lstrip().startswith("MSH"):
                 return self.in_hl7(text)
-            return json.encode(self._walk(_parsed(text), self._paths if paths is None else paths)).decode()
-        except (Unmaskable, RecursionError):
+            masked = json.encode(self._walk(_parsed(text), self._paths if paths is None else paths)).decode()
+            is_same = MASK not in masked and masked == json.format(text, indent=-1)
+            return text if is_same else masked  # the spaces in a key matter
+        except (Unmaskable, RecursionError, UnicodeError):
             return MASK
 
     def _walk(self, tree: Any, paths: _Paths) -> Any:
@@ -140,7 +156,7 @@ class Mask:
                 if (below := paths[name]) is None:
                     tree[name] = MASK
                 elif (kind := type(value)) in _CONTAINERS or (
-                    kind is str and ("{" in value or "MSH" in value)
+                    kind is str and ("{" in value or "MSH" in value or "|" in value or "<" in value)
                 ):
                     tree[name] = self._walk(value, below)
             return tree
@@ -177,9 +193,12 @@ class Masks:
                 raise ValueError(f"'{pattern}' is no pattern of topics. Write a name, with * for any text")
             Mask(listed)
 
-    def of(self, topic: str) -> Mask | None:
-        rules = [rule for each, listed in self._rules.items() if fnmatchcase(topic, each) for rule in listed]
-        return Mask(rules) if rules else None
+    def __bool__(self) -> bool:
+        return bool(self._rules)
+
+    def of(self, *topics: str) -> Mask | None:
+        patterns = [each for each in self._rules if any(fnmatchcase(topic, each) for topic in topics)]
+        return Mask(rule for each in patterns for rule in self._rules[each]) if patterns else None
 
 
 def _names(path: str) -> tuple[str, ...]:

@@ -1,5 +1,6 @@
 """Converts between JSON and data with a registered schema. All calls can block."""
 
+import re
 import time
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
@@ -87,6 +88,25 @@ def tree_of(schema: "Schema", content: bytes) -> Any:
         )
     except (json_format.Error, TypeError, RecursionError):
         raise ValueError("it can't be written as JSON") from None
+
+
+def trees_of(schema: "Schema", contents: list[bytes]) -> list[Any]:
+    """Return `tree_of` for each Avro value. Raises ValueError, RegistryError."""
+    return _avro(schema).decode_all(contents)
+
+
+def digits_of(schema: "Schema", contents: list[bytes]) -> str | None:
+    """Return a text with all digits of the JSON of Protobuf values, except for the default value 0.
+
+    Protobuf writes its text format in C, and JSON in Python. Return None for a schema with types whose digits
+    differ in the two. Raises ValueError, RegistryError.
+    """
+    from ottla.client.schemas.as_json import read_messages
+
+    text = " ".join([schema.text, *(each for _, each in schema.dependencies())])
+    if re.search(r"(?i)\b(float|double|bytes|google)\b", text):
+        return None
+    return " ".join([text, *map(str, read_messages(schema, contents))])
 
 
 @lru_cache(1_000)

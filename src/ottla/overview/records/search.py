@@ -1,11 +1,12 @@
 """Finds texts in records as people see them: decoded and masked, and regardless of case."""
 
 import re
+from itertools import groupby
 from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER
-from ottla.overview.records.decoding import Content, Decoder
+from ottla.overview.records.decoding import Content, Decoder, as_text
 from ottla.overview.records.display import unescaped
 from ottla.overview.text import Text
 
@@ -37,6 +38,7 @@ class _Needle:
         self.texts = {text.casefold(), *(_AFTER_NAME.sub(each, text).casefold() for each in ('":', '": '))}
         self.is_word = bool(_LETTER.search(text)) and not _PUNCTUATION.search(text)
         """Whether it can't be a part of a number, a time or the syntax of JSON."""
+        self.is_digits = text != "0" and bool(re.fullmatch("[0-9][0-9 .:/-]*", text))
         self._packed = _packed(text)
 
     def is_in(self, text: str) -> bool:
@@ -46,11 +48,14 @@ class _Needle:
                 return True
         return False
 
+    def is_in_json(self, text: str) -> bool:
+        return self.is_in(text) or ("\\" in text and self.is_in(unescaped(text)))
+
     def may_be_in(self, parts: list[bytes]) -> bool:
         """Return False only if no part has the needle, in any spelling."""
         data = b"\n".join(parts)
         text = data.decode(errors="replace")
-        if self.is_in(text) or ("\\" in text and self.is_in(unescaped(text))):
+        if self.is_in_json(text):
             return True
         has_other_charset = "\ufffd" in text and not all(map(str.isascii, self.texts))
         return has_other_charset or (bool(self._packed) and not self._packed.isdisjoint(parts))
@@ -60,7 +65,9 @@ class Matcher:
     """Applies a search. Its calls can block like those of the decoder."""
 
     def __init__(self, search: Search, decoder: Decoder) -> None:
-        self._search, self._decoder = search, decoder
+        self._search, self._topic_decoder = search, decoder
+        self._decoder = decoder
+        """The one for the records that are being examined."""
         self._text, self._key, self._value = map(_Needle, (search.text, search.key, search.value))
         name, _, text = search.header.partition("=")
         self._header_name, self._header = name.strip().casefold(), _Needle(text)
@@ -73,6 +80,13 @@ class Matcher:
         return [Text("Some messages could not be searched. {reason}", reason=each) for each in self._problems]
 
     def matching(self, records: list[RawRecord]) -> list[RawRecord]:
+        found = []
+        for decoder, run in groupby(records, self._topic_decoder.of):
+            self._decoder = decoder
+            found += self._matching(list(run))
+        return found
+
+    def _matching(self, records: list[RawRecord]) -> list[RawRecord]:
         search, decoder = self._search, self._decoder
         if search.since_ms is not None:
             records = [each for each in records if each.timestamp >= search.since_ms]
@@ -99,7 +113,7 @@ class Matcher:
         The stored bytes of a masked topic are never compared: the time of a search would reveal them.
         """
         if self._decoder.mask is not None or not records:
-            return records
+            return self._decoded_candidates(needle, records, keys=keys, values=values)
         parts = [each.key for each in records if each.key] if keys else []
         parts += [each.value for each in records if each.value] if values else []
         headers = {header for each in records for header in each.headers}
@@ -108,13 +122,38 @@ class Matcher:
             parts += [part for name, data in headers for part in (name.encode(), data or b"")]
         ids |= {each[:5] for each in parts if each[:1] == b"\0"}
         if not all(self._is_stored_as_text(needle, each) for each in ids):
-            return records
+            return self._decoded_candidates(needle, records, keys=keys, values=values)
         if not needle.may_be_in(parts):
             return []
         if len(records) <= _FEW:
             return records
         halves = records[: len(records) // 2], records[len(records) // 2 :]
         return [each for half in halves for each in self._candidates(needle, half, keys=keys, values=values)]
+
+    def _decoded_candidates(
+        self, needle: _Needle, records: list[RawRecord], *, keys: bool, values: bool
+    ) -> list[RawRecord]:
+        """Drop all records if none matches. They are decoded and masked together, which is faster."""
+        decoder = self._decoder
+        if len(records) <= _FEW:
+            return records
+        if values:
+            text = decoder.joined_values(records, needs_only_digits=needle.is_digits)
+            if text is None or needle.is_in_json(text):
+                return records
+        if keys:
+            text = decoder.joined_keys(records)
+            if (
+                any(self._is_in(needle, decoder.key(each)) for each in records)
+                if text is None
+                else needle.is_in(text)
+            ):
+                return records
+        headers = {header for each in records for header in each.headers} if keys and values else ()
+        is_found = any(
+            needle.is_in(each[0]) or self._is_in(needle, decoder.header(*each)) for each in headers
+        )
+        return records if is_found else []
 
     def _is_stored_as_text(self, needle: _Needle, prefix: bytes) -> bool:
         """Return whether data with this schema id can show the needle only in one of its strings."""
@@ -147,12 +186,11 @@ class Matcher:
             self._problems.add(content.problem)
         if content.format == "binary":
             data = content.data or b""
-            return str(content.number) in needle.texts or needle.is_in(data.decode(errors="replace"))
+            texts = {data.decode(errors="replace"), as_text(data)}
+            return str(content.number) in needle.texts or any(map(needle.is_in, texts))
         if content.format == "masked":
             return False
-        return needle.is_in(content.text) or (
-            "\\" in content.text and content.is_json and needle.is_in(unescaped(content.text))
-        )
+        return needle.is_in_json(content.text) if content.is_json else needle.is_in(content.text)
 
 
 def _packed(text: str) -> set[bytes]:

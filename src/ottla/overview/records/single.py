@@ -102,6 +102,11 @@ async def write_record(
     return partition, result.base_offset
 
 
+def has_usual_partition(leaders: Leaders, record: RawRecord) -> bool:
+    """Return False if `write_record` would choose another partition for the key, as after librdkafka."""
+    return record.key is None or _choose_partition(leaders, record.key, 0) == record.partition
+
+
 def _choose_partition(leaders: Leaders, key: bytes | None, now_ms: int) -> int:
     partitions = leaders.topic.partitions
     if key is not None:
