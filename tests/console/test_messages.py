@@ -179,3 +179,10 @@ async def _write(topic: str, partition: int, key: bytes, headers: Sequence[Heade
     await write_record(
         await Leaders.of(cluster, topic), key=key, value=b"{}", headers=headers, partition=partition
     )
+
+
+@pytest.mark.parametrize("topic", ["_schemas", "connect-configs"])
+def test_a_console_with_masks_writes_no_schema_or_connector(masked: tuple[Visitor, str], topic: str) -> None:
+    assert (
+        masked[0].post(f"/topics/{topic}/messages/new", key_format="null", value_format="null").status == 403
+    )

@@ -35,6 +35,7 @@ async def edit_message(visit: Visit) -> Response:
 
 async def produce(visit: Visit) -> Response:
     topic, form, schemas = visit.parts["topic"], visit.form, visit.watcher.services.record_schemas
+    _check_target(visit, topic)
     if visit.config.masks.of(topic) and any(MASK in each for each in form.values()):
         text = Text("Replace each {mask}. Masked values are never copied.", mask=MASK)
         raise HttpError(HTTPStatus.BAD_REQUEST, text)
@@ -60,7 +61,7 @@ async def copy_message(visit: Visit) -> Response:
     target = visit.form["to"].strip()
     record = (await audited_record(visit, "messages.copy", to=target)).record
     check_not_masked(visit, record)
-    visit.check_not_audit_topic(target)
+    _check_target(visit, target)
     place = await write_record(
         await Leaders.of(visit.cluster, target),
         key=record.key,
@@ -69,6 +70,16 @@ async def copy_message(visit: Visit) -> Response:
         partition=record.partition if target == record.topic else None,
     )
     return _written(visit, target, *place)
+
+
+def _check_target(visit: Visit, topic: str) -> None:
+    """A record in `connect-configs` creates a connector, and one in `_schemas` can rename a masked field."""
+    visit.check_not_audit_topic(topic)
+    if visit.config.masks and (topic.startswith("_") or "configs" in topic.lower()):
+        text = Text(
+            "This console masks fields, so it does not write to topics with schemas or configurations."
+        )
+        raise HttpError(HTTPStatus.FORBIDDEN, text)
 
 
 def _written(visit: Visit, topic: str, partition: int, offset: int) -> Response:
