@@ -16,7 +16,7 @@ export PYTHONPATH := src
 # If the environment disables Python's bytecode cache, half of each start would be spent on compilation.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: start test integration coverage check lint types wheel messages docs site bench budgets simulate chaos fuzz
+.PHONY: start test integration coverage check lint types wheel messages docs diagrams site bench budgets simulate chaos fuzz
 .PHONY: screenshots hospital buttons proof oracle peers lock clean
 
 start: $(VENV)/run $(COMPILED)
@@ -59,6 +59,11 @@ messages: $(VENV)/test $(KAFKA)/complete
 # Generate the pages of docs/ that describe the code.
 docs: $(VENV)/test
 	$(RUN) -m tools.docs
+
+# Draw the site's pictures of new or changed `mermaid` blocks. Needs npm and Chromium.
+diagrams: $(VENV)/test
+	mkdir -p build/mermaid && cd build/mermaid && tar xzf "$$(npm pack --silent mermaid@11.12.0)"
+	$(RUN) -m tools.docs.draw build/mermaid/package/dist/mermaid.min.js
 
 # Build the documentation site in site/. `make site ARGS=serve` serves it and updates it on changes.
 site: $(VENV)/test

@@ -50,7 +50,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--docs",
         action="store_true",
-        help="write the tables of the measured sections into docs/ and the README",
+        help="write the tables of the measured sections into docs/",
     )
     parser.add_argument(
         "--again", action="store_true", help="report the last results without measuring again"

@@ -19,11 +19,11 @@ _SPANISH_NUMBERS = str.maketrans(",.", ".,")
 
 
 def update(results: Results) -> None:
-    """Update the measured sections of docs/performance.md, and the READMEs after a complete run."""
+    """Update the measured sections of docs/performance.md, and the home pages after a complete run."""
     _change("docs/performance.md", lambda before: sections(results, before))
     if len(found(results)) == len(HIGHLIGHTS):
-        _change("README.md", lambda _: english(results))
-        _change("README.es.md", lambda _: spanish(results))
+        _change("docs/index.md", lambda _: english(results))
+        _change("docs/index.es.md", lambda _: spanish(results))
 
 
 def _change(name: str, change: Callable[[str], str]) -> None:

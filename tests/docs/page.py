@@ -1,13 +1,15 @@
 """Parse a documentation page into its code blocks: commands, programs and expected output.
 
 `sh` blocks are commands, `python` blocks are programs, blocks without a language are the expected output, and
-`console` blocks have both commands and output. Other blocks, such as `yaml`, are not run. A comment on the
-line above a block changes how it is run:
+`console` blocks have both commands and output. Other blocks, such as `yaml`, `shell` for commands with
+placeholders and `py` for signatures, are not run. A comment on the line above a block changes how
+it is run:
 
 <!-- stays open -->   keeps running; the next commands run in another terminal
 <!-- saved as NAME -->   written to this file; later commands use it
 <!-- needs docker -->   skipped without a Docker engine
 <!-- takes long -->   skipped by the tests
+<!-- stays open, takes long -->   both
 <!-- part of a program -->   not run as it is: a test completes the program
 """
 

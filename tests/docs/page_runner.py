@@ -33,7 +33,7 @@ class PageRunner:
         """
         text = self._adapt(block.text)
         if block.language == "sh":
-            self._type(text, stays_open=block.note == "stays open")
+            self._type(text, stays_open=block.note.startswith("stays open"))
         elif block.note.startswith(_SAVED_AS):
             (self._directory / block.note.removeprefix(_SAVED_AS)).write_text(text, encoding="utf-8")
         elif block.language == "python":

@@ -101,8 +101,8 @@ def composed(tmp_path: Path) -> Iterator[Path]:
 
 
 @pytest.mark.needs("docker-compose")
-def test_the_compose_commands_of_the_readme_start_six_healthy_services(composed: Path) -> None:
-    run_docker_blocks(blocks(ROOT / "README.md"), PageRunner(composed, timeout_s=600))
+def test_the_compose_commands_start_six_healthy_services(composed: Path) -> None:
+    run_docker_blocks(blocks(ROOT / "docs/starting.md"), PageRunner(composed, timeout_s=600))
     wait_until(lambda: run("docker-compose", "ps", within=composed).count("(healthy)"), equals=6)
 
 

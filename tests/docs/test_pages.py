@@ -32,6 +32,9 @@ RUN_PAGES = [
 ]
 TRANSLATED = {
     "README.md": "README.es.md",
+    "docs/index.md": "docs/index.es.md",
+    "docs/guide.md": "docs/guide.es.md",
+    "docs/starting.md": "docs/starting.es.md",
     "docs/tutorial.md": "docs/tutorial.es.md",
     "docs/python-tutorial.md": "docs/python-tutorial.es.md",
     "docs/streams-tutorial.md": "docs/streams-tutorial.es.md",
@@ -44,6 +47,8 @@ TRANSLATED = {
     "docs/watching.md": "docs/watching.es.md",
 }
 RUN_BY_OTHER_TESTS = {
+    "docs/guide.md",
+    "docs/starting.md",
     "docs/connectors-tutorial.md",
     "docs/testing.md",
     "docs/image.md",
@@ -53,8 +58,8 @@ RUN_BY_OTHER_TESTS = {
 """Other files of this folder, and test_securing.py, run them."""
 WITH_FRAGMENTS = {"docs/python-reference.md", "docs/streams-reference.md", "docs/connect-reference.md"}
 """Their examples are lines from docstrings, not programs."""
-LANGUAGES_NOT_RUN = {"", "mermaid", "properties", "toml", "yaml"}
-SKIPPED_NOTES = {"needs docker", "takes long"}
+LANGUAGES_NOT_RUN = {"", "ini", "json", "mermaid", "properties", "py", "shell", "text", "toml", "yaml"}
+SKIPPED_NOTES = {"needs docker", "takes long", "stays open, takes long"}
 """Blocks that other tests run, or none."""
 
 
@@ -132,3 +137,10 @@ def test_a_translated_page_has_the_same_blocks(page: str) -> None:
         return [block._replace(line=0) for block in blocks(ROOT / name) if block.language in RUN_LANGUAGES]
 
     assert commands(TRANSLATED[page]) == commands(page)
+
+
+def test_the_docker_commands_of_the_readme_are_those_of_a_tested_page() -> None:
+    def with_docker(name: str) -> set[str]:
+        return {block.text for block in blocks(ROOT / name) if block.note == "needs docker"}
+
+    assert set() < with_docker("README.md") <= with_docker("docs/starting.md")

@@ -64,7 +64,7 @@ def describe_class(
         yield f"A subclass of {listed(base.__name__ for base in class_.__bases__)}.\n"
     initialize = (members or vars(class_)).get("__init__") if has_constructor else None
     if inspect.isfunction(initialize) and not issubclass(class_, Exception) and not is_dataclass(class_):
-        yield f"```\n{_signature(class_.__name__, initialize)}\n```\n"
+        yield f"```py\n{_signature(class_.__name__, initialize)}\n```\n"
     yield _markdown(inspect.getdoc(class_) or "")
     if initialize is not None and (text := initialize.__doc__):
         yield _markdown(inspect.cleandoc(text))
@@ -89,7 +89,7 @@ def describe_function(name: str, member: Any, heading: str) -> Iterator[str]:
     yield f"{heading} {name}\n"
     if callable(member):
         signatures = [_signature(name.rpartition(".")[2], each) for each in get_overloads(member) or [member]]
-        yield "\n".join(["```", *signatures, "```\n"])
+        yield "\n".join(["```py", *signatures, "```\n"])
     yield _markdown(text)
 
 

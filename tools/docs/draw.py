@@ -1,0 +1,38 @@
+"""`python -m tools.docs.draw mermaid.min.js`: draw the missing pictures of diagrams, and delete unused ones."""
+
+import re
+import shutil
+import sys
+
+from playwright.sync_api import sync_playwright
+
+from tools.docs.diagrams import PICTURES, sources
+
+_DRAW = """async ([id, source]) => {
+  const flowchart = {htmlLabels: false, nodeSpacing: 24, rankSpacing: 36, padding: 10};
+  mermaid.initialize({htmlLabels: false, flowchart, fontFamily: "sans-serif", themeVariables: {fontSize: "14px"}});
+  return (await mermaid.render(id, source)).svg;
+}"""
+
+
+def _without_styles(svg: str) -> str:
+    """Remove Mermaid's colours, because the site has its own. Also remove data that draws nothing."""
+    svg = re.sub(r'<style>.*?</style>| data-[a-z-]+="[^"]*"| style=";*"', "", svg, flags=re.DOTALL)
+    return re.sub(r"(\.\d\d)\d+", r"\1", svg) + "\n"
+
+
+def main(script: str) -> None:
+    diagrams = sources()
+    for unused in set(PICTURES.iterdir()) - diagrams.keys():
+        unused.unlink()
+    with sync_playwright() as playwright:
+        page = playwright.chromium.launch(executable_path=shutil.which("chromium")).new_page()
+        page.add_script_tag(path=script)
+        for picture, source in diagrams.items():
+            if not picture.exists():
+                svg = page.evaluate(_DRAW, [picture.stem, source])
+                picture.write_text(_without_styles(svg), encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])
