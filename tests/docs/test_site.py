@@ -1,24 +1,103 @@
-"""The documentation site builds without broken links."""
+"""The documentation site builds without broken links, has both languages, and needs no other site."""
 
 import os
 import shutil
 import subprocess
 import sys
+import tomllib
+from collections.abc import Iterator
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from threading import Thread
+from typing import Any
+
+import pytest
+from playwright.sync_api import Page, expect
 
 from tests.support.paths import ROOT
+from tests.system.console.browser import WIDTHS, chromium, new_page
+from tools.docs.diagrams import PICTURES, sources
+
+PROJECT = tomllib.loads((ROOT / "zensical.toml").read_text(encoding="utf-8"))["project"]
 
 
-def test_the_site_builds_without_warnings(tmp_path: Path) -> None:
-    shutil.copytree(ROOT / "docs", tmp_path / "docs")
-    shutil.copy(ROOT / "zensical.toml", tmp_path)
+@pytest.fixture(scope="module")
+def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    directory = tmp_path_factory.mktemp("site")
+    for folder in ("docs", PROJECT["theme"]["custom_dir"]):
+        shutil.copytree(ROOT / folder, directory / folder)
+    shutil.copy(ROOT / "zensical.toml", directory)
     completed = subprocess.run(
         [Path(sys.executable).with_name("zensical"), "build", "--strict"],
-        cwd=tmp_path,
+        cwd=directory,
         env={**os.environ, "PYTHONPATH": str(ROOT)},
         capture_output=True,
         text=True,
         timeout=120,
     )
     assert completed.returncode == 0, completed.stdout + completed.stderr
-    assert (tmp_path / "site/tutorial/index.html").exists()
+    return directory / "site"
+
+
+@pytest.fixture
+def address(site: Path) -> Iterator[str]:
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=site)) as server:
+        Thread(target=server.serve_forever).start()
+        yield f"http://127.0.0.1:{server.server_port}/"
+        server.shutdown()
+
+
+@pytest.fixture
+def page() -> Iterator[Page]:
+    with chromium() as browser, new_page(browser) as opened:
+        yield opened
+
+
+def pages_of(entry: Any) -> list[str]:
+    if isinstance(entry, str):
+        return [entry]
+    return [name for each in (entry.values() if isinstance(entry, dict) else entry) for name in pages_of(each)]
+
+
+def test_the_site_builds_without_warnings(site: Path) -> None:
+    assert (site / "tutorial/index.html").exists()
+
+
+def test_each_page_is_in_the_navigation_of_its_language() -> None:
+    spanish = [f"{name}.es.md" for section in PROJECT["extra"]["spanish"] for name, _ in section["pages"]]
+    assert sorted(pages_of(PROJECT["nav"]) + spanish) == sorted(each.name for each in ROOT.glob("docs/*.md"))
+
+
+def test_each_diagram_has_its_picture_and_no_picture_is_unused() -> None:
+    assert set(PICTURES.iterdir()) == set(sources()), "Run `make diagrams`."
+
+
+@pytest.mark.proof
+@pytest.mark.needs("chromium")
+def test_each_page_fits_a_phone_and_loads_nothing_from_other_sites(site: Path, address: str, page: Page) -> None:
+    requested: list[str] = []
+    failed: list[str] = []
+    page.context.on("request", lambda request: requested.append(request.url))
+    page.context.on("response", lambda response: failed.extend([response.url] * (response.status >= 400)))
+    page.set_viewport_size({"width": WIDTHS["phone"], "height": 850})
+    for file in site.rglob("*.html"):
+        page.goto(address + str(file.relative_to(site)).removesuffix("index.html"), wait_until="networkidle")
+        assert page.evaluate("document.documentElement.scrollWidth") <= WIDTHS["phone"], page.url
+    assert [url for url in requested if not url.startswith(address)] == []
+    assert failed == []
+
+
+@pytest.mark.proof
+@pytest.mark.needs("chromium")
+def test_the_language_switch_leads_to_the_same_page_or_else_to_the_home_page(address: str, page: Page) -> None:
+    page.goto(f"{address}guide/")
+    page.get_by_role("link", name="Español").click()
+    expect(page).to_have_url(f"{address}guide.es/")
+    expect(page.locator("html")).to_have_attribute("lang", "es")
+    expect(page.get_by_role("link", name="Primeros pasos")).to_be_visible()
+    page.get_by_role("link", name="English").click()
+    expect(page).to_have_url(f"{address}guide/")
+    page.goto(f"{address}apis/")
+    page.get_by_role("link", name="Español").click()
+    expect(page).to_have_url(f"{address}index.es/")

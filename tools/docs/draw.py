@@ -9,8 +9,9 @@ from playwright.sync_api import sync_playwright
 from tools.docs.diagrams import PICTURES, sources
 
 _DRAW = """async ([id, source]) => {
-  const flowchart = {htmlLabels: false, nodeSpacing: 24, rankSpacing: 36, padding: 10};
-  mermaid.initialize({htmlLabels: false, flowchart, fontFamily: "sans-serif", themeVariables: {fontSize: "14px"}});
+  const spacing = {nodeSpacing: 24, rankSpacing: 36, padding: 10, subGraphTitleMargin: {top: 4, bottom: 8}};
+  const font = {fontFamily: "sans-serif", themeVariables: {fontSize: "14px"}};
+  mermaid.initialize({htmlLabels: false, flowchart: {htmlLabels: false, ...spacing}, ...font});
   return (await mermaid.render(id, source)).svg;
 }"""
 
