@@ -14,10 +14,10 @@ from typing import Any
 
 import pytest
 from playwright.sync_api import Page, expect
+from tools.docs.diagrams import PICTURES, sources
 
 from tests.support.paths import ROOT
 from tests.system.console.browser import WIDTHS, chromium, new_page
-from tools.docs.diagrams import PICTURES, sources
 
 PROJECT = tomllib.loads((ROOT / "zensical.toml").read_text(encoding="utf-8"))["project"]
 
@@ -57,7 +57,9 @@ def page() -> Iterator[Page]:
 def pages_of(entry: Any) -> list[str]:
     if isinstance(entry, str):
         return [entry]
-    return [name for each in (entry.values() if isinstance(entry, dict) else entry) for name in pages_of(each)]
+    return [
+        name for each in (entry.values() if isinstance(entry, dict) else entry) for name in pages_of(each)
+    ]
 
 
 def test_the_site_builds_without_warnings(site: Path) -> None:
@@ -75,7 +77,9 @@ def test_each_diagram_has_its_picture_and_no_picture_is_unused() -> None:
 
 @pytest.mark.proof
 @pytest.mark.needs("chromium")
-def test_each_page_fits_a_phone_and_loads_nothing_from_other_sites(site: Path, address: str, page: Page) -> None:
+def test_each_page_fits_a_phone_and_loads_nothing_from_other_sites(
+    site: Path, address: str, page: Page
+) -> None:
     requested: list[str] = []
     failed: list[str] = []
     page.context.on("request", lambda request: requested.append(request.url))
@@ -90,7 +94,9 @@ def test_each_page_fits_a_phone_and_loads_nothing_from_other_sites(site: Path, a
 
 @pytest.mark.proof
 @pytest.mark.needs("chromium")
-def test_the_language_switch_leads_to_the_same_page_or_else_to_the_home_page(address: str, page: Page) -> None:
+def test_the_language_switch_leads_to_the_same_page_or_else_to_the_home_page(
+    address: str, page: Page
+) -> None:
     page.goto(f"{address}guide/")
     page.get_by_role("link", name="Español").click()
     expect(page).to_have_url(f"{address}guide.es/")

@@ -1,4 +1,4 @@
-"""`python -m tools.docs.draw mermaid.min.js`: draw the missing pictures of diagrams, and delete unused ones."""
+"""`python -m tools.docs.draw mermaid.min.js`: draw the missing pictures, and delete unused ones."""
 
 import re
 import shutil
@@ -17,8 +17,9 @@ _DRAW = """async ([id, source]) => {
 
 
 def _without_styles(svg: str) -> str:
-    """Remove Mermaid's colours, because the site has its own. Also remove data that draws nothing."""
+    """Remove Mermaid's styles, because the site has its own. Also remove data that draws nothing."""
     svg = re.sub(r'<style>.*?</style>| data-[a-z-]+="[^"]*"| style=";*"', "", svg, flags=re.DOTALL)
+    svg = svg.replace("max-width:", "--width:", 1)
     return re.sub(r"(\.\d\d)\d+", r"\1", svg) + "\n"
 
 
