@@ -152,3 +152,7 @@ def test_all_links_stay_below_the_base_path(kafka: Kafka) -> None:
 def test_a_misspelt_key_stops_the_start() -> None:
     with pytest.raises(ConfigException, match="no key readonly"):
         ConsoleConfig.of({"readonly": "true"})
+
+
+def test_a_user_without_a_password_is_not_reported_as_deleted(visitor: Visitor) -> None:
+    assert "The user nobody has no password." in visitor.post("/access/delete", name="nobody").text

@@ -130,6 +130,20 @@ def test_prometheus_gets_the_lag_in_records_and_seconds(visitor: Visitor, name: 
     }
 
 
+def test_the_marker_of_a_transaction_is_no_lag_for_alerts(
+    visitor: Visitor, kafka: Kafka, admin: Admin
+) -> None:
+    topic = kafka.topic()
+    with (
+        Producer(bootstrap_servers=kafka.bootstrap, transactional_id=topic) as producer,
+        producer.transaction(),
+    ):
+        producer.send(topic, b"x")
+    admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 1})
+    wait_until(lambda: samples(visitor, topic).get("kafka_topic_partition_current_offset") == 2)
+    wait_until(lambda: samples(visitor, topic).get("kafka_consumergroup_lag") == 0)
+
+
 @pytest.mark.integration
 def test_a_user_who_may_only_describe_sees_the_lag_but_not_its_age_and_changes_nothing() -> None:
     with (

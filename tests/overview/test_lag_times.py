@@ -4,7 +4,9 @@ import asyncio
 
 import pytest
 
+from ottla.client.configs import alter_configs
 from ottla.client.groups import alter_offsets
+from ottla.client.offsets import delete_before
 from ottla.client.producer import Producer
 from ottla.overview import lag_times
 from ottla.overview.groups import fetch_groups
@@ -44,4 +46,31 @@ def test_without_reading_a_record_its_age_follows_from_earlier_ends(monkeypatch:
         assert await behind_ms(cluster, times) == pytest.approx(2_000, abs=500)
 
     monkeypatch.setattr(lag_times, "_READS_MAX", 0)
+    in_a_cluster(check)
+
+
+def test_records_behind_a_marker_at_the_end_of_a_segment_wait() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        await alter_configs(cluster.client, ORDERS.topic, {"segment.ms": "500"}, [])
+        settings = cluster.members.settings("writer")
+        async with Producer(transactional_id="t", **settings) as producer, producer.transaction():
+            await producer.send(ORDERS.topic, b"x")
+        await alter_offsets(cluster.client, "ward", {ORDERS: 1})
+        await asyncio.sleep(1)
+        await cluster.produce(1)
+        await asyncio.sleep(1)
+        assert await behind_ms(cluster, LagTimes()) == pytest.approx(1_000, abs=500)
+
+    in_a_cluster(check, {"transaction.state.log.num.partitions": "1"})
+
+
+def test_a_group_that_retention_has_overtaken_is_behind_by_the_oldest_record() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        await alter_offsets(cluster.client, "ward", {ORDERS: 1})
+        await cluster.produce(5)
+        await delete_before(cluster.client, {ORDERS: 3})
+        await asyncio.sleep(1)
+        assert await behind_ms(cluster, LagTimes()) == pytest.approx(1_500, abs=500)
+        assert (await fetch_groups(cluster.client, "ward")).groups[0].lag == 2
+
     in_a_cluster(check)

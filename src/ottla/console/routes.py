@@ -89,4 +89,9 @@ async def _respond(console: Console, page: Page, request: Request) -> Response:
 
 def _refusal(error: Exception) -> HttpError:
     status = next(status for kind, status in _STATUSES if isinstance(error, kind))
+    if status is HTTPStatus.GATEWAY_TIMEOUT:
+        text = Text(
+            "The brokers did not answer in time. A change may still take effect. {error}", error=str(error)
+        )
+        return HttpError(status, text)
     return HttpError(status, error.args[0] if error.args and isinstance(error.args[0], str) else str(error))

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from ottla.client.cluster import Cluster
@@ -20,6 +21,8 @@ from ottla.protocol.ids import TopicPartition
 OFFSETS_TOPIC: Final = "__consumer_offsets"
 _DELAYS_S: Final = 0.5
 """Time for reading the timestamps of the records that wait. Those of the largest lags are read first."""
+_FETCHES_MAX: Final = 5
+"""For one timestamp. Each fetch passes the markers of transactions up to the end of a segment."""
 
 
 class Progress(NamedTuple):
@@ -32,6 +35,19 @@ class Progress(NamedTuple):
     readers: tuple[Member, ...]
     behind_ms: int | None = None
     """The age of the first record that is not processed yet."""
+    start: int | None = None
+    """The log start offset. It is fetched only if the group is not at the end."""
+
+    @property
+    def first(self) -> int:
+        """The offset of the first record that waits, if there is a lag."""
+        return max(self.committed or 0, self.start or 0)
+
+    def aged(self, written_ms: int | None, now_ms: int) -> "Progress":
+        """Add the result of `time_of_record`. Markers of transactions alone are no lag."""
+        if written_ms is None:
+            return self._replace(lag=0, behind_ms=0)
+        return self._replace(behind_ms=max(0, now_ms - written_ms))
 
 
 class GroupProgress(NamedTuple):
@@ -138,13 +154,14 @@ async def _with_offsets(
     cluster: Cluster, brokers: Brokers, groups: list[CoordinatedGroup]
 ) -> list[GroupProgress]:
     readers = [_readers(cluster.view, group) for group in groups]
-    names: set[TopicPartition] = set()
-    untouched: set[TopicPartition] = set()
-    for group, its in zip(groups, readers, strict=True):
-        names.update(group.positions, its)
-        untouched.update(name for name, owners in its.items() if not owners and name not in group.positions)
-    ends = await known_offsets(cluster, brokers, names, LATEST)
-    starts = await known_offsets(cluster, brokers, untouched, EARLIEST)
+    offsets = [
+        (name, group.positions[name].offset if name in group.positions else 0)
+        for group, its in zip(groups, readers, strict=True)
+        for name in (*group.positions, *its)
+    ]
+    ends = await known_offsets(cluster, brokers, (name for name, _ in offsets), LATEST)
+    behind = (name for name, offset in offsets if offset < ends.get(name, 0))
+    starts = await known_offsets(cluster, brokers, behind, EARLIEST)
     return [_group(group, its, starts, ends) for group, its in zip(groups, readers, strict=True)]
 
 
@@ -184,12 +201,14 @@ def _group(
 def _progress(
     position: Position | None, start: int | None, end: int | None, readers: tuple[Member, ...]
 ) -> Progress:
-    if position is None:
-        return Progress(None, end, None if readers or start is None or end is None else end - start, readers)
-    lag = position.lag
+    """Deleted records are no lag, because the group can't read them."""
+    lag = None if position is None else position.lag
     if lag is None and end is not None:
-        lag = max(0, end - position.offset)
-    return Progress(position.offset, end, lag, readers)
+        if position is not None:
+            lag = max(0, end - max(position.offset, start or 0))
+        elif not readers and (start is not None or end == 0):
+            lag = max(0, end - (start or 0))
+    return Progress(None if position is None else position.offset, end, lag, readers, start=start)
 
 
 async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, now_ms: int) -> GroupProgress:
@@ -197,28 +216,26 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
     partitions, loop = dict(group.partitions), asyncio.get_running_loop()
     deadline_s = loop.time() + _DELAYS_S
     for name, each in sorted(partitions.items(), key=lambda pair: -(pair[1].lag or 0)):
+        leader = cluster.view.leader(name)
+        can_read = leader in brokers.responding and loop.time() < deadline_s
         if each.lag == 0:
             partitions[name] = each._replace(behind_ms=0)
-        elif each.lag and each.behind_ms is None and each.end is not None and loop.time() < deadline_s:
-            first = each.end - each.lag  # in a share group, earlier records than this can be open
-            partitions[name] = each._replace(
-                behind_ms=await age_of_record(cluster, brokers, name, first, now_ms)
-            )
+        elif each.lag and each.behind_ms is None and each.end is not None and can_read:
+            with suppress(KafkaError):  # such as for a topic that the user may not read
+                written_ms = await time_of_record(cluster, leader, name, each.first, each.end)
+                partitions[name] = each.aged(written_ms, now_ms)
     return group._replace(partitions=partitions)
 
 
-async def age_of_record(
-    cluster: Cluster, brokers: Brokers, partition: TopicPartition, offset: int, now_ms: int
+async def time_of_record(
+    cluster: Cluster, leader: int, partition: TopicPartition, offset: int, end: int
 ) -> int | None:
-    """Return the age in ms of the first record at or after `offset`, or None if it can't be read.
+    """Return the timestamp of the first record at or after `offset`. Raises KafkaError.
 
-    It is 0 if only the markers of transactions follow.
+    It is None if only markers of transactions follow up to `end`.
     """
-    leader = cluster.view.leader(partition)
-    if leader not in brokers.responding:
-        return None
-    try:
-        written_ms = await call_once(cluster, record_time(leader, partition, offset))
-    except KafkaError:  # such as OFFSET_OUT_OF_RANGE, or a topic that the user may not read
-        return None
-    return 0 if written_ms is None else max(0, now_ms - written_ms)
+    for _ in range(_FETCHES_MAX):
+        written_ms, offset = await call_once(cluster, record_time(leader, partition, offset))
+        if written_ms is not None or offset >= end:
+            return written_ms
+    raise KafkaError(f"No record of {partition} was found before offset {offset}.")

@@ -11,9 +11,7 @@ from itertools import zip_longest
 from typing import Final, NamedTuple
 
 from ottla.client.cluster import Cluster
-from ottla.client.core.admin.record_times import record_time
-from ottla.overview.brokers import call_once
-from ottla.overview.groups import GroupProgress, GroupsState, Progress
+from ottla.overview.groups import GroupProgress, GroupsState, Progress, time_of_record
 from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition
 
@@ -89,7 +87,7 @@ class LagTimes:
                 and name.topic not in self._denied_ms
             ):
                 try:
-                    written_ms = await call_once(cluster, record_time(leader, name, offset))
+                    written_ms = await time_of_record(cluster, leader, name, offset, wanted[name, offset])
                 except AuthorizationFailed:
                     self._denied_ms[name.topic] = state.now_ms
                 except KafkaError:  # the age stays unknown
@@ -98,19 +96,18 @@ class LagTimes:
                     self._reads[name, offset] = _Read(written_ms, wanted[name, offset])
 
     def _with_ages(self, group: GroupProgress, now_ms: int) -> GroupProgress:
-        ages = {
-            name: at._replace(behind_ms=self._age_ms(name, at, now_ms))
-            for name, at in group.partitions.items()
-        }
+        ages = {name: self._aged(name, at, now_ms) for name, at in group.partitions.items()}
         return group._replace(partitions=ages)
 
-    def _age_ms(self, name: TopicPartition, progress: Progress, now_ms: int) -> int | None:
+    def _aged(self, name: TopicPartition, progress: Progress, now_ms: int) -> Progress:
         if not progress.lag or progress.end is None:
-            return 0 if progress.lag == 0 else None
-        offset = progress.end - progress.lag
-        if (read := self._reads.get((name, offset))) is not None:
-            return 0 if read.written_ms is None else max(0, now_ms - read.written_ms)
-        later_ms, later_end = now_ms, progress.end
+            return progress._replace(behind_ms=0 if progress.lag == 0 else None)
+        if (read := self._reads.get((name, progress.first))) is not None:
+            return progress.aged(read.written_ms, now_ms)
+        return progress._replace(behind_ms=self._estimate_ms(name, progress.first, progress.end, now_ms))
+
+    def _estimate_ms(self, name: TopicPartition, offset: int, end_now: int, now_ms: int) -> int | None:
+        later_ms, later_end = now_ms, end_now
         for at_ms, ends in reversed(self._ends):
             if (end := ends.get(name)) is None:
                 continue
@@ -124,11 +121,11 @@ def _places(state: GroupsState) -> Iterator[tuple[_Place, int]]:
     """Yield the positions that have a lag, with their ends: first the largest lag of each group."""
     by_group = [
         sorted(
-            ((at.lag, name, at.end) for name, at in each.partitions.items() if at.lag and at.end),
+            ((at.lag, name, at.first, at.end) for name, at in each.partitions.items() if at.lag and at.end),
             reverse=True,
         )
         for each in state.groups
     ]
     for rank in zip_longest(*filter(None, by_group)):
-        for lag, name, end in filter(None, rank):
-            yield (name, end - lag), end
+        for _, name, first, end in filter(None, rank):
+            yield (name, first), end

@@ -36,6 +36,8 @@ class OpenTransaction(NamedTuple):
     duration_ms: int
     timeout_ms: int | None
     partitions: tuple[HeldPartition, ...]
+    started_at_ms: int | None = None
+    """Tells it from the other transactions of its id."""
 
 
 class TransactionsState(NamedTuple):
@@ -70,6 +72,7 @@ async def fetch_transactions(cluster: Cluster) -> TransactionsState:
                 max(0, now_ms - (described.started_at_ms or now_ms)),
                 described.timeout_ms,
                 tuple(partitions),
+                described.started_at_ms,
             )
         )
     if held and _have_all_coordinators_answered(cluster, brokers):
@@ -90,8 +93,12 @@ def findings(state: TransactionsState) -> list[Finding]:
         *("transactions", "--bootstrap-server", state.address, "abort", "--topic", topic),
         *("--partition", str(partition), "--start-offset", str(start_offset)),
     )
-    what = Text("No coordinator knows the transactions without an id, so nothing will end them.")
-    return [Finding(Severity.BAD, what, Suggestion(Text("To abort one:"), command))]
+    what = Text(
+        "No coordinator lists the transactions without an id. Nothing will end them, "
+        "unless their ids are only hidden from you."
+    )
+    abort = Suggestion(Text("If you may describe all transactional ids, abort one:"), command)
+    return [Finding(Severity.BAD, what, abort)]
 
 
 def _have_all_coordinators_answered(cluster: Cluster, brokers: Brokers) -> bool:

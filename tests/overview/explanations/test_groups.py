@@ -14,6 +14,8 @@ from ottla.client.producer import Producer
 from ottla.overview.explanations.explanation import Explanation
 from ottla.overview.explanations.questions import explain_cluster, explain_group, explain_topic
 from ottla.overview.findings import Severity
+from ottla.protocol.wire.messages import streams_group_heartbeat_request as streams
+from ottla.protocol.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest
 from tests.overview.explanations.situations import Verify, committed, explained, member, open_transaction
 from tests.sim.small_cluster import ORDERS, SmallCluster
 
@@ -244,3 +246,68 @@ def test_a_rebalance_without_a_failure_is_no_problem(grows: bool, cause: str) ->
         return await explain_group(cluster.client, "ward")
 
     assert explained(situation, cause).severity is None
+
+
+def test_a_new_subscription_is_the_cause_of_a_rebalance() -> None:
+    async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
+        await cluster.client.call(create_topic("bills", 1, 3))
+        coordinator = await cluster.coordinator("ward")
+        beat = ConsumerGroupHeartbeatRequest(
+            group_id="ward",
+            member_id="m",
+            rebalance_timeout_ms=1_000,
+            subscribed_topic_names=[ORDERS.topic],
+            topic_partitions=[],
+        )
+        beat.member_epoch = (await cluster.ask(coordinator, beat)).member_epoch
+        beat.subscribed_topic_names = ["bills"]
+        await cluster.ask(coordinator, beat)
+        return await explain_group(cluster.client, "ward")
+
+    explained(situation, "subscription-changed")
+
+
+def test_a_member_that_keeps_a_partition_for_too_long_is_the_cause_of_a_rebalance() -> None:
+    async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
+        await cluster.client.call(create_partitions({ORDERS.topic: 2}))
+        coordinator, epochs = await cluster.coordinator("ward"), []
+        for name in ("slow", "new"):
+            join = ConsumerGroupHeartbeatRequest(
+                group_id="ward",
+                member_id=name,
+                rebalance_timeout_ms=1_000,
+                subscribed_topic_names=[ORDERS.topic],
+                topic_partitions=[],
+            )
+            epochs.append((await cluster.ask(coordinator, join)).member_epoch)
+            await asyncio.sleep(1.5)
+        beat = ConsumerGroupHeartbeatRequest(group_id="ward", member_id="slow", member_epoch=epochs[0])
+        await cluster.ask(coordinator, beat)
+        await asyncio.sleep(2)
+        return await explain_group(cluster.client, "ward")
+
+    explained(situation, "rebalance-timeout")
+
+
+def test_an_application_that_joins_topics_of_different_sizes_is_not_ready(commands_work: Verify) -> None:
+    async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
+        await cluster.client.call(create_topic("bills", 2, 3))
+        joined = streams.Subtopology(
+            subtopology_id="0",
+            source_topics=["bills", ORDERS.topic],
+            copartition_groups=[streams.CopartitionGroup(source_topics=[0, 1])],
+        )
+        join = streams.StreamsGroupHeartbeatRequest(
+            group_id="ward",
+            member_id="m",
+            process_id="p",
+            rebalance_timeout_ms=1_000,
+            topology=streams.Topology(subtopologies=[joined]),
+            active_tasks=[],
+            standby_tasks=[],
+            warmup_tasks=[],
+        )
+        assert not (await cluster.ask(await cluster.coordinator("ward"), join)).error_code
+        return await explain_group(cluster.client, "ward")
+
+    commands_work(explained(situation, "topics-not-ready"))

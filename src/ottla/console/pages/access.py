@@ -66,7 +66,9 @@ async def delete_user(visit: Visit) -> Response:
     name = visit.form["name"]
     await visit.audit("user.delete", name=name)
     mechanisms = (await visit.cluster.call(describe_credentials([name]))).get(name)
-    for each in mechanisms if isinstance(mechanisms, dict) else ():  # a request may name a user only once
+    if not isinstance(mechanisms, dict):
+        raise HttpError(HTTPStatus.NOT_FOUND, Text("The user {name} has no password.", name=name))
+    for each in mechanisms:  # a request may name a user only once
         await visit.cluster.call(alter_credentials(name, (), [each]))
     return visit.redirect(visit.url("access"), Text("The user {name} is deleted. Its ACLs stay.", name=name))
 

@@ -1,12 +1,14 @@
 """Open transactions, and the partitions that they block."""
 
+from http import HTTPStatus
 from typing import Final
 
-from ottla.client.core.admin.transactions import fence_producer
+from ottla.client.core.admin.transactions import describe_transaction, fence_producer
 from ottla.console.rendering.listing import listing
 from ottla.console.visit import Page, Visit
 from ottla.overview.text import Text
 from ottla.overview.transactions import fetch_transactions, findings
+from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
 
@@ -17,8 +19,13 @@ async def list_transactions(visit: Visit) -> Response:
 
 
 async def abort_transaction(visit: Visit) -> Response:
-    name = visit.form["id"]
+    """Abort only the transaction that the user saw, which is known by its start."""
+    name, started_at_ms = visit.form["id"], visit.whole_number("started")
     await visit.audit("transaction.abort", transactional_id=name)
+    now = await visit.cluster.call(describe_transaction(name))
+    if (now.state, now.started_at_ms) != ("Ongoing", started_at_ms):
+        text = Text("That transaction has ended or is ending. Nothing was changed.")
+        raise HttpError(HTTPStatus.CONFLICT, text)
     await visit.cluster.call(fence_producer(name))
     return visit.redirect(visit.url("transactions"), Text("The transaction of {name} is aborted.", name=name))
 

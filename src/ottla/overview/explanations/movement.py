@@ -65,12 +65,14 @@ def _moved(before: Movement | None, group: GroupProgress, now_ms: int, patience_
     waiting = {
         name: (stance, now_ms - (before.standstill_ms(name, each, now_ms) if before else 0))
         for name, each in group.partitions.items()
-        if group.members and (stance := _stance(each)) is not None
+        if (stance := _stance(each)) is not None
     }
     known = [
-        (at.end, at.lag) for at in group.partitions.values() if at.end is not None and at.lag is not None
+        (at.committed, at.end)
+        for at in group.partitions.values()
+        if at.committed is not None and at.end is not None
     ]
-    now = Totals(now_ms, sum(end - lag for end, lag in known), sum(end for end, _ in known))
+    now = Totals(now_ms, sum(offset for offset, _ in known), sum(end for _, end in known))
     if before is None or before.partitions != len(known) or now.processed < before.last.processed:
         window = now, now
     elif now_ms - before.middle.at_ms >= _WINDOW_MS:

@@ -6,7 +6,7 @@ from typing import Final
 
 from ottla.client.core.admin.groups import GroupState, GroupType
 from ottla.overview.explanations.explanation import Explanation, command, explain_command
-from ottla.overview.explanations.movement import LONG_WATCH_MS, Movement
+from ottla.overview.explanations.movement import LONG_WATCH_MS, SHORT_WATCH_MS, Movement
 from ottla.overview.explanations.rebalances import group_tool, is_rebalancing, members_command, state_of
 from ottla.overview.explanations.transactions import Blocker, explain_blocker
 from ottla.overview.findings import Severity, Suggestion
@@ -29,8 +29,6 @@ class GroupFacts:
     now_ms: int
     bootstrap: str
     movement: Movement | None
-    starts: Mapping[TopicPartition, int]
-    """Log start offsets."""
     offline: frozenset[TopicPartition]
     missing_topics: Sequence[str]
     blockers: Mapping[TopicPartition, tuple[int, Blocker]]
@@ -213,10 +211,18 @@ def _deleted(facts: GroupFacts, names: Partitions) -> Explanation:
         "auto.offset.reset says, and fail if it is none.",
         partitions=listed(names),
     )
+    positions = [facts.group.partitions[name] for name in names]
     start = Text(
-        "{partition} now starts at offset {start}.", partition=str(names[0]), start=facts.starts[names[0]]
+        "{partition} now starts at offset {start}.", partition=str(names[0]), start=positions[0].start
     )
     severity = Severity.RISKY if facts.group.members else Severity.UNTIDY
+    if all(each.first - 1 == each.committed for each in positions):
+        severity = Severity.UNTIDY
+        answer = Text(
+            "One offset of {partitions} was deleted before the group read it. If producers use transactions, "
+            "that was only a marker. Consumers continue where auto.offset.reset says.",
+            partitions=listed(names),
+        )
     evidence = [*_positions(facts, names), start]
     return _answer(facts, "records-deleted", severity, answer, evidence, _to_earliest(facts, names[0]))
 
@@ -237,6 +243,14 @@ def _beyond_end(facts: GroupFacts, names: Partitions) -> Explanation:
     )
 
 
+def _is_unread(facts: GroupFacts, name: TopicPartition, progress: Progress) -> bool:
+    """Consumers that assign partitions themselves, as those of Flink do, commit without being members."""
+    group, movement = facts.group, facts.movement
+    has_moved = movement is not None and movement.last.processed > movement.first.processed
+    commits = not group.listing.protocol_type and has_moved and facts.standstill_ms(name) < LONG_WATCH_MS
+    return bool(progress.lag) and not group.members and not commits
+
+
 def _without_members(facts: GroupFacts, names: Partitions) -> Explanation:
     answer = Text(
         "It has no members, and {n} record waits.|It has no members, and {n} records wait.",
@@ -253,7 +267,10 @@ def _without_members(facts: GroupFacts, names: Partitions) -> Explanation:
             names[0].topic,
         ),
     )
-    return _answer(facts, "no-members", Severity.UNTIDY, answer, _positions(facts, names), check)
+    evidence = _positions(facts, names)
+    if not facts.group.listing.protocol_type:
+        evidence.append(Text("Consumers that assign partitions themselves can read without being members."))
+    return _answer(facts, "no-members", Severity.UNTIDY, answer, evidence, check)
 
 
 def _unowned(facts: GroupFacts, names: Partitions) -> Explanation:
@@ -302,7 +319,7 @@ def is_stuck(movement: Movement | None, name: TopicPartition, progress: Progress
     if movement is None or not progress.readers:
         return False
     standstill_ms = movement.standstill_ms(name, progress, now_ms)
-    waited_ms = standstill_ms if progress.behind_ms is None else progress.behind_ms
+    waited_ms = max(standstill_ms, progress.behind_ms or 0)  # a timestamp can be in the future
     return standstill_ms >= movement.patience_ms and waited_ms >= LATE_MS
 
 
@@ -317,29 +334,34 @@ def _stuck(facts: GroupFacts, names: Partitions) -> Explanation:
     standstill_ms = min(map(facts.standstill_ms, names))
     severity = Severity.BAD if standstill_ms >= LONG_WATCH_MS else Severity.RISKY
     answer = Text(
-        "The member {client} on {host} has {partition} and sends heartbeats, but commits nothing. It may "
-        "fail on the next record again and again, wait for another system, or commit rarely.",
+        "The member {client} on {host} has {partition}, but commits nothing. It may fail on the next record "
+        "again and again, wait for another system, commit rarely, or have stopped within its session "
+        "timeout.",
         client=owner.name,
         host=owner.host.lstrip("/"),
         partition=str(names[0]),
     )
-    watched = Text(
-        "The offset of {partitions} has not moved for at least {duration}.",
-        partitions=listed(names),
-        duration=duration_text(standstill_ms),
-    )
-    where = "--topic", names[0].topic, "--partition", names[0].partition, "--offset", first.committed
+    where = "--topic", names[0].topic, "--partition", names[0].partition, "--offset", first.first
     show = Suggestion(
         Text("Read the log of that member. To see the next record:"),
         command("console-consumer", facts.bootstrap, *where, "--max-messages", 1),
     )
-    return _answer(facts, "member-stuck", severity, answer, [watched, *_positions(facts, names)], show)
+    evidence = [_standstill(facts, names), *_positions(facts, names)]
+    return _answer(facts, "member-stuck", severity, answer, evidence, show)
+
+
+def _standstill(facts: GroupFacts, names: Partitions) -> Text:
+    return Text(
+        "The offset of {partitions} has not moved for at least {duration}.",
+        partitions=listed(names),
+        duration=duration_text(min(map(facts.standstill_ms, names))),
+    )
 
 
 def _advancing(facts: GroupFacts) -> Explanation:
     group = facts.group
     lagging = sorted(
-        (name for name, each in group.partitions.items() if each.behind_ms != 0 and each.lag),
+        (name for name, each in group.partitions.items() if each.lag),
         key=lambda name: -(group.partitions[name].lag or 0),
     )
     if lagging:
@@ -347,7 +369,7 @@ def _advancing(facts: GroupFacts) -> Explanation:
     uncommitted = [
         name
         for name, each in group.partitions.items()
-        if each.committed is None and (each.end or 0) > facts.starts.get(name, 0)
+        if each.committed is None and (each.end or 0) > each.first
     ]
     if uncommitted:
         answer = Text(
@@ -379,6 +401,9 @@ def _behind(facts: GroupFacts, lagging: Partitions) -> Explanation:
         ),
     )
     if written <= processed or (group.behind_ms or 0) < LATE_MS:
+        if resting := [name for name in lagging if facts.standstill_ms(name) >= SHORT_WATCH_MS]:
+            answer = joined(waiting, _standstill(facts, resting), Text("That is normal for up to a minute."))
+            return _answer(facts, "waiting", None, answer, evidence, _watch(facts))
         return _answer(facts, "advancing", None, joined(Text("Yes."), waiting), evidence, _watch(facts))
     can_grow = group.listing.type is GroupType.SHARE or len(group.member_details) < len(group.partitions)
     advice = (
@@ -393,9 +418,9 @@ def _behind(facts: GroupFacts, lagging: Partitions) -> Explanation:
 _Condition = Callable[[GroupFacts, TopicPartition, Progress], bool]
 _RULES: Final[Sequence[tuple[_Condition, Callable[[GroupFacts, Partitions], Explanation]]]] = (
     (lambda facts, name, _: name in facts.offline, _offline),
-    (lambda facts, name, at: at.committed is not None and at.committed < facts.starts.get(name, 0), _deleted),
+    (lambda _, __, at: at.committed is not None and at.committed < at.first, _deleted),
     (lambda _, __, at: at.end is not None and (at.committed or 0) > at.end, _beyond_end),
-    (lambda facts, _, at: not facts.group.members and bool(at.lag) and at.behind_ms != 0, _without_members),
+    (_is_unread, _without_members),
     (
         lambda facts, _, at: (
             facts.group.listing.state is GroupState.STABLE and not at.readers and bool(at.lag)

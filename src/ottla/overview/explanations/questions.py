@@ -5,10 +5,9 @@ from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 
 from ottla.client.cluster import Cluster
-from ottla.client.core.admin.offsets import EARLIEST
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.ports import wall_ms
-from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
+from ottla.overview.brokers import Brokers, probe_brokers
 from ottla.overview.explanations.explanation import Explanation, command, explain_command, worst_first
 from ottla.overview.explanations.movement import SHORT_WATCH_MS, Movements, moved
 from ottla.overview.explanations.progress import GroupFacts, explain_progress
@@ -157,7 +156,6 @@ async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Bloc
     state, view = watched.state, cluster.view
     groups = state.groups if state.is_one else await _with_delays(cluster, state)
     names = {name for each in groups for name in each.partitions if _exists(view, name)}
-    starts = await known_offsets(cluster, state.brokers, names, EARLIEST)
     offline = frozenset(name for name in names if view.leader(name) not in state.brokers.responding)
     blocked = {each.partition: (each.stable, blocker) for blocker in blockers for each in blocker.partitions}
     shards = {each.listing.id: shard for each in groups if (shard := _shard(view, each.listing.id))}
@@ -173,7 +171,6 @@ async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Bloc
             now_ms=state.now_ms,
             bootstrap=cluster.address,
             movement=watched.movements.get(id_),
-            starts=starts,
             offline=offline,
             missing_topics=[topic for topic in _subscribed(group) if not view.partitions_of(topic)],
             blockers=blocked,

@@ -12,9 +12,10 @@ _BY_NAME_MAX = 12
 """The last version of Fetch with topic names instead of ids."""
 
 
-def record_time(node: int, partition: TopicPartition, offset: int) -> Call[int | None]:
-    """Return the timestamp of the first record at or after `offset`, or None if there is none.
+def record_time(node: int, partition: TopicPartition, offset: int) -> Call[tuple[int | None, int]]:
+    """Return the timestamp of the first record at or after `offset`, and the offset up to which it has read.
 
+    The timestamp is None if the response has no record. It has at most one segment, so more can follow.
     `node` must lead the partition. Raises ApiError.
     """
     wanted = FetchPartition(
@@ -24,11 +25,11 @@ def record_time(node: int, partition: TopicPartition, offset: int) -> Call[int |
         max_bytes=_BYTES_MAX, topics=[FetchTopic(topic=partition.topic, partitions=[wanted])]
     )
 
-    def read(response: FetchResponse) -> int | None:
+    def read(response: FetchResponse) -> tuple[int | None, int]:
         raise_error(response.error_code)
         data = response.responses[0].partitions[0]
         raise_error(data.error_code)
         fetched = FetchedPartition(partition, data, offset, read_committed=False, check_crcs=True)
-        return next((record.timestamp for record in fetched.next_records()), None)
+        return next((record.timestamp for record in fetched.next_records()), None), fetched.position
 
     return Call("fetch", Node(node), request, read, _BY_NAME_MAX)

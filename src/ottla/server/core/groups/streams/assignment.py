@@ -67,3 +67,4 @@ def _increment_target_epoch(editor: Editor, member_id: str) -> None:
         target_epoch_record(editor.id, epoch, group.target_since_ms),
     )
     editor.log(f"Member {member_id} releases tasks after a warm-up. Bumped streams group epoch to {epoch}.")
+    editor.remember_rebalance()

@@ -1,0 +1,51 @@
+"""Whether a group advances, after the console has looked at it for some time."""
+
+from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
+from ottla.overview.explanations.explanation import Explanation
+from ottla.overview.explanations.movement import LONG_WATCH_MS, Movements, moved
+from ottla.overview.explanations.progress import GroupFacts, explain_progress
+from ottla.overview.findings import Severity
+from ottla.overview.group_coordinator import Member
+from ottla.overview.groups import GroupProgress, GroupsState, Progress
+from tests.overview.states import ORDERS
+
+READER = (Member("m", "reader", "host"),)
+
+
+def answer(looks: dict[int, Progress], protocol: str = "consumer") -> Explanation:
+    """Return the answer after looks at these seconds."""
+    movements: Movements = {}
+    for second, at in looks.items():
+        state = GroupState.STABLE if at.readers else GroupState.EMPTY
+        listing, members = GroupListing("ward", protocol, GroupType.CLASSIC, state), ("m",) * len(at.readers)
+        group = GroupProgress(listing, members, {ORDERS: at}, member_details=at.readers)
+        movements = moved(movements, GroupsState([group], is_one=True, now_ms=second * 1000), LONG_WATCH_MS)
+    (found,) = explain_progress(
+        GroupFacts(group, max(looks) * 1000, "a:9092", movements["ward"], frozenset(), (), {}, None)
+    )
+    return found
+
+
+def test_an_earlier_commit_does_not_show_that_a_group_still_advances() -> None:
+    looks = {0: Progress(1, 5, 4, READER, 0), 5: Progress(5, 6, 1, READER, 100)}
+    assert answer(looks).cause == "advancing"
+    assert answer(looks | {38: Progress(5, 40, 35, READER, 33_000)}).answer == (
+        "35 records wait. The offset of orders-0 has not moved for at least 33 s. "
+        "That is normal for up to a minute."
+    )
+
+
+def test_records_with_a_timestamp_in_the_future_wait_like_others() -> None:
+    assert answer({0: Progress(1, 5, 4, (), 0)}).cause == "no-members"
+    assert answer(dict.fromkeys((0, 60), Progress(1, 5, 4, READER, 0))).cause == "member-stuck"
+
+
+def test_consumers_that_assign_partitions_themselves_advance_while_they_commit() -> None:
+    looks = {0: Progress(1, 5, 4, (), 100), 5: Progress(5, 6, 1, (), 100)}
+    assert answer(looks, protocol="").cause == "advancing"
+    assert answer(looks | {50: looks[5]}, protocol="").cause == "no-members"
+
+
+def test_one_deleted_offset_may_be_a_marker_and_is_no_risk() -> None:
+    assert answer({0: Progress(1, 2, 0, READER, 0, start=2)}).severity is Severity.UNTIDY
+    assert answer({0: Progress(1, 3, 0, READER, 0, start=3)}).severity is Severity.RISKY

@@ -1,0 +1,21 @@
+"""Reasons that a coordinator gives only after a long history."""
+
+from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType, LastRebalance
+from ottla.overview.explanations.rebalances import explain_rebalances
+from ottla.overview.groups import GroupProgress
+from tests.server.core.groups.applications import Application, with_changelog
+from tests.server.core.groups.test_last_rebalance import reason
+from tests.server.core.groups.test_warmup import report
+
+
+def test_the_end_of_a_warmup_is_the_cause_of_a_rebalance() -> None:
+    application = Application(with_changelog())
+    application.join("a")
+    application.settle()
+    application.join("b", **report())
+    application.settle("Reconciling")
+    application.beat("b", **report(2, 3))
+    application.settle()
+    group = GroupProgress(GroupListing("g", "streams", GroupType.STREAMS, GroupState.STABLE), ("a", "b"), {})
+    history = [LastRebalance(0, reason(application.coordinator))]
+    assert explain_rebalances(group, history, 0, "a:9092").cause == "warmed-up"
