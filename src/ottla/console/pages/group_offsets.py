@@ -22,6 +22,8 @@ _SHIFT: Final = re.compile(r"[+-]?\d{1,18}", re.ASCII)
 
 
 async def preview(visit: Visit) -> Response:
+    if "to" in visit.query and not visit.watcher.error:
+        await visit.watcher.refresh()  # the members may have committed and stopped since the last poll
     row = await find_group(visit)
     topics = row.group.topics if visit.watcher.error else await input_topics(visit.cluster, row.group)
     plan, refusal = None, None
