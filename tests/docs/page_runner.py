@@ -69,12 +69,12 @@ class PageRunner:
     def _compare(self, expected: str, block: Block) -> None:
         """Wait until all expected lines are printed. Their order may differ, like that of partitions."""
         deadline = time.monotonic() + self._timeout_s
-        while missing := [line for line in expected.splitlines() if not is_printed(line, self._output())]:
+        while missing := [line for line in expected.splitlines() if not is_printed(line, self.output())]:
             if not self._terminals[-1].is_busy or time.monotonic() > deadline:
-                raise PageMismatch(f"line {block.line}: {missing} is not in\n{self._output()}")
+                raise PageMismatch(f"line {block.line}: {missing} is not in\n{self.output()}")
             time.sleep(0.1)
 
-    def _output(self) -> str:
+    def output(self) -> str:
         last = self._terminals[-1]
         return last.output() if last.is_busy else self._last_output
 

@@ -52,6 +52,8 @@ RUN_BY_OTHER_TESTS = {
     "docs/connectors-tutorial.md",
     "docs/testing.md",
     "docs/image.md",
+    "docs/operating.md",
+    "docs/privacy.md",
     "docs/security.md",
     "docs/python-recipes.md",
 }

@@ -5,7 +5,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from itertools import count
@@ -17,11 +17,9 @@ from tests.support.waiting import wait_until
 
 USER: Final = "ottla"
 PASSWORD: Final = "s3cret-of-the-database"
+_ALWAYS: Final = ("listen_addresses=127.0.0.1", "unix_socket_directories=", "fsync=off")
 _SETTINGS: Final = (
-    "listen_addresses=127.0.0.1",
-    "unix_socket_directories=",
     "wal_level=logical",
-    "fsync=off",
     "max_prepared_transactions=2",
     "max_replication_slots=50",
     "max_wal_senders=30",
@@ -68,8 +66,8 @@ class Database:
 class Postgres:
     """A server that requires a password. It keeps its data and its port when it is killed."""
 
-    def __init__(self, directory: Path) -> None:
-        self.directory, self._numbers = directory, count()
+    def __init__(self, directory: Path, settings: Sequence[str] = _SETTINGS) -> None:
+        self.directory, self._settings, self._numbers = directory, (*_ALWAYS, *settings), count()
         (self.port,) = free_ports(1)
         self._process: subprocess.Popen[bytes] | None = None
         (directory / "password").write_text(PASSWORD)
@@ -120,7 +118,7 @@ class Postgres:
         def is_ready() -> bool:
             if self._process is None or self._process.poll() is not None:  # old processes were still ending
                 self._process = self._run(
-                    "postgres", f"--port={self.port}", *(f"--{each}" for each in _SETTINGS)
+                    "postgres", f"--port={self.port}", *(f"--{each}" for each in self._settings)
                 )
             with suppress(psycopg.OperationalError):
                 return bool(Database(self.port, "postgres").execute("select 1"))
@@ -152,10 +150,10 @@ def frozen(pid: int) -> Iterator[None]:
 
 
 @contextmanager
-def postgres_server() -> Iterator[Postgres]:
+def postgres_server(settings: Sequence[str] = _SETTINGS) -> Iterator[Postgres]:
     """Start a server. Its folder is not below pytest's, which the server's user could not enter."""
     with tempfile.TemporaryDirectory(prefix="postgres-", dir="/tmp") as directory:
-        server = Postgres(Path(directory))
+        server = Postgres(Path(directory), settings)
         try:
             server.start()
             yield server

@@ -62,14 +62,14 @@ class Hospital:
         self._wait(lambda: not any(each["is_running"] for each in self.state()["faults"].values()))
         self._wait(lambda: self.state()["check"]["state"] == "green")
         known = {each["id"] for each in call(f"{self.admissions}/admissions").body}
-        self._wait(lambda: any(bed["admission"] not in known and _is_served(bed) for bed in self.beds()))
+        self._wait(lambda: any(bed["admission"] not in known and is_served(bed) for bed in self.beds()))
         self._wait(lambda: self.state()["check"]["state"] == "green")
 
     def _wait(self, holds: Any) -> None:
         wait_until(holds, timeout_s=300, interval_s=0.5, details=lambda: (self.state(), self.beds()))
 
 
-def _is_served(bed: dict[str, Any]) -> bool:
+def is_served(bed: dict[str, Any]) -> bool:
     return bool(bed["pulses"]) and {each["kind"] for each in bed["timeline"]} >= {
         "billing",
         "laboratory",

@@ -1,6 +1,8 @@
 """The running check: every admission in the database has its bed on the board, and exactly one bill."""
 
 import asyncio
+import os
+import sys
 import time
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -9,6 +11,7 @@ from typing import Any, Final, Literal
 
 from hospital.calls import call
 from hospital.events import Bill
+from hospital.settings import KAFKA
 from ottla.client import Consumer, KafkaError, Topic
 from ottla.client.schemas import JsonSchema, SchemaRegistry
 
@@ -86,3 +89,19 @@ class Check:
             if self.verdict.state != "wrong":  # a fault stays on the screen
                 self.verdict = verdict
             await asyncio.sleep(1)
+
+
+async def main(admissions_url: str, board_url: str) -> None:
+    """Print each new verdict. In containers, this takes the place of the panel."""
+    check, last = Check(KAFKA, os.environ["SCHEMA_REGISTRY_URL"], admissions_url, board_url), None
+    async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(check.run())
+        while True:
+            if (now := check.verdict) != last:
+                print(f"{now.state}: {now.admissions} admissions, {now.bills} bills. {now.text}")
+            last = now
+            await asyncio.sleep(1)
+
+
+if __name__ == "__main__":
+    asyncio.run(main(*sys.argv[1:]))

@@ -86,7 +86,9 @@ async def _listed_topics(cluster: Cluster) -> list[DescribedTopic]:
 
 
 def _nodes(described: DescribedCluster, quorum: DescribedQuorum, now_ms: int) -> list[NodeState]:
-    followers = {each.replica_id: each for each in (*quorum.voters, *quorum.observers)}
+    # A node with a new disk is listed twice. Its vote counts, or else the disk that has fetched last.
+    observers = sorted(quorum.observers, key=lambda each: each.last_fetch_timestamp)
+    followers = {each.replica_id: each for each in (*observers, *quorum.voters)}
     leader = followers.get(quorum.leader_id)
     brokers = {node.id: node for node in described.nodes}
     controllers = {each.replica_id for each in quorum.voters}

@@ -1,0 +1,17 @@
+# One image for all programs of the hospital. compose.yaml says where the context `ottla` is.
+FROM python:3.13-slim
+
+# For health checks, and for networks whose proxy replaces TLS certificates.
+COPY --from=ottla docker/certificates /usr/local/share/ca-certificates/
+RUN apt-get update && apt-get install -y --no-install-recommends curl && rm -r /var/lib/apt/lists/* \
+ && update-ca-certificates
+ENV PIP_CERT=/etc/ssl/certs/ca-certificates.crt PIP_NO_CACHE_DIR=1 PYTHONUNBUFFERED=1
+
+COPY --from=ottla . /src/ottla
+RUN pip install "/src/ottla[schemas,mqtt,postgres]"
+COPY pyproject.toml /src/hospital/
+COPY hospital /src/hospital/hospital
+RUN pip install /src/hospital && useradd --create-home hospital
+
+USER hospital
+WORKDIR /home/hospital

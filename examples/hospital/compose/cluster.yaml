@@ -1,0 +1,17 @@
+# Changes to Ottla's cluster of six. Its brokers have patients' data and no login, so only this machine may reach them.
+
+x-variables: &variables
+  KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false"
+  # Lets the console draw the steps of monitoring.
+  KAFKA_GROUP_STREAMS_TOPOLOGY_DESCRIPTION_PLUGIN_CLASS: org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin
+
+services:
+  broker-1:
+    ports: !override ["127.0.0.1:29092:9092"]
+    environment: *variables
+  broker-2:
+    ports: !override ["127.0.0.1:39092:9092"]
+    environment: *variables
+  broker-3:
+    ports: !override ["127.0.0.1:49092:9092"]
+    environment: *variables

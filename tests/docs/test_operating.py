@@ -1,0 +1,179 @@
+"""The procedures of docs/operating.md lose no record, and the units of systemd/ start their programs."""
+
+import re
+import shutil
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import closing, suppress
+from functools import partial
+from http.client import HTTPConnection
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from tests.cli.kafka.our_tools import output_of
+from tests.docs import systemctl
+from tests.docs.page import Block
+from tests.docs.page_runner import PageRunner
+from tests.docs.sections import Sections
+from tests.docs.test_pages import checkout
+from tests.support.oracle.ports import free_ports
+from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
+from tests.system.e2e.traffic import Traffic
+
+CONTROLLERS = ["controller-1", "controller-2", "controller-3"]
+BROKERS = ["broker-1", "broker-2", "broker-3"]
+NODES = CONTROLLERS + BROKERS
+
+
+class Machine:
+    """One folder that takes the place of `/` on all six machines, after the installation."""
+
+    def __init__(self, directory: Path) -> None:
+        self.root = directory / "root"
+        self.addresses = {node: f"127.0.0.1:{port}" for node, port in zip(NODES, free_ports(6), strict=True)}
+        self.brokers = ",".join(self.addresses[node] for node in BROKERS)
+        for folder in ("etc/ottla", "opt/ottla", "var/lib/ottla", "var/backups"):
+            (self.root / folder).mkdir(parents=True)
+        for name, target in {"old": ROOT, "new": ROOT, "current": Path("old")}.items():
+            (self.root / "opt/ottla" / name).symlink_to(target)
+        self.runner = PageRunner(checkout(directory), self._adapt, timeout_s=240)
+        self.page = Sections(ROOT / "docs/operating.md", self.runner)
+        for node_id, node in enumerate(NODES, 1):
+            text = self.page.blocks["Configure"][node in BROKERS].text
+            text = re.sub(r"(?<=/)(broker|controller)-1", node, re.sub(r"id=\d", f"id={node_id}", text))
+            (self.root / f"etc/ottla/{node}.properties").write_text(self._adapt(text))
+
+    def _adapt(self, text: str) -> str:
+        text = re.sub(r"(\w+-\d):909\d", lambda found: self.addresses[found[1]], text)
+        text = text.replace("systemctl", f"{sys.executable} -m tests.docs.systemctl {self.root}")
+        text = text.replace("--standalone", "--standalone --release-version 4.3")
+        return systemctl.below(self.root, text.replace("chown -R ottla:", "test -d"))
+
+    def wait_until_whole(self) -> None:
+        self.page.run("Wait until the cluster is whole")
+
+    def destroy(self, node: str, disk: str = "") -> None:
+        systemctl.stop(self.root, f"ottla@{node}", signal.SIGKILL)
+        shutil.rmtree(self.root / "var/lib/ottla" / node / disk)
+
+    def tool(self, name: str, *arguments: str) -> str:
+        done = output_of([name, "--bootstrap-server", self.brokers, *arguments], [], {})
+        assert done.code == 0, done.err
+        return done.out
+
+    def quorum(self) -> dict[int, str]:
+        """Return the role of each controller that has a vote."""
+        rows = map(
+            str.split, self.tool("kafka-metadata-quorum", "describe", "--replication").splitlines()[1:]
+        )
+        return {int(row[0]): row[-1] for row in rows if row[-1] != "Observer"}
+
+
+@pytest.fixture
+def machine(tmp_path: Path) -> Iterator[Machine]:
+    machine = Machine(tmp_path)
+    yield machine
+    for file in machine.root.glob("*.pid"):
+        systemctl.stop(machine.root, file.stem, signal.SIGKILL)
+    machine.runner.close()
+
+
+@pytest.mark.needs("systemd-analyze")
+def test_systemd_accepts_the_units(tmp_path: Path) -> None:
+    for unit in (ROOT / "systemd").iterdir():
+        (tmp_path / unit.name).write_text(unit.read_text().replace("/opt/ottla/current", str(ROOT)))
+    units = [str(path).replace("@.", "@broker-1.") for path in tmp_path.iterdir()]
+    done = subprocess.run(["systemd-analyze", "verify", *units], capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    assert "ottla" not in done.stderr  # an unknown key is only a warning
+
+
+@pytest.mark.proof
+def test_no_record_is_lost_in_any_procedure(machine: Machine) -> None:
+    start(machine)
+    machine.tool("kafka-topics", "--create", "--topic", "numbers", "--partitions", "4")
+    partition: Any = SimpleNamespace(bootstrap=machine.brokers, topic="numbers", index=0)
+    with Traffic(partition) as traffic:
+        wait_until(lambda: traffic.acknowledged)
+        restart_and_upgrade(machine)
+        replace_brokers(machine)
+        replace_the_active_controller(machine)
+    traffic.check()
+    back_up_and_restore(machine)
+    traffic.check()
+    start_the_other_units(machine)
+    assert not machine.page.not_run
+
+
+def start(machine: Machine) -> None:
+    machine.page.run("Start", node="controller-1")
+    for node in NODES[1:]:
+        machine.page.run("Add a broker" if node in BROKERS else "Add a controller", node=node)
+    machine.wait_until_whole()
+
+
+def restart_and_upgrade(machine: Machine) -> None:
+    for heading in ("Restart without a pause", "Upgrade"):
+        for node in NODES:
+            machine.page.run(heading, 0, node=node, version="new")
+            machine.wait_until_whole()
+        machine.page.run(heading, 1)
+    wait_until(lambda: "FinalizedVersionLevel: 4.4" in machine.tool("kafka-features", "describe"))
+
+
+def replace_brokers(machine: Machine) -> None:
+    """Each broker loses its replica of the records, so only copies of them remain."""
+    for node in BROKERS:
+        (replica,) = (machine.root / "var/lib/ottla" / node).glob("*/numbers-0")
+        machine.destroy(node, disk="" if node == "broker-1" else replica.parent.name)
+        machine.page.run("Replace a broker or its disk", node=node)
+        machine.page.run("Add a broker", node=node)
+        machine.wait_until_whole()
+
+
+def replace_the_active_controller(machine: Machine) -> None:
+    (active,) = (node_id for node_id, role in machine.quorum().items() if role == "Leader")
+    machine.destroy(f"controller-{active}")
+    machine.page.run("Replace a controller or its disk", id=active)
+    machine.page.run("Add a controller", node=f"controller-{active}")
+    machine.wait_until_whole()
+    assert machine.quorum().keys() == {1, 2, 3}
+
+
+def back_up_and_restore(machine: Machine) -> None:
+    for step, nodes in enumerate((NODES[::-1], NODES, NODES)):
+        for node in nodes:
+            machine.page.run("Back up", step, node=node)
+    machine.wait_until_whole()
+    machine.tool("kafka-topics", "--delete", "--topic", "numbers")
+    for node in NODES:
+        machine.destroy(node)
+    for node in NODES:
+        machine.page.run("Restore", node=node)
+        machine.page.run("Back up", 2, node=node)
+    machine.wait_until_whole()
+
+
+def start_the_other_units(machine: Machine) -> None:
+    topics = "".join(f"{each}.storage.topic=connect-{each}\n" for each in ("config", "offset", "status"))
+    files = {"registry": "kafkastore.", "console": "kafka.", "connect": f"group.id=connect\n{topics}"}
+    for (name, beginning), port in zip(files.items(), free_ports(3), strict=True):
+        text = f"{beginning}bootstrap.servers={machine.brokers}\nlisteners=http://localhost:{port}\n"
+        (machine.root / f"etc/ottla/{name}.properties").write_text(text)
+        machine.runner.run_block(Block(0, "sh", f"systemctl start ottla-{name}", ""))
+        log = machine.root / f"ottla-{name}.log"
+        wait_until(partial(answers, port), timeout_s=120, interval_s=0.5, details=log.read_text)
+        systemctl.stop(machine.root, f"ottla-{name}")
+
+
+def answers(port: int) -> bool:
+    with suppress(OSError), closing(HTTPConnection("localhost", port)) as connection:
+        connection.request("GET", "/")
+        return connection.getresponse().status == 200
+    return False
