@@ -11,6 +11,7 @@ from ottla.console.routes import all_pages
 from ottla.console.visit import Page
 from ottla.protocol.config_exception import ConfigException
 from ottla.testing import Kafka
+from ottla.web.users import Credentials
 from tests.console.conftest import Audit
 from tests.support.console import Visitor, console
 from tests.support.guarded import guarded_broker
@@ -156,3 +157,47 @@ def test_a_misspelt_key_stops_the_start() -> None:
 
 def test_a_user_without_a_password_is_not_reported_as_deleted(visitor: Visitor) -> None:
     assert "The user nobody has no password." in visitor.post("/access/delete", name="nobody").text
+
+
+def test_a_logout_and_a_wrong_password_in_a_header_are_audited(stranger: Visitor, audit: Audit) -> None:
+    logged_in(stranger, "ana").post("/logout")
+    stranger.get("/topics", {"Authorization": Credentials("root", "guess").authorization or ""})
+    assert [(each["action"], each.get("name", each["user"])) for each in audit()] == [
+        ("login", "ana"),
+        ("logout", "ana"),
+        ("login.refused", "root"),
+    ]
+
+
+def test_guesses_through_a_proxy_do_not_lock_out_the_user(tmp_path: Path, audit: Audit) -> None:
+    (tmp_path / "passwords").write_text("ana: secret")
+    keys = {"rest.password.file": str(tmp_path / "passwords"), "audit.file": str(tmp_path / "audit")}
+    with console("localhost:1", keys | {"proxy.addresses": "127.0.0.0/8"}) as visitor:
+        for n in range(7):
+            last = visitor.post(
+                "/login", {"X-Forwarded-For": f"10.1.1.{n}, 10.0.0.9"}, name="ana", password=n
+            )
+        own = visitor.post("/login", {"X-Forwarded-For": "10.0.0.7"}, name="ana", password="secret")
+    assert (last.status, own.status, audit()[-1]["address"]) == (429, 303, "10.0.0.7")
+
+
+def test_only_a_known_proxy_can_name_the_address(visitor: Visitor, audit: Audit) -> None:
+    visitor.get("/topics/missing/messages", {"X-Forwarded-For": "10.0.0.7"})
+    assert audit()[-1]["address"] == "127.0.0.1"
+
+
+def test_a_login_ends_for_good_when_its_password_is_refused(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("ottla.web.sessions.SESSION_S", 0)
+    (passwords := tmp_path / "passwords").write_text("ana: secret")
+    with console("localhost:1", {"rest.password.file": str(passwords)}) as stranger:
+        ana = logged_in(stranger, "ana")
+        passwords.write_text("ana: new")
+        assert {ana.get("/").status for _ in range(7)} == {401}
+        assert ana.post("/login", name="ana", password="new").status == 303
+
+
+def test_a_script_does_not_make_the_browser_ask_for_a_password(stranger: Visitor) -> None:
+    refusal = stranger.post("/topics/t/export", {"Accept": "*/*", "X-Ottla-Script": "1"})
+    assert (refusal.status, "WWW-Authenticate" in refusal.headers) == (401, False)

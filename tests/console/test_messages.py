@@ -10,6 +10,7 @@ import pytest
 
 from ottla.client.cluster import Cluster
 from ottla.console.config import ConsoleConfig
+from ottla.overview.records.cursor import Cursor, Range
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.single import write_record
 from ottla.protocol.config_exception import ConfigException
@@ -44,7 +45,9 @@ def test_each_use_of_records_is_audited_without_content(visitor: Visitor, kafka:
     visitor.get("/topics/missing/messages")
     assert [(each["action"].removeprefix("messages."), each.get("offsets")) for each in audit()] == [
         ("produce", None),
+        ("written", {"0": [0, 0]}),
         ("copy", {"0": [0, 0]}),
+        ("written", {"0": [1, 1]}),
         ("read", {"0": [0, 1]}),
         ("search", {"0": [0, 1]}),
         ("read", {"0": [1, 1]}),
@@ -186,3 +189,8 @@ def test_a_console_with_masks_writes_no_schema_or_connector(masked: tuple[Visito
     assert (
         masked[0].post(f"/topics/{topic}/messages/new", key_format="null", value_format="null").status == 403
     )
+
+
+def test_a_cursor_far_larger_than_its_topic_is_refused(visitor: Visitor, kafka: Kafka) -> None:
+    cursor = Cursor(b"", False, True, {each: Range(0, 0) for each in range(20_000)}, 0)
+    assert visitor.post(f"/topics/{kafka.topic()}/messages", cursor=cursor.to_text()).status == 400

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
+from ipaddress import ip_network
 from pathlib import Path
 from typing import Any, Final, Self
 
@@ -14,6 +15,7 @@ from ottla.overview.records.masking import Masks
 from ottla.protocol.config_exception import ConfigException, invalid
 from ottla.web.config_values import flag, listeners, names
 from ottla.web.listeners import Listener
+from ottla.web.proxies import Network
 
 DEFAULTS: Final = {
     "listeners": "http://localhost:9021",
@@ -28,6 +30,7 @@ DEFAULTS: Final = {
     "access.control.allow.origin": "",
     "rest.password.file": "",
     "rest.behind.proxy": "false",
+    "proxy.addresses": "",
 }
 _OF_CLIENTS: Final = "kafka."
 _PREFIXES: Final = (
@@ -56,6 +59,7 @@ class ConsoleConfig:
     allowed_origins: list[str]
     password_file: Path | None
     is_behind_proxy: bool
+    proxies: list[Network]
     masks: Masks
 
     @classmethod
@@ -87,6 +91,7 @@ class ConsoleConfig:
             allowed_origins=names(keys["access.control.allow.origin"]),
             password_file=Path(text) if (text := keys["rest.password.file"]) else None,
             is_behind_proxy=flag(keys, "rest.behind.proxy"),
+            proxies=_proxies(keys["proxy.addresses"]),
             masks=_masks(keys),
         )
 
@@ -96,6 +101,13 @@ class ConsoleConfig:
             return Admin(**self.client).cluster.settings
         except (ValueError, TypeError) as error:
             raise ConfigException(str(error)) from None
+
+
+def _proxies(text: str) -> list[Network]:
+    try:
+        return [ip_network(each) for each in names(text)]
+    except ValueError:
+        raise invalid("proxy.addresses", text, "Write addresses such as 10.0.0.5 or 10.0.0.0/24") from None
 
 
 def _masks(keys: Mapping[str, str]) -> Masks:

@@ -56,6 +56,10 @@ def routes(console: Console) -> list[Route]:
 
 def error_page(console: Console, error: HttpError, headers: Mapping[str, str], address: str) -> Response:
     """Browsers get a page, which is the login form if they lack a login. Other clients get JSON."""
+    if error.status == HTTPStatus.UNAUTHORIZED:
+        console.tickets.revoke(headers)  # or each further request would count as a guess
+        if "X-Ottla-Script" in headers:  # a browser would ask for the password, and keep it after the logout
+            error = HttpError(error.status, Text("Your login has ended. Load the page again to log in."))
     if "text/html" not in headers.get("Accept", ""):
         return error_response(error)
     template = "login.html" if error.status == HTTPStatus.UNAUTHORIZED else "error.html"

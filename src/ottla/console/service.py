@@ -56,6 +56,8 @@ def _service(console: Console, sockets: Sequence[socket.socket]) -> Service:
         tls=tls,
         login=login,
         cookie_credentials=console.tickets.credentials,
+        on_refused_login=console.audit.write_refused_login,
+        proxies=config.proxies,
         error_page=partial(error_page, console),
         is_behind_proxy=config.is_behind_proxy,
         host_names=[

@@ -19,6 +19,7 @@ from ottla.web.connections import BoundedServer
 from ottla.web.errors import HttpError
 from ottla.web.listeners import Listener, bind
 from ottla.web.messages import Request, Response, error_response
+from ottla.web.proxies import client_address
 from ottla.web.routes import Route, find_route
 from ottla.web.service import Service
 from ottla.web.sessions import Sessions
@@ -114,7 +115,9 @@ class _Stages:
         raw_path = raw_path.removeprefix(base_path)
         route, parts = find_route(self._routes, request.method, raw_path)
         credentials = Credentials() if route.is_public else self._credentials(request)
-        log_in = partial(self._user, request.remote or "")
+        forwarded_for = request.headers.getall("X-Forwarded-For", ())
+        address = client_address(request.remote or "", forwarded_for, self._service.proxies)
+        log_in = partial(self._user, address)
         user = ANYONE if route.is_public else await log_in(credentials)
         bytes_max = route.body_bytes_max or self._service.body_bytes_max
         return await route.handler(
@@ -128,7 +131,7 @@ class _Stages:
                 body=b"" if route.method == "GET" else await self._body(request, bytes_max),
                 user=user,
                 credentials=credentials,
-                address=request.remote or "",
+                address=address,
                 log_in=log_in,
             )
         )
@@ -151,9 +154,15 @@ class _Stages:
     async def _user(self, address: str, credentials: Credentials) -> User:
         if self._service.login is None:
             return ANYONE
-        if self._sessions is None:
-            return await self._service.login.verify(credentials)
-        return await self._sessions.user_of(credentials, address)
+        try:
+            if self._sessions is None:
+                return await self._service.login.verify(credentials)
+            return await self._sessions.user_of(credentials, address)
+        except HttpError as error:
+            is_wrong = error.status == HTTPStatus.UNAUTHORIZED and credentials.authorization
+            if is_wrong and self._service.on_refused_login:
+                await self._service.on_refused_login(credentials, address)
+            raise
 
     async def _body(self, request: web.BaseRequest, bytes_max: int) -> bytes:
         body = bytearray()

@@ -1,6 +1,6 @@
 """The settings of an HTTP service."""
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from socket import socket
 
@@ -8,6 +8,7 @@ from ottla.net.tls.settings import TlsSettings
 from ottla.web.errors import HttpError
 from ottla.web.listeners import Listener
 from ottla.web.messages import Response
+from ottla.web.proxies import Network
 from ottla.web.users import Credentials, Login
 
 
@@ -29,6 +30,10 @@ class Service:
     """Makes the response to a refused request, from its headers and its path with query. Default: JSON."""
     limits_failed_logins: bool = True
     """Wrong logins can then lock a user out. Turn it off only for a cheap login with a long secret."""
+    on_refused_login: Callable[[Credentials, str], Awaitable[None]] | None = None
+    """Gets a wrong password or token, and the address of its client."""
+    proxies: Collection[Network] = ()
+    """Those whose header `X-Forwarded-For` names the client."""
     is_behind_proxy: bool = False
     """Whether requests can have any `Host`, also at a listener on localhost."""
     host_names: Collection[str] = ()

@@ -2,6 +2,7 @@
 
 import json
 import socket
+import time
 from typing import Any
 
 import pytest
@@ -241,3 +242,52 @@ def test_a_search_in_many_records_finds_the_same_as_in_each(schema: Schema | Non
             records = [usual, usual, record, usual, usual]
             together, singly = Matcher(search, decoder), Matcher(search, decoder)
             assert together.matching(records) == [each for each in records if singly.matching([each])]
+
+
+@pytest.mark.parametrize("part", [b"\n", b"\n ", b" ", b"{", b"{ ", b'"', b"\\", b"</", b"PID", b"MSH"])
+def test_no_repeated_character_makes_masking_slow(part: bytes) -> None:
+    text, began_s = "x" + (part * 20_000).decode() + "y<", time.process_time()
+    for value in (admission().rstrip() + f"\rNTE|1||{text}\r".encode(), json.dumps({"a": text}).encode()):
+        masking().show(stored(value))
+    assert time.process_time() - began_s < 1
+
+
+@pytest.mark.parametrize(
+    ("schema", "name"),
+    [
+        (AVRO, "V"),
+        (PROTOBUF, "V"),
+        (JSON_SCHEMA, ""),
+        (Schema("JSON", "true"), ""),
+        (Schema("JSON", '{"title": "Admitted"}'), "Admitted"),
+        (Schema("JSON", '{"$ref": "#/$defs/Admitted", "$defs": {"Admitted": {}}}'), "Admitted"),
+    ],
+)
+def test_data_with_a_schema_has_the_name_of_its_type(schema: Schema, name: str) -> None:
+    value = masking().value(stored(registered(schema, "May 1980")))
+    assert value is not None
+    assert value.type_name == name
+
+
+@pytest.mark.parametrize("field", ["@name", "fhir:name", "p/name", "[hospital.name]", "p.name[0].family"])
+def test_a_field_is_masked_whatever_marks_surround_its_name(field: str) -> None:
+    assert b"Quixote" not in json_line("t", masking().show(stored(json.dumps({field: "Quixote"}).encode())))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "P(name=Quixote)",
+        "P[a=1, birthDate=Quixote]",
+        "/p?name=Quixote",
+        "name: Quixote",
+        '<p name="Quixote">',
+    ],
+)
+def test_a_text_that_names_a_masked_field_is_hidden(text: str) -> None:
+    record = stored(json.dumps({"a": text}).encode(), text.encode(), note=text.encode())
+    assert b"Quixote" not in json_line("t", masking().show(record))
+
+
+def test_a_text_that_names_other_fields_is_shown() -> None:
+    assert finds(masking(), stored(b'{"a": "hostname=ward, the name is known"}'), text="ward")

@@ -61,7 +61,7 @@ async def read_rest(
     """Only the text of the cursor passes from step to step."""
     found = Step([], [])
     while cursor.remaining:
-        cursor = Cursor.from_text(cursor.to_text())
+        cursor = Cursor.from_text(cursor.to_text(), len(cursor.ranges))
         step = await read_step(
             await Leaders.of(cluster, topic), cursor, decoder, search or Search(), limit=limit
         )

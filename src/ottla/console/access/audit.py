@@ -52,6 +52,10 @@ class AuditTrail:
                 Text("The audit trail can't be written, so this is refused. See the console's log.")
             ) from None
 
+    async def write_refused_login(self, credentials: Credentials, address: str) -> None:
+        """Raises HttpError."""
+        await self.write("ANONYMOUS", address, "login.refused", {"name": credentials.name[:100]})
+
 
 @asynccontextmanager
 async def open_audit_trail(config: ConsoleConfig) -> AsyncIterator[AuditTrail]:

@@ -1,5 +1,6 @@
 """What concerns only the browser: its login, language and theme, and the static files."""
 
+from contextlib import suppress
 from http import HTTPStatus
 from typing import Final
 
@@ -28,9 +29,6 @@ async def log_in(visit: Visit) -> Response:
     except HttpError as error:
         if error.status != HTTPStatus.UNAUTHORIZED:
             raise
-        if credentials.authorization is not None:  # these attempts are limited
-            entry = {"name": credentials.name[:100]}
-            await visit.console.audit.write("ANONYMOUS", visit.request.address, "login.refused", entry)
         raise HttpError(HTTPStatus.FORBIDDEN, Text("The name, the password or the token is wrong.")) from None
     visit.user_name = user_name(credentials)
     await visit.audit("login")
@@ -38,7 +36,11 @@ async def log_in(visit: Visit) -> Response:
 
 
 async def log_out(visit: Visit) -> Response:
-    visit.console.tickets.revoke(visit.request.headers)
+    if credentials := visit.console.tickets.credentials(visit.request.headers):
+        visit.console.tickets.revoke(visit.request.headers)
+        visit.user_name = user_name(credentials)
+        with suppress(HttpError):  # it is logged, and must not keep anybody logged in
+            await visit.audit("logout")
     return visit.redirect(visit.url(), headers=_ticket_cookie(visit, ""))
 
 

@@ -3,7 +3,6 @@
 Each request reads one step and returns a cursor. `messages.js` asks for the next step.
 """
 
-import asyncio
 from collections.abc import Sequence
 from datetime import UTC
 from http import HTTPStatus
@@ -19,10 +18,11 @@ from ottla.overview.records.cursor import Cursor
 from ottla.overview.records.decoding import Decoder, Shown
 from ottla.overview.records.export import json_line
 from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import Selection, at_end, extend, open_cursor
+from ottla.overview.records.opening import LEFT_OUT, Selection, at_end, extend, open_cursor
 from ottla.overview.records.reading import read_step
 from ottla.overview.records.search import Search
 from ottla.overview.records.single import Found, read_record
+from ottla.overview.records.threads import in_thread
 from ottla.overview.records.times import parse_time
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
@@ -59,6 +59,10 @@ class Reading(NamedTuple):
     def progress(self) -> float:
         return 0 if self.cursor is None else self.cursor.progress
 
+    def is_lasting(self, notice: Text) -> bool:
+        """Return whether a live view keeps the notice after this step, because its gap stays."""
+        return notice is LEFT_OUT
+
 
 async def list_messages(visit: Visit) -> Response:
     """Return the page with the first rows, or further rows for the script."""
@@ -89,7 +93,7 @@ async def export_messages(visit: Visit) -> Response:
         "count": len(records),
         "notices": [language.translated(each) for each in reading.notices],
     }
-    lines = await asyncio.to_thread(lambda: [json_line(visit.parts["topic"], each) for each in records])
+    lines = await in_thread(lambda: [json_line(visit.parts["topic"], each) for each in records])
     return Response(HTTPStatus.OK, b"".join([json.encode(state), b"\n", *lines]), _JSON_LINES)
 
 
@@ -123,11 +127,12 @@ async def audited_record(visit: Visit, action: str, **details: object) -> Found:
         raise HttpError(HTTPStatus.NOT_FOUND)
     partition, offset = map(int, numbers)
     await visit.audit(action, topic=topic, offsets={partition: [offset, offset]}, **details)
-    return await read_record(await Leaders.of(visit.cluster, topic), partition, offset)
+    async with visit.watcher.readers:
+        return await read_record(await Leaders.of(visit.cluster, topic), partition, offset)
 
 
 async def shown(visit: Visit, record: RawRecord) -> Shown:
-    return await asyncio.to_thread(_decoder(visit).show, record)
+    return await in_thread(_decoder(visit).show, record)
 
 
 def check_not_masked(visit: Visit, record: RawRecord) -> None:
@@ -152,14 +157,16 @@ async def _read(visit: Visit, action: str, limit: int, *, is_live: bool) -> Read
     if not given and len(leaders.topic.partitions) > _PARTITIONS_AT_ONCE and visit.request.method == "GET":
         return Reading([], [], None, search, len(leaders.topic.partitions))
     if given and given != _START:
-        cursor, backlog_max = Cursor.from_text(given), _ROWS if search == Search() else None
+        cursor = Cursor.from_text(given, len(leaders.topic.partitions))
+        backlog_max = _ROWS if search == Search() else None
         notices = await extend(leaders, cursor, selection, backlog_max) if is_live else []
         if not cursor.remaining:
             return Reading([], notices, cursor, search, len(leaders.topic.partitions))
     else:
         cursor, notices = await open_cursor(leaders, selection)
         cursor = at_end(cursor) if is_live else cursor
-    step = await read_step(leaders, cursor, _decoder(visit), search, limit=limit)
+    async with visit.watcher.readers:
+        step = await read_step(leaders, cursor, _decoder(visit), search, limit=limit)
     await visit.audit(action, **details, count=len(step.records), offsets=_offsets(step.records))
     return Reading(step.records, notices + step.notices, cursor, search, len(leaders.topic.partitions))
 

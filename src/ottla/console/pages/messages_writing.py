@@ -11,6 +11,7 @@ from ottla.overview.records.drafts import Draft, draft_of, encode, header_lines,
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.masking import MASK
 from ottla.overview.records.single import has_usual_partition, write_record
+from ottla.overview.records.threads import in_thread
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
@@ -43,7 +44,7 @@ async def produce(visit: Visit) -> Response:
         Draft(form[f"{part}_format"], form.get(part, ""), form.get(f"{part}_schema", ""))
         for part in ("key", "value")
     ]
-    key, value = [await asyncio.to_thread(encode, each, schemas) for each in drafts]
+    key, value = [await in_thread(encode, each, schemas) for each in drafts]
     headers, number = parse_headers(form.get("headers", "")), visit.whole_number("partition", -1)
     await visit.audit("messages.produce", topic=topic, tombstone=value is None)
     place = await write_record(
@@ -53,7 +54,7 @@ async def produce(visit: Visit) -> Response:
         headers=headers,
         partition=None if number < 0 else number,
     )
-    return _written(visit, topic, *place)
+    return await _written(visit, topic, *place)
 
 
 async def copy_message(visit: Visit) -> Response:
@@ -69,7 +70,7 @@ async def copy_message(visit: Visit) -> Response:
         headers=record.headers,
         partition=record.partition if target == record.topic else None,
     )
-    return _written(visit, target, *place)
+    return await _written(visit, target, *place)
 
 
 def _check_target(visit: Visit, topic: str) -> None:
@@ -82,7 +83,9 @@ def _check_target(visit: Visit, topic: str) -> None:
         raise HttpError(HTTPStatus.FORBIDDEN, text)
 
 
-def _written(visit: Visit, topic: str, partition: int, offset: int) -> Response:
+async def _written(visit: Visit, topic: str, partition: int, offset: int) -> Response:
+    with suppress(HttpError):  # it is logged, and the user must learn that the message is written
+        await visit.audit("messages.written", topic=topic, offsets={partition: [offset, offset]})
     text = Text(
         "The message is written to partition {partition} at offset {offset}.",
         partition=partition,

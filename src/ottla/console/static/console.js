@@ -10,7 +10,9 @@ export async function load(url, options = {}) {
   if (response.status === 401) location.reload();
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   localize(page);
-  return { response, page, error: response.ok ? "" : page.getElementById("error")?.textContent ?? response.statusText };
+  // The errors of a proxy have only a status.
+  const ofProxy = response.status >= 502 ? document.body.dataset.offline : page.title || `HTTP ${response.status}`;
+  return { response, page, error: response.ok ? "" : page.getElementById("error")?.textContent || ofProxy };
 }
 
 export function note(text) {

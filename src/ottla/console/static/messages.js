@@ -51,7 +51,8 @@ function addStep(page) {
   if (isLive) {
     byId("rows").prepend(...rows);
     while (byId("rows").children.length > LIVE_ROWS_MAX) byId("rows").lastElementChild.remove();
-    if (page.getElementById("notices").textContent !== byId("notices").textContent) byId("notices").replaceChildren();
+    const current = page.getElementById("notices").textContent;
+    for (const each of byId("notices").querySelectorAll("p:not([data-lasting])")) if (!current.includes(each.textContent)) each.remove();
   } else byId("rows").append(...rows);
   addNotices(byId("notices"), [...page.getElementById("notices").children]);
   byId("state").replaceWith(page.getElementById("state"));
@@ -105,7 +106,8 @@ async function exportAll({ url, name }) {
   try {
     do {
       const body = new URLSearchParams({ cursor });
-      const response = await fetch(url + location.search, { method: "POST", body, signal: exporting.signal });
+      const headers = { "X-Ottla-Script": "1" };
+      const response = await fetch(url + location.search, { method: "POST", headers, body, signal: exporting.signal });
       if (!response.ok) return byId("export-notices").append(note((await response.json()).message));
       const bytes = new Uint8Array(await response.arrayBuffer());
       const start = bytes.indexOf(10) + 1;

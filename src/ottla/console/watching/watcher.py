@@ -27,6 +27,7 @@ _FIRST_S: Final = 8
 _PAUSE_FACTOR: Final = 3
 """A large cluster is polled less often, so that polls take at most a quarter of the time."""
 _USERS_MAX: Final = 100
+_READERS_MAX: Final = 4
 _log = logging.getLogger("ottla.console")
 
 
@@ -43,6 +44,8 @@ class Watcher:
         )
         self.cluster = Cluster(settings.addresses, settings, lambda _: None)
         self.services = services
+        self.readers = asyncio.Semaphore(_READERS_MAX)
+        """Each request that reads records holds megabytes, and all share one connection to a broker."""
         self.history = History()
         self.groups = GroupTracker()
         self.latest: Snapshot | None = None

@@ -2,14 +2,14 @@
 
 import zlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode
-from typing import Annotated, Final, Self
+from typing import Annotated, Self
 
 from msgspec import Meta, MsgspecError, Struct, msgpack
 
 from ottla.overview.text import Text
 
 FIRST_SPAN, SPAN_MAX = 64, 2**40
-_BYTES_MAX: Final = 2**23
+_RANGE_BYTES_MAX, _SPARE_BYTES = 48, 2**16
 _Offset = Annotated[int, Meta(ge=0, le=2**63 - 1)]
 
 
@@ -62,10 +62,11 @@ class Cursor(Struct, array_like=True):
         return urlsafe_b64encode(zlib.compress(msgpack.encode(self), 1)).decode()
 
     @classmethod
-    def from_text(cls, text: str) -> Self:
-        """Raises Refused."""
+    def from_text(cls, text: str, partitions: int = 0) -> Self:
+        """The number of the topic's `partitions` bounds the size of the cursor. Raises Refused."""
+        bytes_max = _SPARE_BYTES + partitions * _RANGE_BYTES_MAX
         try:
-            data = zlib.decompressobj().decompress(urlsafe_b64decode(text), _BYTES_MAX)
+            data = zlib.decompressobj().decompress(urlsafe_b64decode(text), bytes_max)
             return msgpack.decode(data, type=cls)
         except (ValueError, zlib.error, MsgspecError):
             raise Refused(Text("The position in the topic is invalid. Start again.")) from None

@@ -15,7 +15,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, split_id
 from ottla.client.serde import RegistryError
 from ottla.overview.records.masking import MASK, ORIGIN_HEADERS, Mask, Masks, Unmaskable
-from ottla.overview.records.registered import NoSchema, Schemas, digits_of, tree_of, trees_of
+from ottla.overview.records.registered import NoSchema, Schemas, digits_of, tree_of, trees_of, type_name
 from ottla.overview.text import Text
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import Message
@@ -46,6 +46,8 @@ class Content(NamedTuple):
     schema_id: int | str | None = None
     problem: Text | None = None
     """Why the data is not decoded."""
+    type_name: str = ""
+    """From the registered schema, such as `Admitted`."""
 
     @property
     def is_json(self) -> bool:
@@ -127,7 +129,9 @@ class Decoder:
             return ""
         data = b"\n".join([each.key for each in records if each.key])
         is_plain = _PLAIN_KEYS(data) and b"MSH" not in data and not _has_header(records, KEY_HEADER)
-        return data.decode() if is_plain else None
+        if not is_plain or (self._fields and self._fields.in_text(data.decode()) == MASK):
+            return None
+        return data.decode()
 
     def joined_values(self, records: list[RawRecord], *, needs_only_digits: bool) -> str | None:
         """Like `joined_keys`. Decoding values of one format together takes less than half of the time."""
@@ -199,7 +203,8 @@ class Decoder:
         else:
             _check_json(content)
             text = content.decode()
-        return Content(_FORMATS[schema.kind], text, None if self.mask else data, id_)
+        stored = None if self.mask else data
+        return Content(_FORMATS[schema.kind], text, stored, id_, type_name=type_name(schema, content))
 
     def _plain(self, data: bytes, *, needs_fields: bool) -> Content:
         mask = self._fields

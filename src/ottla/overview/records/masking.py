@@ -30,7 +30,7 @@ _NESTED: Final = re.compile(
     r"""\{\s*(\\*["']|[\w.$@-]+\s*[=:])|MSH[^\w\s]{3}|\b[A-Z][A-Z0-9]{2}\|[^|]*\||</[\w:.-]+>|"\s*/>"""
 ).search
 """Finds fields in a text: JSON, `Struct{name=Ana}`, a message or a segment of HL7, or XML."""
-_SWALLOWED_SEGMENT: Final = re.compile(r"\n\s*[A-Z][A-Z0-9]{2}$|MSH$").search
+_SWALLOWED_SEGMENT: Final = re.compile(r"[\n\x0b\x1c][ \t]*[A-Z][A-Z0-9]{2}$|MSH$").search
 """Finds the name of a segment at the end of a field. Its fields would have the wrong numbers."""
 _QUOTING_HEADERS: Final = ("__*.errors*.message", "kafka_*exception-message", "*stacktrace")
 """The errors in dead letters of Connect, Streams and Spring."""
@@ -94,6 +94,9 @@ class Mask:
             elif rule not in ("key", "value"):
                 paths.append(_names(rule))
         self._paths = _Paths(frozenset(paths))
+        words = "|".join("[_-]?".join(each[-1]) for each in paths if each) or "(?!)"
+        self._has_pair = re.compile(rf"(?i)(?<![^\W_])(?:{words})\"?(?: ?=|: )").search
+        """Finds a hidden field in a text such as `Patient(name=Ana)`, `?name=Ana` or `name: Ana`."""
         self.has_fields = bool(paths or self._segments)
 
     def hides_header(self, name: str) -> bool:
@@ -136,7 +139,7 @@ class Mask:
     def in_text(self, text: str, paths: _Paths | None = None) -> str:
         """Return a text in which JSON or HL7 is masked. With fields in another format, the whole text is."""
         if not _NESTED(text):
-            return text
+            return MASK if self._has_pair(text) else text
         try:
             if text.lstrip().startswith("MSH"):
                 return self.in_hl7(text)
@@ -156,7 +159,15 @@ class Mask:
                 if (below := paths[name]) is None:
                     tree[name] = MASK
                 elif (kind := type(value)) in _CONTAINERS or (
-                    kind is str and ("{" in value or "MSH" in value or "|" in value or "<" in value)
+                    kind is str
+                    and (
+                        "{" in value
+                        or "=" in value
+                        or "|" in value
+                        or "<" in value
+                        or ": " in value
+                        or "MSH" in value
+                    )
                 ):
                     tree[name] = self._walk(value, below)
             return tree
@@ -202,8 +213,8 @@ class Masks:
 
 
 def _names(path: str) -> tuple[str, ...]:
-    """`birth_date`, `birthDate` and `BIRTH-DATE` are the same name."""
-    return tuple(re.sub(r"[\s_-]", "", path).casefold().split("."))
+    """`birth_date`, `birthDate` and `BIRTH-DATE` are the same name. `a.b`, `a:b` and `a[0]/@b` are paths."""
+    return tuple(re.findall(r"\w+", re.sub(r"[\s_-]", "", path).casefold()))
 
 
 def _parsed(data: str | bytes) -> Any:

@@ -1,13 +1,15 @@
 """Finds the offsets that a reader starts with, and those that a live reader goes on with."""
 
 import asyncio
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.client.core.admin.offsets import EARLIEST, LATEST, MAX_TIMESTAMP
 from ottla.client.ports import wall_ms
 from ottla.overview.records.cursor import Cursor, Range, Refused
 from ottla.overview.records.leaders import Leaders, unavailable_notices
 from ottla.overview.text import Text
+
+LEFT_OUT: Final = Text("Messages arrive faster than they can be shown, so some are left out.")
 
 
 class Selection(NamedTuple):
@@ -70,9 +72,7 @@ async def extend(
         if backlog_max is not None and unread.size > backlog_max:
             skipped, unread.low = skipped + 1, end - backlog_max
     notices = unavailable_notices([each for each in partitions if each not in ends])
-    return notices + [Text("Messages arrive faster than they can be shown, so some are left out.")] * (
-        skipped > 0
-    )
+    return notices + [LEFT_OUT] * (skipped > 0)
 
 
 def _partitions(leaders: Leaders, selection: Selection) -> list[int]:

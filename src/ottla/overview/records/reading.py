@@ -24,6 +24,7 @@ from ottla.overview.records.cursor import FIRST_SPAN, Cursor, Range, Refused
 from ottla.overview.records.decoding import Decoder, Shown
 from ottla.overview.records.leaders import Leaders, bytes_per_partition, unavailable_notices
 from ottla.overview.records.search import Matcher, Search
+from ottla.overview.records.threads import in_thread
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
@@ -59,7 +60,7 @@ async def read_step(
     found = await merge.run()
     for unread in cursor.ranges.values() if decoder.mask else ():
         unread.span = FIRST_SPAN  # it would reveal the sizes of records
-    shown = await asyncio.to_thread(lambda: [decoder.show(each) for each in found]) if found else []
+    shown = await in_thread(lambda: [decoder.show(each) for each in found]) if found else []
     return Step(shown, [*unavailable_notices(merge.unavailable), *merge.notices, *matcher.notices])
 
 
@@ -134,7 +135,7 @@ class _Merge:
         failed = [each for each in partitions if each not in fetched or fetched[each].error_code]
         first = partitions[0]
         before = ranges[first].size, ranges[first].span
-        await asyncio.to_thread(
+        await in_thread(
             self._sift, {each: fetched[each] for each in partitions if each not in failed}, len(partitions)
         )
         is_stuck = first not in self._chunks and (ranges[first].size, ranges[first].span) == before

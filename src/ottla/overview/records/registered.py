@@ -1,5 +1,6 @@
 """Converts between JSON and data with a registered schema. All calls can block."""
 
+import json
 import re
 import time
 from functools import lru_cache
@@ -107,6 +108,31 @@ def digits_of(schema: "Schema", contents: list[bytes]) -> str | None:
     if re.search(r"(?i)\b(float|double|bytes|google)\b", text):
         return None
     return " ".join([text, *map(str, read_messages(schema, contents))])
+
+
+def type_name(schema: "Schema", content: bytes) -> str:
+    """Return the name of the type of data that `schema` has decoded. It is empty if the schema has none."""
+    if schema.kind != "PROTOBUF":
+        return _type_name(schema, ())
+    from ottla.client.schemas.message_indexes import read_indexes
+
+    return _type_name(schema, tuple(read_indexes(content)[0]))
+
+
+@lru_cache(1_000)
+def _type_name(schema: "Schema", indexes: tuple[int, ...]) -> str:
+    from ottla.client.schemas.message_indexes import message_at
+    from ottla.client.schemas.schema import parsed
+
+    if schema.kind != "JSON":
+        model = parsed(schema).model
+        return str(message_at(model.descriptor, list(indexes)).name if indexes else model.simple_name)
+    match json.loads(schema.text):
+        case {"title": str(title)}:
+            return title
+        case {"$ref": str(reference)}:
+            return reference.rpartition("/")[2]
+    return ""
 
 
 @lru_cache(1_000)

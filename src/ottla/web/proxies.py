@@ -1,0 +1,16 @@
+"""Finds the address of a client behind reverse proxies."""
+
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from ipaddress import IPv4Network, IPv6Network, ip_address
+
+Network = IPv4Network | IPv6Network
+
+
+def client_address(peer: str, forwarded_for: Sequence[str], proxies: Collection[Network]) -> str:
+    """Follow the headers `X-Forwarded-For` from their end, but only as far as known proxies wrote them."""
+    address, earlier = peer, ",".join(forwarded_for).split(",")
+    with suppress(ValueError):
+        while earlier and any(ip_address(address) in each for each in proxies):
+            address = str(ip_address(earlier.pop().strip()))
+    return address
