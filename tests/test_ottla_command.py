@@ -57,3 +57,10 @@ def test_an_installed_package_suggests_the_ottla_command_of_a_tool(installed: Pa
 def test_an_installed_package_suggests_pip_for_a_missing_dependency(installed: Path) -> None:
     text = output(installed, "-m", "ottla", "start", "--temporary", "--port", "0")
     assert text.endswith("pip install path/to/ottla\n")
+
+
+@pytest.mark.parametrize("name", ["a\nb", "\x1b[2J'\\n$HOME", "é\x85\u202e1"])
+def test_a_word_with_control_characters_is_printable_and_arrives_unchanged(name: str) -> None:
+    line = ottla_command(name)
+    done = subprocess.run(["bash", "-c", f'set -- {line}; printf %s "${{@: -1}}"'], capture_output=True)
+    assert (line.isprintable(), done.stdout.decode()) == (True, name)

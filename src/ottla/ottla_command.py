@@ -15,7 +15,7 @@ _OTTLA: Final = re.compile(r"(?<![\w/-])ottla(?= [\w-])")
 def ottla_command(*words: str) -> str:
     """Return the `ottla` command with these arguments, to be run in the current folder."""
     program, *rest = launcher()
-    return shlex.join((_shortest(program) if program == _LAUNCHER else program, *rest, *words))
+    return " ".join(map(_quoted, (_shortest(program) if program == _LAUNCHER else program, *rest, *words)))
 
 
 def tool_command(tool: str, *words: str) -> str:
@@ -64,6 +64,15 @@ def launcher() -> tuple[str, ...]:
 def is_checkout() -> bool:
     """Return whether Ottla runs from a checkout or from the image, which have the folder `bin/`."""
     return os.path.exists(_LAUNCHER)
+
+
+def _quoted(word: str) -> str:
+    """Write what can't be seen or copied as escapes in `$'...'`. A NUL would cut the word to another name."""
+    if word.isprintable():
+        return shlex.quote(word)
+    data = word.replace("\0", "\ufffd").encode(errors="surrogateescape")
+    escaped = re.sub(rb"[^ -~]|['\\]", lambda found: b"\\x%02x" % found[0][0], data)
+    return f"$'{escaped.decode()}'"
 
 
 def _shortest(path: str) -> str:

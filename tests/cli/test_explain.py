@@ -14,7 +14,7 @@ from ottla.cli.main import run
 from ottla.cli.shared.overview.table import Paint
 from ottla.client.blocking import Admin
 from ottla.net.channel import Channel
-from ottla.overview.explanations.explanation import Explanation
+from ottla.overview.explanations.explanation import Explanation, explain_command, option
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch_builder import build_batch
@@ -107,3 +107,25 @@ def test_a_client_id_cannot_control_the_terminal() -> None:
     hostile = Text("{client}", client="\x1b[2J")
     explanation = Explanation("member-stuck", None, hostile, hostile, (hostile,), ())
     assert "\x1b" not in "".join(screen([explanation], Paint(on=False)))
+
+
+@pytest.mark.parametrize("name", ["-h", "--json"])
+def test_a_name_that_looks_like_an_option_reaches_the_suggested_commands(
+    node: Kafka, name: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with Admin(bootstrap_servers=node.bootstrap) as admin:
+        admin.alter_group_offsets(name, {TopicPartition(node.topic(), 0): 0})
+    for words in (
+        explain_command(node.bootstrap, "group", name),
+        (
+            "transactions",
+            "--bootstrap-server",
+            node.bootstrap,
+            "describe",
+            *option("--transactional-id", name),
+        ),
+        ("doctor", node.bootstrap, "--group", name),
+    ):
+        run(list(words))
+        printed = "".join(capsys.readouterr())
+        assert [each for each in ("usage:", "must follow") if each in printed] == []

@@ -15,6 +15,7 @@ from ottla.web.users import Credentials
 from tests.console.conftest import Audit
 from tests.support.console import Visitor, console
 from tests.support.guarded import guarded_broker
+from tests.support.waiting import wait_until
 
 Guarded = tuple[Kafka, dict[str, str]]
 _PRIVATE = [each for each in all_pages() if not each.is_public]
@@ -201,3 +202,45 @@ def test_a_login_ends_for_good_when_its_password_is_refused(
 def test_a_script_does_not_make_the_browser_ask_for_a_password(stranger: Visitor) -> None:
     refusal = stranger.post("/topics/t/export", {"Accept": "*/*", "X-Ottla-Script": "1"})
     assert (refusal.status, "WWW-Authenticate" in refusal.headers) == (401, False)
+
+
+def test_a_new_password_replaces_the_old_one_of_each_mechanism(stranger: Visitor, guarded: Guarded) -> None:
+    root = logged_in(stranger, "root")
+    root.post("/access/password", name="bo", password="old", mechanism="SCRAM-SHA-256")
+    wait_until(lambda: "bo SCRAM-SHA-256" in root.get("/access").text, "the user")
+    root.post("/access/password", name="bo", password="secret", mechanism="SCRAM-SHA-512")
+    root.post("/access/password", name="later", password="secret", mechanism="SCRAM-SHA-512")
+    wait_until(lambda: "later" in root.get("/access").text, "the broker to know all changes")
+    with console("", guarded[1] | {"kafka.sasl.mechanism": "SCRAM-SHA-256"}) as other:
+        assert other.post("/login", name="bo", password="old").status == 403
+
+
+_DENIAL = {
+    "principal": "ana",
+    "host": "*",
+    "permission_type": "DENY",
+    "operation": "READ",
+    "resource_type": "TOPIC",
+    "resource_name": "unused",
+    "pattern_type": "LITERAL",
+}
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"principal": " "},
+        {"principal": "user:ana"},
+        {"host": "ward.example"},
+        {"resource_name": "lab-*"},
+        {"resource_name": "*", "pattern_type": "PREFIXED"},
+    ],
+)
+def test_an_acl_that_can_never_apply_is_refused(stranger: Visitor, change: dict[str, str]) -> None:
+    assert logged_in(stranger, "root").post("/access/acls", **_DENIAL | change).status == 400
+
+
+def test_only_an_acl_that_exists_is_reported_as_deleted(stranger: Visitor) -> None:
+    root, acl = logged_in(stranger, "root"), _DENIAL | {"principal": "User:ana", "host": "10.0.0.7"}
+    root.post("/access/acls", **acl)
+    assert [root.post("/access/acls/delete", **acl).status for _ in range(2)] == [303, 404]

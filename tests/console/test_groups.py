@@ -6,6 +6,7 @@ import time
 from base64 import b64encode
 from collections.abc import Iterator
 from datetime import UTC, datetime
+from urllib.parse import urljoin
 
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
@@ -173,3 +174,12 @@ def test_a_user_who_may_only_describe_sees_the_lag_but_not_its_age_and_changes_n
         assert "kafka_consumergroup_group_lag_seconds" not in samples(ana, topic)
         assert ana.post("/groups/ward/offsets", plan=f"{topic}:0:0:1").status == 403
         assert ana.post("/groups/ward/delete", name="ward").status == 403
+
+
+@pytest.mark.parametrize("group", [".", "..", "..~"])
+def test_the_link_of_a_group_of_dots_leads_to_it(
+    visitor: Visitor, admin: Admin, name: str, group: str
+) -> None:
+    admin.alter_group_offsets(group, {TopicPartition(name, 0): 4})
+    link = re.findall(rf'href="([^"]*)"[^>]*>{re.escape(group)}<', visitor.get("/groups", q=name).html)[0]
+    assert f"Groups {group} No members" in visitor.get(urljoin("/", link)).text

@@ -50,3 +50,8 @@ def test_a_failed_change_is_in_the_audit_trail_with_its_error(
         ("topic.create", None),
         ("topic.create", "TOPIC_ALREADY_EXISTS"),
     ]
+
+
+def test_the_reset_of_a_setting_needs_a_confirmation(visitor: Visitor, kafka: Kafka) -> None:
+    page = visitor.get(f"/topics/{kafka.topic(retention_ms=-1)}/settings").html
+    assert "<form" not in page.partition("<tbody>")[2].partition("</tbody>")[0]

@@ -58,6 +58,12 @@ def test_a_suggested_command_names_the_cluster() -> None:
     )
 
 
+def test_no_unclean_election_is_suggested_while_a_replica_in_sync_runs() -> None:
+    worst, *_ = findings(cluster(leader=None, isr=(2, 1), down=2))
+    assert worst.suggestion is not None
+    assert (worst.suggestion.command, "takes over" in worst.suggestion.text) == ((), True)
+
+
 def test_a_partition_without_a_leader_comes_first_with_the_brokers_to_restart() -> None:
     worst, *_ = findings(cluster(leader=None, isr=(2,), down=2))
     assert worst.severity is Severity.BAD

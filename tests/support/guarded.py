@@ -22,7 +22,7 @@ def guarded_broker() -> Iterator[tuple[Kafka, dict[str, str]]]:
         "advertised_listeners": listeners,
         "controller_quorum_bootstrap_servers": f"127.0.0.1:{controller}",
         "listener_security_protocol_map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LOGIN:SASL_PLAINTEXT",
-        "sasl_enabled_mechanisms": "SCRAM-SHA-512",
+        "sasl_enabled_mechanisms": "SCRAM-SHA-512,SCRAM-SHA-256",
         "authorizer_class_name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super_users": "User:ANONYMOUS;User:root",
     }

@@ -14,7 +14,7 @@ from ottla.console.access.cookies import read_cookie, set_cookie
 from ottla.console.access.tickets import Tickets
 from ottla.console.config import ConsoleConfig
 from ottla.console.rendering.language import preferred_language
-from ottla.console.rendering.templates import Templates
+from ottla.console.rendering.templates import Templates, name_in_path
 from ottla.console.watching.watcher import Watcher, Watchers
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
@@ -68,7 +68,8 @@ class Visit:
 
     def __init__(self, console: Console, request: Request) -> None:
         self.console, self.request = console, request
-        self.config, self.parts = console.config, request.parts
+        self.config = console.config
+        self.parts = {key: name_in_path(part) for key, part in request.parts.items()}
         self.query = dict(request.parameters)
         self.user_name = user_name(request.credentials)
         """Empty if the console has no login."""

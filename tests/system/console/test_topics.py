@@ -29,6 +29,7 @@ def test_a_topic_is_created_changed_and_deleted(page: Page, url: str) -> None:
     expect(retention).to_contain_text("this topic")
     check_page(page, "topic-settings")
     retention.get_by_role("button", name="Reset").click()
+    page.get_by_role("dialog").get_by_role("button", name="Reset").click()
     expect(retention).to_contain_text("default")
 
     page.get_by_role("button", name="Add partitions").click()

@@ -4,6 +4,7 @@ import asyncio
 import json
 import sys
 from collections.abc import AsyncIterator, Mapping
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 from ottla.cli.shared.client_properties import ClientProperties, read_properties
@@ -58,7 +59,8 @@ class _Arguments(NamedTuple):
 
 
 def run(arguments: list[str]) -> int:
-    if "-h" in arguments or "--help" in arguments:
+    pairs = pairwise(["", *arguments])
+    if any(word in ("-h", "--help") and before not in ("--topic", "--group") for before, word in pairs):
         sys.stdout.write(with_runnable_commands(HELP))
         return 0
     try:

@@ -3,6 +3,7 @@
 import re
 import textwrap
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
 from ottla.cli.shared.overview.command import Overview, show, usage_error
@@ -23,6 +24,7 @@ usage: ottla explain [HOST:PORT] [OPTIONS]                    all that is wrong
        ottla explain partition NAME-0 [HOST:PORT] [OPTIONS]   and why their consumers are stuck
 
 {OPTIONS}
+Write -- before a NAME that begins with a dash.
 While a group has a lag, the command watches it for up to six seconds.
 The exit code is 3 if clients are stopped or at risk, and 1 if no broker answers.
 """
@@ -55,7 +57,7 @@ class _Question(NamedTuple):
 
 
 def run(arguments: list[str]) -> int:
-    if "-h" in arguments or "--help" in arguments:
+    if any(word in ("-h", "--help") and before != "--" for before, word in pairwise(["", *arguments])):
         question, rest = _Question(None, "", None), arguments
     else:
         try:
@@ -66,19 +68,21 @@ def run(arguments: list[str]) -> int:
 
 
 def _parse(arguments: list[str]) -> tuple[_Question, list[str]]:
-    """Return the question and the other arguments. The word after the subject is always a name."""
+    """Return the question and the other arguments. A name that looks like an option follows `--`."""
     at = next((at for at, word in enumerate(arguments) if word in SUBJECTS), None)
     if at is None:
         options = parse(arguments, named=True)
         if options.name is not None:
             raise UsageError(f"Write group, topic or partition before '{options.name}'.")
         return _Question(None, "", options.config), arguments
-    subject, name = arguments[at], "".join(arguments[at + 1 : at + 2])
-    if not name or name.startswith("--"):
+    is_escaped = arguments[at + 1 : at + 2] == ["--"]
+    name_at = at + 1 + is_escaped
+    subject, name = arguments[at], "".join(arguments[name_at : name_at + 1])
+    if not name or (name.startswith("--") and not is_escaped):
         raise UsageError(f"The name of a {subject} must follow '{subject}'.")
     if subject == "partition" and not _PARTITION.fullmatch(name):
         raise UsageError(f"A partition is written as TOPIC-NUMBER, such as {name}-0.")
-    rest = [*arguments[:at], *arguments[at + 2 :]]
+    rest = [*arguments[:at], *arguments[name_at + 1 :]]
     return _Question(subject, name, parse(rest).config), rest
 
 
@@ -118,7 +122,7 @@ def _lines(explanation: Explanation, paint: Paint) -> list[str]:
     for text, command in explanation.suggestions:
         lines += _wrapped(text, "    - ")
         if command:
-            lines.append(f"        {paint(_printable(ottla_command(*command)), Colour.BOLD)}")
+            lines.append(f"        {paint(ottla_command(*command), Colour.BOLD)}")
     return lines
 
 

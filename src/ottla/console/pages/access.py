@@ -2,11 +2,12 @@
 
 from collections.abc import Mapping
 from http import HTTPStatus
+from ipaddress import ip_network
 from typing import Final, TypeVar
 
 from ottla.client import passwords
 from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
-from ottla.client.core.admin.scram import MECHANISMS, alter_credentials, describe_credentials
+from ottla.client.core.admin.scram import alter_credentials, describe_credentials
 from ottla.client.core.call import Call
 from ottla.console.rendering.listing import listing
 from ottla.console.visit import Page, Visit
@@ -15,10 +16,12 @@ from ottla.protocol import acls
 from ottla.protocol.acls import Acl, AclFilter
 from ottla.protocol.authorization import CLUSTER
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.scram import ITERATIONS_MIN
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
 Result = TypeVar("Result")
+_MECHANISMS: Final = ("SCRAM-SHA-512", "SCRAM-SHA-256")
 _NAMES: Final = {
     field: {number: name for number, name in names.items() if name not in ("ANY", "MATCH")}
     for field, names in (
@@ -34,7 +37,7 @@ _NAMES: Final = {
 async def list_users(visit: Visit) -> Response:
     users, error = await _unless_refused(visit, describe_credentials(), {})
     rows = listing(visit.query, sorted(users.items()), lambda each: each[0])
-    return visit.render("users.html", listing=rows, error=error, mechanisms=sorted(MECHANISMS, reverse=True))
+    return visit.render("users.html", listing=rows, error=error, mechanisms=_MECHANISMS)
 
 
 async def list_acls(visit: Visit) -> Response:
@@ -51,14 +54,17 @@ async def list_acls(visit: Visit) -> Response:
 
 
 async def set_password(visit: Visit) -> Response:
-    name, mechanism = visit.form["name"].strip(), visit.form["mechanism"]
+    """Also replace the user's passwords of other mechanisms, with which the old one would stay valid."""
+    name, password, mechanism = visit.form["name"].strip(), visit.form["password"], visit.form["mechanism"]
+    if mechanism not in _MECHANISMS:
+        raise HttpError(HTTPStatus.BAD_REQUEST)
     await visit.audit("user.password", name=name, mechanism=mechanism)
-    await passwords.set_password(
-        visit.cluster,
-        name,
-        visit.form["password"],
-        mechanism="SCRAM-SHA-256" if mechanism == "SCRAM-SHA-256" else "SCRAM-SHA-512",
-    )
+    old = (await visit.cluster.call(describe_credentials([name]))).get(name) if name else None
+    iterations = old if isinstance(old, dict) else {}
+    for each in _MECHANISMS:
+        if each == mechanism or each in iterations:
+            count = iterations.get(each, ITERATIONS_MIN)
+            await passwords.set_password(visit.cluster, name, password, mechanism=each, iterations=count)
     return visit.redirect(visit.url("access"), Text("The password of {name} is set.", name=name))
 
 
@@ -79,6 +85,8 @@ async def create_acl(visit: Visit) -> Response:
         acl = acl._replace(principal=f"User:{acl.principal}")
     if acl.resource_type == CLUSTER.type:
         acl = acl._replace(resource_name=CLUSTER.name)
+    if mistake := _mistake(acl):
+        raise HttpError(HTTPStatus.BAD_REQUEST, mistake)
     await visit.audit("acl.create", **_named(acl))
     await visit.cluster.call(create_acls([acl]))
     return visit.redirect(visit.url("access", "acls"), Text("The ACL is created."))
@@ -87,7 +95,8 @@ async def create_acl(visit: Visit) -> Response:
 async def delete_acl(visit: Visit) -> Response:
     acl = _acl(visit.form)
     await visit.audit("acl.delete", **_named(acl))
-    await visit.cluster.call(delete_acls([AclFilter(*acl)]))
+    if not await visit.cluster.call(delete_acls([AclFilter(*acl)])):
+        raise HttpError(HTTPStatus.NOT_FOUND, Text("There is no such ACL. Nothing was deleted."))
     return visit.redirect(visit.url("access", "acls"), Text("The ACL is deleted."))
 
 
@@ -98,6 +107,26 @@ async def _unless_refused(
         return await visit.cluster.call(call), None
     except ApiError as error:
         return nothing, error
+
+
+def _mistake(acl: Acl) -> Text | None:
+    """Brokers store ACLs that can never apply. Whoever denies something with one believes that it is safe."""
+    kind, _, user = acl.principal.partition(":")
+    if not user or (kind != "User" and kind.lower() == "user"):
+        return Text("Write the user as ana or User:ana.")
+    named = _named(acl)
+    is_all = (acl.resource_name, named["pattern_type"]) == ("*", "LITERAL")
+    if named["resource_type"] == "TOPIC" and "*" in acl.resource_name and not is_all:
+        return Text(
+            "A star works only alone, as the whole name. "
+            "For names that begin alike, choose prefix and leave the star out."
+        )
+    try:
+        if acl.host != "*":
+            ip_network(acl.host, strict=False)
+    except ValueError:
+        return Text("The host must be an IP address, a network or a star. A name never matches.")
+    return None
 
 
 def _named(acl: Acl) -> dict[str, str]:

@@ -1,5 +1,6 @@
 """Renders the files in `templates/`. Every value is escaped, and no page may run other code than ours."""
 
+import re
 from collections.abc import Mapping
 from functools import cache
 from hashlib import sha256
@@ -21,6 +22,18 @@ _HEADERS: Final = {
     ),
     "Referrer-Policy": "same-origin",
 }
+
+_DOTS: Final = re.compile(r"\.\.?~*")
+
+
+def _escaped(name: str) -> str:
+    """Browsers remove `.` and `..` from a path, even if they are percent-encoded. So these get a `~`."""
+    return f"{name}~" if _DOTS.fullmatch(name) else name
+
+
+def name_in_path(part: str) -> str:
+    """Return the name from which `Templates.url` has made this part of a path."""
+    return part.removesuffix("~") if _DOTS.fullmatch(part) else part
 
 
 @cache
@@ -60,7 +73,7 @@ class Templates:
 
     def url(self, *parts: object, **query: object) -> str:
         """Return the address of a page, from the parts of its path. Empty parameters are left out."""
-        path = "/".join(quote(str(part), safe="", errors="replace") for part in parts)
+        path = "/".join(quote(_escaped(str(part)), safe="", errors="replace") for part in parts)
         given = urlencode(
             {name: value for name, value in query.items() if value not in (None, "")}, errors="replace"
         )

@@ -96,13 +96,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
         yield Finding(
             Severity.BAD,
             Text("Clients can't read or write {partitions}: no leader.", partitions=listed(offline)),
-            Suggestion(
-                Text(
-                    "{advice} To elect another replica and lose the newest records:",
-                    advice=_recovery_advice(state, offline),
-                ),
-                _election_command(state, "unclean"),
-            ),
+            _recovery(state, offline),
         )
     refusing = [name for name in under_min if name not in offline]
     if refusing:
@@ -141,6 +135,20 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
             Severity.UNTIDY,
             Text("Being moved to other brokers: {partitions}.", partitions=listed(sorted(state.moving))),
         )
+
+
+def _recovery(state: ClusterState, offline: Iterable[TopicPartition]) -> Suggestion:
+    """Suggest an unclean election only for partitions without a running replica in sync."""
+    running = {node.id for node in state.nodes if node.alive}
+    lost = [name for name in offline if running.isdisjoint(state.partitions[name].isr)]
+    if not lost:
+        return Suggestion(
+            Text("A replica in sync takes over when an active controller has fenced the leader.")
+        )
+    text = Text(
+        "{advice} To elect another replica and lose the newest records:", advice=_recovery_advice(state, lost)
+    )
+    return Suggestion(text, _election_command(state, "unclean"))
 
 
 def _recovery_advice(state: ClusterState, offline: Iterable[TopicPartition]) -> str:

@@ -31,4 +31,10 @@ def command(tool: str, bootstrap: str, *arguments: object) -> tuple[str, ...]:
 
 def explain_command(bootstrap: str, kind: str, name: object) -> tuple[str, ...]:
     """Return the arguments of `ottla explain` for a group, a topic or a partition."""
-    return "explain", kind, str(name), "--bootstrap-server", bootstrap
+    escape = ("--",) if str(name).startswith("-") else ()
+    return "explain", kind, *escape, str(name), "--bootstrap-server", bootstrap
+
+
+def option(name: str, value: str) -> tuple[str, ...]:
+    """Return an option of a Kafka tool. A value with a leading dash would be taken for the next option."""
+    return (f"{name}={value}",) if value.startswith("-") else (name, value)

@@ -14,7 +14,7 @@ from ottla.client.core.admin.transactions import (
 )
 from ottla.client.core.call import Call, Node
 from ottla.overview.brokers import Brokers, call_each, call_or_none, known_offsets
-from ottla.overview.explanations.explanation import Explanation, command
+from ottla.overview.explanations.explanation import Explanation, command, option
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.phrases import duration_text, listed
 from ottla.overview.text import Text
@@ -203,11 +203,11 @@ def _known(transaction: DescribedTransaction, age_ms: int, bootstrap: str) -> _A
     )
     terminate = Suggestion(
         Text("If that producer hangs, restart it. To abort its transaction now and fence it:"),
-        command("transactions", bootstrap, "forceTerminateTransaction", "--transactionalId", id_),
+        command("transactions", bootstrap, "forceTerminateTransaction", *option("--transactionalId", id_)),
     )
     describe = Suggestion(
         Text("To see all partitions of the transaction:"),
-        command("transactions", bootstrap, "describe", "--transactional-id", id_),
+        command("transactions", bootstrap, "describe", *option("--transactional-id", id_)),
     )
     return "transaction-open", answer, (describe, terminate) if age_ms >= _LONG_MS else (describe,)
 
@@ -217,7 +217,7 @@ def _hanging(first: Blocked, bootstrap: str) -> _Answer:
         "A transaction is open that no coordinator lists. It hangs and nothing will end it, "
         "unless its transactional id is only hidden from you."
     )
-    where = "--topic", first.partition.topic, "--partition", first.partition.partition
+    where = *option("--topic", first.partition.topic), "--partition", first.partition.partition
     abort = Suggestion(
         Text(
             "If you may describe all transactional ids, abort it in {partition}:",

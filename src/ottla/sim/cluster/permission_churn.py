@@ -3,11 +3,12 @@
 import asyncio
 from contextlib import suppress
 from random import Random
-from typing import Final
+from typing import Any, Final
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.acls import create_acls, delete_acls
+from ottla.client.core.call import Call
 from ottla.protocol.acls import ALL_OPERATIONS, Acl, AclFilter, PatternType, PermissionType
 from ottla.protocol.authorization import ResourceType
 from ottla.protocol.errors import ApiError
@@ -32,7 +33,7 @@ class PermissionChurn:
         self.stopping = False
 
     async def run(self) -> None:
-        changes = create_acls([self._acl]), delete_acls([AclFilter(*self._acl)])
+        changes: list[Call[Any]] = [create_acls([self._acl]), delete_acls([AclFilter(*self._acl)])]
         while not self.stopping:
             for change in changes:
                 with suppress(ApiError, CallTimedOut):  # the metadata of the brokers show the result

@@ -73,8 +73,8 @@ def _created(response: CreateAclsResponse) -> None:
         raise_error(result.error_code, result.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))
 
 
-def delete_acls(filters: Sequence[AclFilter]) -> Call[None]:
-    """Delete all ACLs that match one of the filters."""
+def delete_acls(filters: Sequence[AclFilter]) -> Call[int]:
+    """Delete all ACLs that match one of the filters, and get their number."""
     requested = [
         DeleteAclsFilter(
             resource_type_filter=each.resource_type,
@@ -90,6 +90,7 @@ def delete_acls(filters: Sequence[AclFilter]) -> Call[None]:
     return Call("deleteAcls", ANYONE, DeleteAclsRequest(filters=requested), _deleted)
 
 
-def _deleted(response: DeleteAclsResponse) -> None:
+def _deleted(response: DeleteAclsResponse) -> int:
     for result in response.filter_results:
         raise_error(result.error_code, result.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))
+    return sum(len(result.matching_acls) for result in response.filter_results)
