@@ -15,6 +15,8 @@ from hospital.demo.ports import Ports
 def main() -> None:
     options = _parser().parse_args()
     ports = Ports(options.port)
+    if not all(0 < port < 2**16 for port in ports.values()):
+        sys.exit(f"--port must be from 1 to {2**16 - len(ports)}.")
     try:
         if options.command == "run":
             from hospital.demo.run import run  # FastAPI takes a while to import
@@ -30,7 +32,7 @@ def main() -> None:
                 if options.json
                 else "{admissions} admissions, {beds} beds, {bills} bills. {text}".format(**found)
             )
-            sys.exit(found["state"] == "wrong")
+            sys.exit(found["state"] in ("late", "wrong"))
         else:
             print(asyncio.run(call("POST", f"{ports.url('panel')}/faults/{options.command}")))
     except (StartFailed, OSError) as error:

@@ -5,11 +5,17 @@ Only `Patient` has a name. All other events refer to an id, so erasing a person 
 
 from dataclasses import dataclass
 from datetime import date
-from typing import Literal
+from typing import Annotated, Literal
+
+from msgspec import Meta
 
 from hospital.settings import registry
 from ottla.client import Topic, nullable
 from ottla.client.schemas import JsonSchema, OneOf
+
+# Limits are part of the schema. A number beyond them can be neither written nor read.
+PerMinute = Annotated[int, Meta(ge=0, le=400)]
+Cents = Annotated[int, Meta(ge=0, le=10**12)]
 
 
 @dataclass
@@ -34,7 +40,7 @@ class Discharged:
 @dataclass
 class Pulse:
     admission: str
-    per_minute: int
+    per_minute: PerMinute
 
 
 @dataclass
@@ -70,7 +76,7 @@ class Dispensed:
 @dataclass
 class Bill:
     admission: str
-    cents: int
+    cents: Cents
 
 
 # The key is the patient's id. A null value erases the patient.

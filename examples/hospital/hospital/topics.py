@@ -33,6 +33,8 @@ TOPICS: Final[dict[str, tuple[int, Settings]]] = {
     "monitoring-dead-letters": (1, _WEEK),
     "laboratory-dead-letters": (1, _WEEK),
     "pharmacy-dead-letters": (1, _WEEK),
+    "billing-dead-letters": (1, _FOREVER),
+    "connect-dead-letters": (1, _WEEK),
 }
 """The partitions and the settings of each."""
 

@@ -1,12 +1,24 @@
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import date
 
 import pytest
 from fastapi import HTTPException
+from pydantic import TypeAdapter, ValidationError
 
 from hospital import events
 from hospital.events import Admitted, Discharged
-from hospital.services.admissions import BEDS, Arrival, admit, database, discharge, erase, outbox, tables
+from hospital.services.admissions import (
+    BEDS,
+    Arrival,
+    admit,
+    database,
+    discharge,
+    erase,
+    outbox,
+    prescribe,
+    tables,
+)
 
 ANA = Arrival("P-1", "Ana García", date(1980, 2, 3))
 
@@ -16,6 +28,7 @@ def empty_database() -> Iterator[None]:
     tables.create_all(database)
     events.patients.register_blocking()
     events.admissions.register_blocking()
+    events.prescriptions.register_blocking()
     yield
     database.dispose()
 
@@ -27,15 +40,17 @@ def payloads(topic: str) -> list[bytes | None]:
 
 def test_repeated_requests_make_one_event_each() -> None:
     assert admit("A-1", ANA) == admit("A-1", ANA) == "A1"
-    discharge("A-1")
-    discharge("A-1")
+    for _ in range(2):
+        prescribe("A-1", "insulin")
+        discharge("A-1")
+    assert len(payloads("prescriptions")) == 1
     published = [events.admissions.value.deserialize(each) for each in payloads("admissions")]
     assert published == [Admitted("A-1", "P-1", "A1"), Discharged("A-1", "A1")]
 
 
 def test_a_refused_admission_makes_no_event() -> None:
     for bed in BEDS:
-        admit(bed, ANA)
+        admit(bed, replace(ANA, patient=bed))
     with pytest.raises(HTTPException, match="All beds are taken"):
         admit("one more", ANA)
     assert len(payloads("admissions")) == len(BEDS)
@@ -45,3 +60,22 @@ def test_an_erased_patient_leaves_only_a_tombstone() -> None:
     admit("A-1", ANA)
     erase("P-1")
     assert payloads("patients") == [None]
+
+
+@pytest.mark.parametrize(("admission", "patient"), [("A-1", "P-2"), ("A-2", "P-1")])
+def test_an_admission_has_one_patient_and_a_patient_one_bed(admission: str, patient: str) -> None:
+    admit("A-1", ANA)
+    with pytest.raises(HTTPException, match="409"):
+        admit(admission, replace(ANA, patient=patient))
+
+
+def test_nothing_is_prescribed_for_an_unknown_admission() -> None:
+    with pytest.raises(HTTPException, match="404"):
+        prescribe("A-1", "insulin")
+
+
+@pytest.mark.parametrize("field", ["patient", "name"])
+@pytest.mark.parametrize("text", ["", "a\0", "a" * 201])
+def test_odd_input_never_reaches_the_outbox(field: str, text: str) -> None:
+    with pytest.raises(ValidationError):
+        TypeAdapter(Arrival).validate_python({**vars(ANA), field: text})

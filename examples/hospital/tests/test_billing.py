@@ -4,7 +4,8 @@ from hospital.services.billing import main
 from ottla.testing import Kafka
 
 
-def test_each_admission_has_one_bill_although_billing_restarts(cluster: Kafka) -> None:
+def test_each_admission_has_one_bill_despite_a_restart_and_a_broken_record(cluster: Kafka) -> None:
+    cluster.produce("admissions", b"broken", key=b"B1")
     for count in (1, 2):
         cluster.produce(
             events.admissions, Admitted(f"A-{count}", "P-1", "B1"), Discharged(f"A-{count}", "B1"), key="B1"

@@ -1,19 +1,23 @@
+import asyncio
 from contextlib import closing
 from datetime import date
 from itertools import permutations
 from types import SimpleNamespace
 from typing import Any
 
-from hospital.events import Admitted, Bill, Discharged, Patient, Pulse
+from hospital import events
+from hospital.events import Admitted, Bill, Discharged, LabResult, Patient, Pulse
+from hospital.services.board.app import follow
 from hospital.services.board.view import View
+from ottla.testing import Kafka
 
 ADMITTED = Admitted("A-1", "P-1", "A1")
 ANA = Patient("Ana", date(1980, 2, 3))
 
 
-def beds_after(*events: object) -> list[dict[str, Any]]:
+def beds_after(*values: object) -> list[dict[str, Any]]:
     fields = {"key": "P-1", "timestamp": 0, "topic": "any", "partition": 0, "offset": 0}
-    records: list[Any] = [SimpleNamespace(value=each, **fields) for each in events]
+    records: list[Any] = [SimpleNamespace(value=each, **fields) for each in values]
     with closing(View(":memory:")) as view:
         view.apply(records)
         return view.beds()
@@ -36,3 +40,23 @@ def test_a_discharge_frees_the_bed() -> None:
 
 def test_a_tombstone_erases_the_name() -> None:
     assert beds_after(ANA, ADMITTED, None)[0]["name"] is None
+
+
+def test_a_corrected_result_is_shown_too() -> None:
+    results = [LabResult("A-1", "Sodium", value, is_abnormal=False) for value in ("140", "110")]
+    assert len(beds_after(ADMITTED, *results)[0]["timeline"]) == 3
+
+
+def test_the_board_skips_a_broken_record(cluster: Kafka) -> None:
+    cluster.produce("admissions", b"broken", key=b"A1")
+    cluster.produce(events.admissions, ADMITTED, key="A1")
+
+    async def follow_until_admitted(view: View) -> None:
+        following = asyncio.create_task(follow(view))
+        while not (view.stays() or following.done()):
+            await asyncio.wait([following], timeout=0.05)
+        following.cancel()
+
+    with closing(View(":memory:")) as view:
+        asyncio.run(asyncio.wait_for(follow_until_admitted(view), 60))
+        assert view.stays() == {"A-1": "A1"}

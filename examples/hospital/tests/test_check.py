@@ -2,7 +2,7 @@ from collections import Counter
 
 import pytest
 
-from hospital.demo.check import judge
+from hospital.demo.check import judge, with_patience
 
 
 @pytest.mark.parametrize(
@@ -21,3 +21,8 @@ def test_the_check_finds_what_is_missing_or_doubled(
 ) -> None:
     admissions = [{"id": "A-1", "bed": "A1", "admitted_s": 0}]
     assert judge(admissions, beds, Counter(bills), now_s=60).state == state
+
+
+def test_a_bill_that_does_not_come_is_late() -> None:
+    verdict = judge([{"id": "A-1", "bed": "A1", "admitted_s": 0}], {"A-1": "A1"}, Counter(), now_s=60)
+    assert [with_patience(verdict, waited_s).state for waited_s in (70, 130)] == ["waiting", "late"]

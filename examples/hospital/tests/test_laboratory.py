@@ -1,6 +1,8 @@
+import pytest
+
 from hospital import events
 from hospital.events import Admitted, LabResult
-from hospital.services.laboratory import Observation, hl7_orders, hl7_results, main
+from hospital.services.laboratory import Observation, hl7_orders, hl7_results, main, result_of
 from ottla.testing import Kafka
 
 
@@ -16,3 +18,13 @@ def test_an_observation_becomes_a_result(cluster: Kafka) -> None:
     with cluster.running(main()):
         [result] = cluster.read(events.lab_results, 1)
     assert result.value == LabResult("A-1", "Glucose", "150 mg/dL", is_abnormal=True)
+
+
+def test_a_result_needs_no_unit_and_no_flag() -> None:
+    seen = hl7_results.value.deserialize(b'{"order":"A-1","test":"pH","value":"7.4","unit":null,"flag":null}')
+    assert result_of(seen) == LabResult("A-1", "pH", "7.4", is_abnormal=False)
+
+
+def test_a_message_with_two_tests_is_not_cut_to_one() -> None:
+    with pytest.raises(ValueError, match="second_test"):
+        hl7_results.value.deserialize(b'{"order":"A-1","test":"pH","value":"7.4","second_test":"2823-3"}')

@@ -37,3 +37,9 @@ def test_a_free_bed_may_be_silent(ward: TopologyTestDriver) -> None:
     ward.send(events.admissions, Discharged("A-1", "A1"), key="A1")
     ward.advance(timedelta(seconds=20))
     assert ward.read(events.alerts) == []
+
+
+@pytest.mark.parametrize("pulse", [-5, 10**30])
+def test_an_impossible_pulse_is_refused(pulse: int) -> None:
+    with pytest.raises(ValueError, match="pulse"):
+        vitals.value.deserialize(b'{"pulse": %d}' % pulse)

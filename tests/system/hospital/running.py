@@ -47,7 +47,9 @@ class Hospital:
         return self.process.wait(120)
 
     def run(self, command: str) -> str:
-        return subprocess.check_output([*self._command, command], env=ENVIRONMENT, text=True)
+        return subprocess.check_output(
+            [*self._command, command], env=ENVIRONMENT, stderr=subprocess.STDOUT, text=True
+        )
 
     def state(self) -> dict[str, Any]:
         return dict(call(f"{self.panel}/state").body)

@@ -2,6 +2,7 @@
 
 import json
 import re
+import signal
 import subprocess
 import sys
 from contextlib import suppress
@@ -14,7 +15,7 @@ from tests.support.console import Visitor
 from tests.support.http_calls import call
 from tests.support.waiting import wait_until
 from tests.system.e2e.our_cluster import our_cluster
-from tests.system.hospital.running import ENVIRONMENT, EXAMPLE, running_hospital
+from tests.system.hospital.running import ENVIRONMENT, EXAMPLE, Hospital, running_hospital
 
 
 def test_the_services_pass_their_own_tests(tmp_path: Path) -> None:
@@ -36,9 +37,20 @@ def test_the_hospital_serves_a_patient_and_stops_with_ctrl_c(tmp_path: Path) -> 
     with running_hospital(tmp_path) as hospital:
         wait_until(lambda: hospital.state()["check"]["state"], equals="green", timeout_s=200, interval_s=0.5)
         pids = hospital.state()["processes"].values()
-        assert hospital.stop() == 0
+        hospital.process.send_signal(signal.SIGINT)
+        wait_until(lambda: "Stopping" in hospital.output.read_text())
+        assert hospital.stop() == 0  # an impatient second Ctrl-C
         assert not [pid for pid in pids if Path(f"/proc/{pid}").exists()]
     assert "Traceback" not in hospital.output.read_text()
+
+
+def test_old_data_are_refused_for_another_kind_of_cluster(tmp_path: Path) -> None:
+    hospital = Hospital(tmp_path)
+    hospital.directory.mkdir()
+    (hospital.directory / "cluster.txt").write_text("--secure")
+    with pytest.raises(subprocess.CalledProcessError) as refused:
+        hospital.run("run")
+    assert "has data of a start with --secure" in refused.value.output
 
 
 @pytest.mark.proof

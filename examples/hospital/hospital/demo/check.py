@@ -6,22 +6,26 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any, Final, Literal
 
 from hospital.calls import call
 from hospital.events import Bill
 from hospital.settings import KAFKA
-from ottla.client import Consumer, KafkaError, Topic
+from ottla.client import Consumer, KafkaError, Topic, UndecodableRecord
 from ottla.client.schemas import JsonSchema, SchemaRegistry
 
 _USUAL_S: Final = 5
 """Newer admissions are still on their way."""
+_PATIENCE_S: Final = 120
+"""No button delays a bill for so long."""
 
 
 @dataclass(frozen=True)
 class Verdict:
-    state: Literal["green", "waiting", "wrong"]
+    state: Literal["green", "waiting", "late", "wrong"]
+    """A late check can become green again. A wrong one stays wrong."""
     text: str
     admissions: int = 0
     beds: int = 0
@@ -35,15 +39,25 @@ def judge(
     true_beds = {each["id"]: each["bed"] for each in admissions}
     due = [each["id"] for each in admissions if each["admitted_s"] < now_s - _USUAL_S]
     counts = len(due), sum(each in beds for each in due), sum(bills[each] == 1 for each in due)
-    if wrong := [each for each, count in bills.items() if count != (each in true_beds)]:
+    if wrong := [each for each in bills if each not in true_beds]:
+        return Verdict("wrong", f"A bill is for {wrong[0]}, which is no admission.", *counts)
+    if wrong := [each for each, count in bills.items() if count > 1]:
         return Verdict("wrong", f"Admission {wrong[0]} has {bills[wrong[0]]} bills.", *counts)
     if wrong := [each for each, bed in beds.items() if bed != true_beds.get(each)]:
         return Verdict("wrong", f"The board has admission {wrong[0]} in the wrong bed.", *counts)
-    if not due or len(set(counts)) > 1:
-        return Verdict(
-            "waiting", "Events are on their way." if due else "No patient has arrived yet.", *counts
-        )
+    if missing := [each for each in due if each not in bills or each not in beds]:
+        what = "bed on the board" if missing[0] in bills else "bill"
+        return Verdict("waiting", f"Admission {missing[0]} waits for its {what}.", *counts)
+    if not due:
+        return Verdict("waiting", "No patient has arrived yet.")
     return Verdict("green", "Every admission has its bed and exactly one bill.", *counts)
+
+
+def with_patience(verdict: Verdict, waited_s: float) -> Verdict:
+    """A lost bill looks like one on its way, but for longer."""
+    if verdict.state == "waiting" and waited_s > _PATIENCE_S:
+        return replace(verdict, state="late", text=f"{verdict.text} That takes too long: see the logs.")
+    return verdict
 
 
 class Check:
@@ -72,12 +86,15 @@ class Check:
             )
             try:
                 async with consumer:
-                    async for record in consumer:
-                        self._bills[record.value.admission] += 1
+                    while True:
+                        with suppress(UndecodableRecord):  # it is no bill
+                            async for record in consumer:
+                                self._bills[record.value.admission] += 1
             except KafkaError:
                 await asyncio.sleep(1)
 
     async def _compare(self) -> None:
+        green_s = time.monotonic()
         while True:
             try:
                 bills, beds = self._bills.copy(), await call("GET", f"{self._board_url}/stays")
@@ -86,8 +103,10 @@ class Check:
                 )
             except OSError:
                 verdict = replace(self.verdict, state="waiting", text="Admissions or the board is down.")
-            if self.verdict.state != "wrong":  # a fault stays on the screen
-                self.verdict = verdict
+            if verdict.state == "green":
+                green_s = time.monotonic()
+            if self.verdict.state != "wrong":
+                self.verdict = with_patience(verdict, time.monotonic() - green_s)
             await asyncio.sleep(1)
 
 

@@ -34,6 +34,8 @@ class Deployment:
             node for node in range(1, NODES_MAX + 1) if node <= 3 or (directory / f"node-{node}").exists()
         ]
         self.nodes = [] if other_cluster else found
+        own_cluster = "--secure" if is_secure else "neither --secure nor --bootstrap-server"
+        self.cluster_option = f"--bootstrap-server {other_cluster}" if other_cluster else own_cluster
         self._seed = seed
 
     def services(self) -> dict[str, Program]:
@@ -173,5 +175,6 @@ class Deployment:
 
     def _write(self, name: str, properties: Mapping[str, str]) -> str:
         path = self.directory / f"{name}.properties"
+        path.touch(mode=0o600)  # it can have a password
         path.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
         return str(path)

@@ -7,7 +7,7 @@ from typing import Any
 
 from fastapi import FastAPI, HTTPException, Request
 from fastapi.middleware.trustedhost import TrustedHostMiddleware
-from fastapi.responses import FileResponse
+from fastapi.responses import FileResponse, PlainTextResponse
 
 from hospital.demo.check import Check
 from hospital.demo.deployment import Deployment, StartFailed
@@ -23,10 +23,14 @@ def panel(hospital: Deployment, check: Check, running: dict[str, asyncio.Task[No
     async def cause(name: str) -> None:
         try:
             await FAULTS[name](hospital)
-        except (Impossible, StartFailed, KafkaError) as error:
+        except (Impossible, StartFailed, KafkaError, OSError) as error:
             errors[name] = str(error)
         finally:
             del running[name]
+
+    @app.exception_handler(HTTPException)
+    async def refuse(_: Request, error: HTTPException) -> PlainTextResponse:
+        return PlainTextResponse(error.detail, error.status_code)
 
     @app.get("/")
     async def page() -> FileResponse:
@@ -55,6 +59,8 @@ def panel(hospital: Deployment, check: Check, running: dict[str, asyncio.Task[No
         errors.pop(name, None)
         running[name] = asyncio.create_task(cause(name))
         await asyncio.wait([running[name]], timeout=0.1)
-        return errors.get(name, describe(name)[1])
+        if name in errors:
+            raise HTTPException(409, errors[name])
+        return describe(name)[1]
 
     return app

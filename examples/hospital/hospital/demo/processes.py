@@ -7,6 +7,7 @@ import signal
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from itertools import count
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -58,10 +59,13 @@ class Processes:
         return self.directory / "logs" / f"{name}.log"
 
     async def _keep(self, name: str) -> None:
-        while True:
+        for restarts in count():
             self.running[name] = await self._spawn(name, self.programs[name])
             await self.running[name].wait()
             del self.running[name]
+            if not restarts:
+                with suppress(OSError):  # the terminal may be gone
+                    print(f"{name} has ended, and starts again. See {self.log(name)}", file=sys.stderr)
             await asyncio.sleep(2)
 
     async def _spawn(self, name: str, program: Program) -> asyncio.subprocess.Process:

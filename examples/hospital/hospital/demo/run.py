@@ -1,10 +1,12 @@
 """Runs the hospital until Ctrl-C."""
 
 import asyncio
+import fcntl
 import logging
 import signal
 import time
-from contextlib import nullcontext, suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, nullcontext, suppress
 
 import uvicorn
 
@@ -16,16 +18,40 @@ from hospital.demo.panel import panel
 
 async def run(hospital: Deployment) -> None:
     """Raises StartFailed."""
-    ports, task, began_s = hospital.ports, asyncio.current_task(), time.monotonic()
-    assert task is not None
+    ports = hospital.ports
     if taken := [ports[name] for name in ports if ports.is_open(name)]:
         raise StartFailed(
             f"Port {taken[0]} is taken. Does the hospital run already? --port chooses other ports."
         )
     hospital.processes.log("demo").parent.mkdir(parents=True, exist_ok=True)
-    logging.basicConfig(filename=hospital.processes.log("demo"))
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        asyncio.get_running_loop().add_signal_handler(number, task.cancel)
+    with _own_directory(hospital):
+        logging.basicConfig(filename=hospital.processes.log("demo"))
+        await _run_until_signal(hospital)
+
+
+@contextmanager
+def _own_directory(hospital: Deployment) -> Iterator[None]:
+    """The data fit only the cluster that they began with, and only one hospital may write them."""
+    advice = "Choose another folder with --dir"
+    with (hospital.directory / "cluster.txt").open("a+") as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise StartFailed(f"Another hospital runs in {hospital.directory}. {advice}.") from None
+        file.seek(0)
+        if not (before := file.read()):
+            print(hospital.cluster_option, end="", file=file, flush=True)
+        elif before != hospital.cluster_option:
+            raise StartFailed(
+                f"{hospital.directory} has data of a start with {before}. {advice}, or delete it."
+            )
+        yield
+
+
+async def _run_until_signal(hospital: Deployment) -> None:
+    ports, task, began_s = hospital.ports, asyncio.current_task(), time.monotonic()
+    assert task is not None
+    _on_signals(task.cancel)
     try:
         await hospital.start(report=lambda part: print(f"Starting {part} …", flush=True))
         await hospital.wait_for("board", lambda: _shows_a_pulse(ports.url("board")))
@@ -34,7 +60,13 @@ async def run(hospital: Deployment) -> None:
         with suppress(OSError):  # the terminal may be gone
             print("\nStopping …", flush=True)
     finally:
+        _on_signals(lambda: None)  # each step of the stop has a time limit
         await hospital.stop()
+
+
+def _on_signals(handler: Callable[[], object]) -> None:
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        asyncio.get_running_loop().add_signal_handler(number, handler)
 
 
 async def _serve(hospital: Deployment, greeting: str) -> None:

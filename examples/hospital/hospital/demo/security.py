@@ -27,7 +27,7 @@ PERMISSIONS: Final = {
     "pharmacy": ["read topic prescriptions", "write topic dispensed pharmacy-*", "read group pharmacy"],
     "billing": [
         "read topic admissions",
-        "write topic bills",
+        "write topic bills billing-*",
         "read group billing",
         "write transactional_id billing",
     ],

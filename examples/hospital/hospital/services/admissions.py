@@ -8,13 +8,14 @@ apart, and patients can be admitted while Kafka is down.
 import os
 import time
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from datetime import date
-from typing import Any, Final, TypeVar
+from typing import Annotated, Any, Final, TypeVar
 
 import sqlalchemy as sql
 from fastapi import FastAPI, HTTPException
+from pydantic import StringConstraints
 
 from hospital import events
 from hospital.events import Admitted, Discharged, Patient, Prescribed
@@ -22,6 +23,10 @@ from ottla.client import Topic
 
 Event = TypeVar("Event")
 BEDS: Final = [f"{ward}{number}" for ward in "AB" for number in range(1, 7)]
+
+# Check all input here: one event that is too large for Kafka would hold up the whole outbox.
+Id = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9 ._-]*$", max_length=64)]
+Name = Annotated[str, StringConstraints(pattern=r"^\P{Cc}+$", max_length=200)]
 
 tables = sql.MetaData()
 patients = sql.Table(
@@ -40,6 +45,7 @@ stays = sql.Table(
     sql.Column("taken_bed", sql.Text, unique=True),  # null after the discharge
     sql.Column("admitted_s", sql.Float),
 )
+prescriptions = sql.Table("prescriptions", tables, sql.Column("id", sql.Text, primary_key=True))
 outbox = sql.Table(
     "outbox",
     tables,
@@ -49,7 +55,8 @@ outbox = sql.Table(
     sql.Column("payload", sql.LargeBinary),
     sqlite_autoincrement=True,  # never use an id again: Connect asks for higher ones
 )
-database = sql.create_engine(os.environ.get("DATABASE_URL", "sqlite:///admissions.db"))
+IS_CURRENT: Final = stays.c.taken_bed.is_not(None)
+database = sql.create_engine(os.environ.get("DATABASE_URL", "sqlite:///admissions.db"), hide_parameters=True)
 
 
 @sql.event.listens_for(database, "connect")
@@ -60,8 +67,8 @@ def configure(connection: Any, _: object) -> None:
 
 @dataclass
 class Arrival:
-    patient: str
-    name: str
+    patient: Id
+    name: Name
     born: date
 
 
@@ -78,12 +85,16 @@ app = FastAPI(title="Admissions", lifespan=lifespan)
 
 
 @app.put("/admissions/{admission}")
-def admit(admission: str, arrival: Arrival) -> str:
+def admit(admission: Id, arrival: Arrival) -> str:
     """Give a patient a bed, and return it. The caller chooses the id, so a repeat changes nothing."""
     with database.begin() as connection:
-        if known := connection.scalar(sql.select(stays.c.bed).where(stays.c.id == admission)):
-            return str(known)
-        taken = set(connection.scalars(sql.select(stays.c.taken_bed).where(stays.c.taken_bed.is_not(None))))
+        if known := find_stay(connection, admission):
+            if known.patient != arrival.patient:
+                raise HTTPException(409, "This id belongs to the admission of another patient.")
+            return str(known.bed)
+        taken = {stay.bed: stay.patient for stay in connection.execute(stays.select().where(IS_CURRENT))}
+        if arrival.patient in taken.values():
+            raise HTTPException(409, "This patient has a bed already.")
         if not (bed := next((each for each in BEDS if each not in taken), None)):
             raise HTTPException(409, "All beds are taken.")
         stay = {
@@ -104,35 +115,34 @@ def admit(admission: str, arrival: Arrival) -> str:
     return bed
 
 
-@app.post("/admissions/{admission}/discharge")
-def discharge(admission: str) -> None:
+@app.put("/admissions/{admission}/discharge")
+def discharge(admission: Id) -> None:
     with database.begin() as connection:
-        freeing = (
-            stays.update()
-            .where(stays.c.id == admission, stays.c.taken_bed.is_not(None))
-            .values(taken_bed=None)
-        )
+        require_stay(connection, admission)
+        freeing = stays.update().where(stays.c.id == admission, IS_CURRENT).values(taken_bed=None)
         if bed := connection.scalar(freeing.returning(stays.c.bed)):
             publish(connection, events.admissions, bed, Discharged(admission, bed))
 
 
 @app.put("/admissions/{admission}/prescriptions/{drug}")
-def prescribe(admission: str, drug: str) -> None:
-    with database.begin() as connection:
-        publish(
-            connection, events.prescriptions, admission, Prescribed(f"{admission}/{drug}", admission, drug)
-        )
+def prescribe(admission: Id, drug: Id) -> None:
+    """Prescribe a drug. A repeat finds the row of the first request, and changes nothing."""
+    event = Prescribed(f"{admission}/{drug}", admission, drug)
+    with suppress(sql.exc.IntegrityError), database.begin() as connection:
+        require_stay(connection, admission)
+        connection.execute(prescriptions.insert().values(id=event.prescription))
+        publish(connection, events.prescriptions, admission, event)
 
 
 @app.get("/admissions")
 def list_admissions(current: bool = False) -> list[dict[str, Any]]:
-    query = stays.select().where(stays.c.taken_bed.is_not(None)) if current else stays.select()
+    query = stays.select().where(IS_CURRENT) if current else stays.select()
     with database.connect() as connection:
         return [row._asdict() for row in connection.execute(query.order_by(stays.c.admitted_s))]
 
 
 @app.delete("/patients/{patient}")
-def erase(patient: str) -> None:
+def erase(patient: Id) -> None:
     """Delete a patient's name here, and tell all services to do the same."""
     with database.begin() as connection:
         connection.execute(patients.delete().where(patients.c.id == patient))
@@ -143,6 +153,15 @@ def erase(patient: str) -> None:
     if database.name == "sqlite":
         with database.connect() as connection:
             connection.exec_driver_sql("PRAGMA wal_checkpoint(TRUNCATE)")  # its log has the old pages
+
+
+def find_stay(connection: sql.Connection, admission: str) -> sql.Row[Any] | None:
+    return connection.execute(stays.select().where(stays.c.id == admission)).first()
+
+
+def require_stay(connection: sql.Connection, admission: str) -> None:
+    if not find_stay(connection, admission):
+        raise HTTPException(404, "There is no such admission.")
 
 
 def publish(connection: sql.Connection, topic: Topic[str, Event], key: str, event: Event) -> None:

@@ -33,7 +33,7 @@ async def main() -> None:
                 )
 
         with consumer.stop_on_signals():
-            await consumer.process_in_transactions(bill, producer)
+            await consumer.process_in_transactions(bill, producer, dead_letter_topic="billing-dead-letters")
 
 
 if __name__ == "__main__":

@@ -21,8 +21,10 @@ class Observation:
     order: str
     test: str
     value: str
-    unit: str
-    flag: str
+    unit: str | None = None
+    flag: str | None = None
+    second_test: None = None
+    """Our analyser sends one test in each message. With more, it is a dead letter, and not half a result."""
 
 
 hl7_orders = Topic("hl7-orders", key=str, value=dict[str, Any])
@@ -53,7 +55,8 @@ def order_for(admitted: Admitted) -> dict[str, Any]:
 
 
 def result_of(seen: Observation) -> LabResult:
-    return LabResult(seen.order, seen.test, f"{seen.value} {seen.unit}", is_abnormal=seen.flag != "N")
+    value = f"{seen.value} {seen.unit}" if seen.unit else seen.value
+    return LabResult(seen.order, seen.test, value, is_abnormal=seen.flag not in ("N", None))
 
 
 async def main() -> None:

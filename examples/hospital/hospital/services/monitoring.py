@@ -9,7 +9,7 @@ from datetime import timedelta
 from typing import Final
 
 from hospital import events
-from hospital.events import Admitted, Alert, Discharged, Pulse
+from hospital.events import Admitted, Alert, Discharged, PerMinute, Pulse
 from hospital.settings import KAFKA
 from ottla.streams import App, Context, StateStore, TimeWindows, Topic
 
@@ -22,7 +22,7 @@ SILENCE_MS: Final = 15_000
 class Vitals:
     """What a monitor sends."""
 
-    pulse: int
+    pulse: PerMinute
 
 
 @dataclass

@@ -25,6 +25,7 @@ class Ward:
     def __init__(self, admissions_url: str, seed: int) -> None:
         self._url, self._seed = f"{admissions_url}/admissions", seed
         self._stays: list[dict[str, Any]] = []
+        self._last_number = 0
 
     async def run_staff(self) -> None:
         while True:
@@ -48,17 +49,17 @@ class Ward:
         """Patients whom you admit yourself have other ids, and stay until you discharge them."""
         numbers = await self._invented_stays()
         if len(self._stays) < _BEDS:
-            number = max(numbers, default=0) + 1
+            number = self._last_number = max([self._last_number, *numbers]) + 1  # also if one was refused
             person = invent(self._seed, f"A-{number}")
             arrival = {"patient": f"P-{number}", "name": person.name, "born": person.born.isoformat()}
             await call("PUT", f"{self._url}/A-{number}", arrival)
             for drug in person.drugs:
                 await call("PUT", f"{self._url}/A-{number}/prescriptions/{quote(drug)}")
         if len(numbers := await self._invented_stays()) > 1 and len(self._stays) >= _BEDS:
-            await call("POST", f"{self._url}/A-{min(numbers)}/discharge")
+            await call("PUT", f"{self._url}/A-{min(numbers)}/discharge")
             await self._invented_stays()
 
     async def _invented_stays(self) -> list[int]:
         """Ask who is in bed, and return the numbers of our own patients."""
         self._stays = await call("GET", f"{self._url}?current=true")
-        return [int(stay["id"][2:]) for stay in self._stays if re.fullmatch(r"A-\d+", stay["id"])]
+        return [int(stay["id"][2:]) for stay in self._stays if re.fullmatch(r"A-[1-9]\d*", stay["id"])]

@@ -1,6 +1,7 @@
 """Follows the topics, and serves the page."""
 
 import asyncio
+import logging
 import os
 import signal
 import time
@@ -15,7 +16,7 @@ from fastapi.staticfiles import StaticFiles
 from hospital import events
 from hospital.services.board.view import View
 from hospital.settings import KAFKA
-from ottla.client import Consumer, RebalanceListener, Topic, TopicPartition
+from ottla.client import Consumer, RebalanceListener, Topic, TopicPartition, UndecodableRecord
 
 TOPICS: Final[list[Topic[str, Any]]] = [
     *(events.patients, events.admissions, events.pulses, events.alerts),
@@ -37,8 +38,12 @@ async def follow(view: View) -> None:
 
     consumer.rebalance_listener = Continue()
     async with consumer:
-        async for records in consumer.batches(max_records=2_000, max_wait_ms=300):
-            view.apply(records)
+        while True:
+            try:
+                async for records in consumer.batches(max_records=2_000, max_wait_ms=300):
+                    view.apply(records)
+            except UndecodableRecord as error:
+                logging.warning("Skipped %s", error)
 
 
 def end_unless_cancelled(following: asyncio.Task[None]) -> None:

@@ -105,7 +105,7 @@ def _timeline_entry(event: object, at_ms: int) -> tuple[str, str, str, str] | No
         case Alert(admission, kind, text):
             return admission, f"{kind} {at_ms}", kind, text
         case LabResult(admission, test, value, is_abnormal):
-            return admission, test, "laboratory", f"{test}: {value}{', abnormal' * is_abnormal}"
+            return admission, f"{test} {value}", "laboratory", f"{test}: {value}{', abnormal' * is_abnormal}"
         case Prescribed(prescription, admission, drug):
             return admission, prescription, "admissions", f"Prescribed {drug}"
         case Dispensed(prescription, admission, drug, pharmacy):
