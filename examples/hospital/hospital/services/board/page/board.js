@@ -20,9 +20,21 @@ function alertOf(bed) {
     kind === "fast pulse" ? state.now_ms - at_ms < 22000 : kind === "no signal" && at_ms > lastPulseMs);
 }
 
+/** The curve has a gap where the monitor was silent. */
+function curveOf(pulses) {
+  return pulses.map(({ at_ms, per_minute }, at) =>
+    `${at_ms - pulses[at - 1]?.at_ms < 5000 ? "L" : "M"}${60 - (state.now_ms - at_ms) / 1000},${180 - per_minute}`).join("");
+}
+
+function choose(bed) {
+  chosen = bed;
+  draw();
+  $("#patient").scrollIntoView({ block: "nearest" });
+}
+
 function drawBed(bed) {
   if (!cards.has(bed.bed)) {
-    cards.set(bed.bed, Object.assign(copyOf("#bed"), { onclick: () => ((chosen = bed.bed), draw()) }));
+    cards.set(bed.bed, Object.assign(copyOf("#bed"), { onclick: () => choose(bed.bed) }));
     $("#beds").replaceChildren(...[...cards.keys()].sort().map((name) => cards.get(name)));
   }
   const alert = alertOf(bed), last = bed.pulses.at(-1);
@@ -32,8 +44,7 @@ function drawBed(bed) {
     ".pulse": last && state.now_ms - last.at_ms < 5000 ? last.per_minute : bed.admission ? "–" : "",
     ".news": (alert ?? bed.timeline.at(-1))?.text ?? "",
   });
-  const points = bed.pulses.map(({ at_ms, per_minute }) => `${60 - (state.now_ms - at_ms) / 1000},${180 - per_minute}`);
-  $("polyline", card).setAttribute("points", points.join(" "));
+  $("path", card).setAttribute("d", curveOf(bed.pulses));
   card.dataset.state = alert?.kind ?? (bed.admission ? "taken" : "free");
   card.ariaPressed = bed.bed === chosen;
 }
