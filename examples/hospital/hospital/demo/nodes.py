@@ -17,6 +17,7 @@ _SHARED: Final = {
     "offsets.topic.num.partitions": "3",
     "transaction.state.log.num.partitions": "3",
     "share.coordinator.state.topic.num.partitions": "3",
+    "leader.imbalance.check.interval.seconds": "10",
     "group.initial.rebalance.delay.ms": "0",
     "group.streams.initial.rebalance.delay.ms": "0",
     "group.streams.topology.description.plugin.class": (
