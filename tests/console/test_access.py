@@ -1,7 +1,9 @@
 """Who may use the console, and what the audit trail says about it."""
 
+import asyncio
 import json
 from collections.abc import Iterator
+from contextlib import aclosing
 from pathlib import Path
 
 import pytest
@@ -9,12 +11,14 @@ import pytest
 from ottla.console.config import ConsoleConfig
 from ottla.console.routes import all_pages
 from ottla.console.visit import Page
+from ottla.console.watching.watcher import Watchers
 from ottla.protocol.config_exception import ConfigException
 from ottla.testing import Kafka
-from ottla.web.users import Credentials
+from ottla.web.users import Credentials, User
 from tests.console.conftest import Audit
 from tests.support.console import Visitor, console
 from tests.support.guarded import guarded_broker
+from tests.support.identity_provider import IdentityProvider
 from tests.support.waiting import wait_until
 
 Guarded = tuple[Kafka, dict[str, str]]
@@ -80,6 +84,7 @@ def test_messages_need_the_permission_to_read(stranger: Visitor, guarded: Guarde
     ana, path = logged_in(stranger, "ana"), f"/topics/{topic}"
     pages = [ana.get(f"{path}/messages"), ana.get(f"{path}/messages/0/0"), ana.post(f"{path}/export")]
     assert [each.status for each in pages] == [403, 403, 403]
+    assert all("Kafka permissions: Read (Topic)" in each.text for each in pages)
     assert audit()[-1]["error"] == "TOPIC_AUTHORIZATION_FAILED"
 
 
@@ -244,3 +249,33 @@ def test_only_an_acl_that_exists_is_reported_as_deleted(stranger: Visitor) -> No
     root, acl = logged_in(stranger, "root"), _DENIAL | {"principal": "User:ana", "host": "10.0.0.7"}
     root.post("/access/acls", **acl)
     assert [root.post("/access/acls/delete", **acl).status for _ in range(2)] == [303, 404]
+
+
+def test_a_name_with_a_colon_can_log_in(stranger: Visitor) -> None:
+    root = logged_in(stranger, "root")
+    root.post("/access/password", name="ward:ana", password="secret", mechanism="SCRAM-SHA-512")
+    wait_until(lambda: "ward:ana" in root.get("/access").text, "the user")
+    assert logged_in(stranger, "ward:ana").get("/topics").status == 200
+
+
+def test_a_logout_frees_the_place_of_its_user(stranger: Visitor, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("ottla.console.watching.watcher._USERS_MAX", 1)
+    ana, root = logged_in(stranger, "ana"), logged_in(stranger, "root")
+    assert (ana.get("/topics").status, root.get("/topics").status) == (200, 503)
+    ana.post("/logout")
+    assert root.get("/topics").status == 200
+
+
+def test_the_tokens_of_one_user_do_not_fill_the_console(kafka: Kafka) -> None:
+    config = ConsoleConfig.of({"kafka.bootstrap.servers": kafka.bootstrap})
+    user, provider = User(), IdentityProvider()
+    user.settings = config.client_settings()
+
+    async def visit() -> None:
+        async with aclosing(Watchers(config)) as watchers:
+            other = watchers.of(user, Credentials("root", "secret"), "root")
+            for number in range(101):
+                watchers.of(user, Credentials(token=provider.new_token(jti=str(number))), "ana")
+            assert watchers.of(user, Credentials("root", "secret"), "root") is other
+
+    asyncio.run(visit())

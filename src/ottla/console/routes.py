@@ -34,6 +34,19 @@ _STATUSES: Final = (
     (ApiError | Refused, HTTPStatus.BAD_REQUEST),
     (KafkaError, HTTPStatus.BAD_GATEWAY),
 )
+_PERMISSIONS: Final = {
+    **dict.fromkeys(("messages.read", "messages.search", "messages.export"), "Read (Topic)"),
+    "messages.produce": "Write (Topic)",
+    "messages.copy": "Read (Topic {topic}), Write (Topic {to})",
+    "topic.create": "Create (Topic)",
+    "topic.configure": "AlterConfigs (Topic)",
+    "topic.partitions": "Alter (Topic)",
+    "topic.delete": "Delete (Topic)",
+    "group.delete": "Delete (Group)",
+    "group.reset": "Read (Group), Read (Topic)",
+    **dict.fromkeys(("user.password", "user.delete", "acl.create", "acl.delete"), "Alter (Cluster)"),
+}
+"""By the action in the audit trail. Kafka's errors do not say what is missing."""
 
 
 def all_pages() -> Iterator[Page]:
@@ -57,7 +70,7 @@ def routes(console: Console) -> list[Route]:
 def error_page(console: Console, error: HttpError, headers: Mapping[str, str], address: str) -> Response:
     """Browsers get a page, which is the login form if they lack a login. Other clients get JSON."""
     if error.status == HTTPStatus.UNAUTHORIZED:
-        console.tickets.revoke(headers)  # or each further request would count as a guess
+        console.end_login(headers)  # or each further request would count as a guess
         if "X-Ottla-Script" in headers:  # a browser would ask for the password, and keep it after the logout
             error = HttpError(error.status, Text("Your login has ended. Load the page again to log in."))
     if "text/html" not in headers.get("Accept", ""):
@@ -78,7 +91,7 @@ async def _respond(console: Console, page: Page, request: Request) -> Response:
             visit.check_not_audit_topic(request.parts.get("topic"))
         response = await page.handler(visit)
     except (HttpError, KafkaError, NotFound, Refused) as error:
-        refusal = error if isinstance(error, HttpError) else _refusal(error)
+        refusal = error if isinstance(error, HttpError) else _refusal(error, visit)
         if visit.audited is None and is_change and refusal.status == HTTPStatus.FORBIDDEN:
             visit.audited = "change.refused", {"path": request.raw_path}
         if visit.audited is not None:
@@ -91,11 +104,20 @@ async def _respond(console: Console, page: Page, request: Request) -> Response:
     return response
 
 
-def _refusal(error: Exception) -> HttpError:
+def _refusal(error: Exception, visit: Visit) -> HttpError:
     status = next(status for kind, status in _STATUSES if isinstance(error, kind))
+    if isinstance(error, AuthorizationFailed) and (needed := _needed_permissions(visit)):
+        text = Text("{error} This needs these Kafka permissions: {needed}.", error=str(error), needed=needed)
+        return HttpError(status, text)
     if status is HTTPStatus.GATEWAY_TIMEOUT:
         text = Text(
             "The brokers did not answer in time. A change may still take effect. {error}", error=str(error)
         )
         return HttpError(status, text)
     return HttpError(status, error.args[0] if error.args and isinstance(error.args[0], str) else str(error))
+
+
+def _needed_permissions(visit: Visit) -> str:
+    """Return an empty text if they are not known."""
+    action, details = visit.audited or ("", {})
+    return _PERMISSIONS.get(action, "").format_map(details)

@@ -32,6 +32,13 @@ class Console:
     templates: Mapping[str, Templates]
     """By the code of their language."""
 
+    def end_login(self, headers: Mapping[str, str]) -> None:
+        """Revoke the ticket of a browser. If it was the last, stop polling in the name of its user."""
+        credentials = self.tickets.credentials(headers)
+        self.tickets.revoke(headers)
+        if credentials and not self.tickets.is_held(credentials):
+            self.watchers.end(credentials)
+
     def templates_for(self, headers: Mapping[str, str]) -> Templates:
         chosen = self.templates.get(read_cookie(headers, "language"))
         return chosen or self.templates[preferred_language(headers.get("Accept-Language", ""))]
@@ -79,7 +86,7 @@ class Visit:
 
     @cached_property
     def watcher(self) -> Watcher:
-        return self.console.watchers.of(self.request.user, self.request.credentials)
+        return self.console.watchers.of(self.request.user, self.request.credentials, self.user_name)
 
     @property
     def cluster(self) -> Cluster:

@@ -40,7 +40,12 @@ def read_credentials(authorization: str, subject: str) -> Credentials:
     except (binascii.Error, ValueError):
         pair = ""
     name, _, password = pair.partition(":")
-    if not name or not password or "\0" in pair:  # SASL/PLAIN separates its fields with this character
+    return password_credentials(name, password, subject)
+
+
+def password_credentials(name: str, password: str, subject: str = "") -> Credentials:
+    """An incomplete pair counts as none."""
+    if not name or not password or "\0" in name + password:  # SASL/PLAIN separates its fields with it
         return Credentials(subject=subject)
     return Credentials(name, password, subject=subject)
 

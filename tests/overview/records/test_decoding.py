@@ -3,6 +3,7 @@
 import json
 import socket
 import time
+from decimal import Decimal
 from typing import Any
 
 import pytest
@@ -14,8 +15,10 @@ from ottla.client.schema_ids import VALUE_HEADER, id_prefix
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import Schema
+from ottla.overview.records.cursor import Refused
 from ottla.overview.records.decoding import Decoder
 from ottla.overview.records.display import in_full, one_line
+from ottla.overview.records.drafts import Draft, draft_of, encode, faithful
 from ottla.overview.records.export import json_line
 from ottla.overview.records.masking import MASK, Masks
 from ottla.overview.records.registered import Schemas
@@ -291,3 +294,61 @@ def test_a_text_that_names_a_masked_field_is_hidden(text: str) -> None:
 
 def test_a_text_that_names_other_fields_is_shown() -> None:
     assert finds(masking(), stored(b'{"a": "hostname=ward, the name is known"}'), text="ward")
+
+
+def with_field(type_: object) -> Schema:
+    return Schema(
+        "AVRO", json.dumps({"type": "record", "name": "V", "fields": [{"name": "a", "type": type_}]})
+    )
+
+
+def value_of(schema: Schema, content: bytes) -> bytes:
+    return id_prefix(REGISTRY.register_blocking(f"s{hash(schema.text)}", schema).number) + content
+
+
+DECIMAL = {"type": "bytes", "logicalType": "decimal", "precision": 20, "scale": 2}
+EVENTS: list[object] = [{"type": "record", "name": name, "fields": []} for name in ("Admitted", "Discharged")]
+TWO_MESSAGES = Schema("PROTOBUF", 'syntax = "proto3"; message A { int32 n = 1; } message B { int32 n = 1; }')
+
+
+@pytest.mark.parametrize(
+    ("schema", "content", "format_"),
+    [
+        (with_field(EVENTS), b"\2", "schema"),
+        (with_field(["float", "double"]), b"\2" + b"\x33" * 8, "schema"),
+        (with_field(["string", "bytes"]), b"\2\2\xff", "schema"),
+        (with_field(["null", DECIMAL]), b"\2\2\x80", "schema"),
+        (TWO_MESSAGES, b"\0\x08\1", "schema"),
+        (TWO_MESSAGES, b"\2\2\x08\1", "base64"),
+        (TWO_MESSAGES, b"\0\x08\1\x10\1", "base64"),
+    ],
+)
+def test_a_draft_that_is_not_edited_gives_the_same_value(
+    schema: Schema, content: bytes, format_: str
+) -> None:
+    value, schemas = value_of(schema, content), Schemas(REGISTRY)
+    shown = Decoder(schemas).value(stored(value))
+    draft = faithful(draft_of(shown), shown, schemas)
+    assert (draft.format, encode(draft, schemas)) == (format_, value)
+
+
+@pytest.mark.parametrize("number", ['"12.50"', "12.5", "-1.28", "0", "123456789012345678.91"])
+def test_a_decimal_is_written_shown_and_found_as_a_number(number: str) -> None:
+    schemas, name = Schemas(REGISTRY), int.from_bytes(value_of(with_field(["null", DECIMAL]), b""))
+    record = stored(encode(Draft("schema", f'{{"a": {number}}}', str(name)), schemas))
+    expected, shown = format(Decimal(number.strip('"')), ".2f"), Decoder(schemas).value(record)
+    assert shown is not None
+    assert json.loads(shown.text) == {"a": expected}
+    assert finds(Decoder(schemas), record, text=expected)
+
+
+@pytest.mark.parametrize("number", ["1.005", "1e18", "1e999999999", '"NaN"', "true"])
+def test_a_number_that_a_decimal_can_not_hold_is_refused(number: str) -> None:
+    name = int.from_bytes(value_of(with_field(DECIMAL), b""))
+    with pytest.raises(Refused, match="2 after the point"):
+        encode(Draft("schema", f'{{"a": {number}}}', str(name)), Schemas(REGISTRY))
+
+
+def test_a_line_of_json_has_no_control_characters() -> None:
+    line = json_line("t", PLAIN.show(stored('{"a": "\x9b2J"}'.encode())))
+    assert (line.isascii(), json.loads(line)["value"]) == (True, {"a": "\x9b2J"})

@@ -13,6 +13,7 @@ from ottla.client import Producer
 from ottla.client.cluster import Cluster
 from ottla.client.core.producer.murmur2 import partition_for_key
 from ottla.client.offsets import delete_before
+from ottla.client.topics import create_partitions
 from ottla.overview.findings import NotFound
 from ottla.overview.records.chunks import Sieve, backwards_offset, sift_backwards
 from ottla.overview.records.cursor import Cursor, Range, Refused
@@ -146,6 +147,19 @@ def test_a_live_reader_gets_only_what_arrives(kafka: Kafka) -> None:
     assert with_cluster(kafka.bootstrap, read) == ["new"]
 
 
+def test_a_live_reader_gets_old_timestamps_in_an_added_partition(kafka: Kafka) -> None:
+    topic = kafka.topic()
+
+    async def read(cluster: Cluster) -> list[str]:
+        cursor = at_end((await open_cursor(await Leaders.of(cluster, topic), Selection()))[0])
+        await create_partitions(cluster, {topic: 2})
+        await asyncio.to_thread(write, kafka.bootstrap, topic, [(1, b"new")])
+        await extend(await Leaders.of(cluster, topic), cursor, Selection())
+        return texts((await read_rest(cluster, topic, cursor)).records)
+
+    assert with_cluster(kafka.bootstrap, read) == ["new"]
+
+
 def test_aborted_and_open_transactions_are_shown_only_on_request(kafka: Kafka) -> None:
     topic = kafka.topic()
 
@@ -206,3 +220,15 @@ def test_reading_creates_no_topic(kafka: Kafka) -> None:
 def test_a_forged_cursor_is_refused(text: str) -> None:
     with pytest.raises(Refused):
         Cursor.from_text(text)
+
+
+def test_too_many_headers_are_not_decoded(kafka: Kafka, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("ottla.overview.records.chunks.HEADERS_MAX", 2)
+    topic = kafka.topic()
+
+    async def produce(cluster: Cluster) -> None:
+        await write_record(await Leaders.of(cluster, topic), key=None, value=b"", headers=[("a", b"")] * 3)
+
+    with_cluster(kafka.bootstrap, produce)
+    step = read_all(kafka.bootstrap, topic)
+    assert (step.records, len(step.notices)) == ([], 1)

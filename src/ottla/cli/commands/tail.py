@@ -18,7 +18,7 @@ from ottla.ottla_command import ottla_command
 from ottla.overview.findings import NotFound
 from ottla.overview.records.cursor import Cursor, Refused
 from ottla.overview.records.decoding import Content, Decoder, Shown
-from ottla.overview.records.display import in_full, one_line, tokens, visible
+from ottla.overview.records.display import in_full, one_line, tokens
 from ottla.overview.records.export import json_line
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import Selection, at_end, extend, open_cursor
@@ -33,7 +33,7 @@ _REGISTRY: Final = "http://localhost:8081"
 _INCOMPLETE: Final = 3
 _POLL_S: Final = 0.2
 _STEP_RECORDS: Final = 2_000
-_LINE_MAX, _VALUE_MAX = 100, 10_000
+_LINE_MAX, _VALUE_MAX, _HEADERS_MAX = 100, 10_000, 100
 _COLOURS: Final = {
     "name": Colour.CYAN,
     "string": Colour.GREEN,
@@ -194,9 +194,14 @@ class _Tail:
             self._report(step.notices)
             self._count += len(step.records)
             for each in step.records:
-                is_json, topic = self._options.json, self._options.topic
-                sys.stdout.write(json_line(topic, each).decode() if is_json else _text(each, self._paint))
+                sys.stdout.buffer.write(self._encoded(each))
             sys.stdout.flush()
+
+    def _encoded(self, record: Shown) -> bytes:
+        """JSON is UTF-8 in any locale."""
+        if self._options.json:
+            return json_line(self._options.topic, record)
+        return _text(record, self._paint).encode(sys.stdout.encoding, "backslashreplace")
 
     def _report(self, notices: list[Text] | list[str]) -> None:
         """Print each notice once."""
@@ -213,9 +218,15 @@ def _text(record: Shown, paint: Paint) -> str:
     if record.key is not None:
         title += f"  {paint('key', Colour.FAINT)} {paint(one_line(record.key, _LINE_MAX), Colour.BOLD)}"
     lines = [
-        paint(f"{visible(name)}: {'null' if each is None else one_line(each, _LINE_MAX)}", Colour.FAINT)
-        for name, each in record.headers
+        paint(
+            f"{one_line(Content('text', name), _LINE_MAX)}: "
+            f"{'null' if each is None else one_line(each, _LINE_MAX)}",
+            Colour.FAINT,
+        )
+        for name, each in record.headers[:_HEADERS_MAX]
     ]
+    if len(record.headers) > _HEADERS_MAX:
+        lines.append(paint(f"(Cut. --json prints all {len(record.headers)} headers.)", Colour.RED))
     lines += _value_lines(record.value, paint)
     return "".join([title, "\n", *(f"  {line}\n" for each in lines for line in each.split("\n"))])
 

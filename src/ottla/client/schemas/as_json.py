@@ -1,6 +1,7 @@
 """Converts between the data of any registered schema and JSON, for tools that people use."""
 
 import json
+from decimal import Decimal
 from functools import lru_cache
 from typing import Any
 
@@ -15,6 +16,7 @@ from referencing.exceptions import Unresolvable
 from referencing.jsonschema import DRAFT7
 
 from ottla.client.invalid_data import InvalidData
+from ottla.client.schemas.avro_decimals import decimal_bytes, is_decimal
 from ottla.client.schemas.avro_plain import label_of, plain_avro
 from ottla.client.schemas.message_indexes import message_at, read_indexes
 from ottla.client.schemas.schema import Schema, parsed
@@ -40,18 +42,21 @@ def to_json(schema: Schema, content: bytes) -> str:
     )
 
 
-def from_json(schema: Schema, text: bytes) -> bytes:
-    """Return the data that follows a schema's id. Protobuf gets its first message. Raises ValueError."""
+def from_json(schema: Schema, text: bytes, *, has_decimals: bool = False) -> bytes:
+    """Return the data that follows a schema's id. Protobuf gets its first message. Raises ValueError.
+
+    With `has_decimals`, Avro's decimals are numbers. In Avro's own JSON they are bytes.
+    """
     try:
-        tree = json.loads(text)
         if schema.kind == "AVRO":
-            return plain_avro(schema).encode(_avro_datum(tree, parsed(schema).model, "$"))
+            tree = json.loads(text, parse_float=Decimal if has_decimals else float)
+            return plain_avro(schema).encode(_avro_datum(tree, parsed(schema).model, "$", has_decimals))
         if schema.kind == "JSON":
             check_json(schema, json.loads(text, parse_constant=_refuse_constant))
             return text.strip()
         file = parsed(schema).model.descriptor
         message = json_format.ParseDict(
-            tree, GetMessageClass(message_at(file, [0]))(), descriptor_pool=file.pool
+            json.loads(text), GetMessageClass(message_at(file, [0]))(), descriptor_pool=file.pool
         )
         return b"\0" + bytes(message.SerializeToString(deterministic=True))
     except (
@@ -59,6 +64,7 @@ def from_json(schema: Schema, text: bytes) -> bytes:
         UnicodeError,
         json_format.Error,
         EncodeError,
+        ArithmeticError,
         TypeError,
         RecursionError,
     ) as error:
@@ -109,21 +115,31 @@ def _validator(schema: Schema) -> Any:
     return validators.validator_for(root, Draft7Validator)(root, registry=Registry().with_resources(known))
 
 
-def _avro_datum(tree: Any, type_: Type, path: str) -> Any:
+def _avro_datum(tree: Any, type_: Type, path: str, has_decimals: bool) -> Any:
     """Check Avro's JSON. The value of a union may also lack its label."""
     match type_.kind, tree:
         case "union", _:
-            return _branch_datum(tree, type_, path)
+            return _branch_datum(tree, type_, path, has_decimals)
         case "record", dict() if tree.keys() <= type_.fields.keys():
             return {
-                name: _avro_datum(tree.get(name, each.attributes.get("default")), each.type, f"{path}.{name}")
+                name: _avro_datum(
+                    tree.get(name, each.attributes.get("default")),
+                    each.type,
+                    f"{path}.{name}",
+                    has_decimals and name in tree,  # a default is in Avro's JSON
+                )
                 for name, each in type_.fields.items()
             }
         case "array", list():
-            return [_avro_datum(each, type_.inner[0], f"{path}[]") for each in tree]
+            return [_avro_datum(each, type_.inner[0], f"{path}[]", has_decimals) for each in tree]
         case "map", dict():
-            return {key: _avro_datum(each, type_.inner[0], f"{path}[]") for key, each in tree.items()}
-    if not is_scalar_of(tree, type_):
+            return {
+                key: _avro_datum(each, type_.inner[0], f"{path}[]", has_decimals)
+                for key, each in tree.items()
+            }
+    if has_decimals and is_decimal(type_):
+        return decimal_bytes(tree, type_, path)
+    if not is_scalar_of(float(tree) if isinstance(tree, Decimal) else tree, type_):
         fields = f" with the fields {', '.join(type_.fields)}" * bool(type_.fields)
         raise InvalidData(f"Expected `{label_of(type_)}`{fields} - at `{path}`")
     if type_.kind in ("float", "double"):
@@ -131,7 +147,7 @@ def _avro_datum(tree: Any, type_: Type, path: str) -> Any:
     return tree.encode("latin-1") if type_.kind in ("bytes", "fixed") else tree
 
 
-def _branch_datum(tree: Any, union: Type, path: str) -> Any:
+def _branch_datum(tree: Any, union: Type, path: str, has_decimals: bool) -> Any:
     branches = {label_of(each): each for each in union.inner}
     if isinstance(tree, dict) and len(tree) == 1 and tree.keys() <= branches.keys():
         [(label, tree)] = tree.items()
@@ -139,9 +155,9 @@ def _branch_datum(tree: Any, union: Type, path: str) -> Any:
     failure = InvalidData(f"Expected `{union}` - at `{path}`")
     for label, branch in branches.items():
         try:
-            datum = _avro_datum(tree, branch, path)
+            datum = _avro_datum(tree, branch, path, has_decimals)
         except InvalidData as error:
-            failure = error if branch.fields else failure
+            failure = error if branch.fields or is_decimal(branch) else failure
         else:
             return None if branch.kind == "null" else {label: datum}
     raise failure

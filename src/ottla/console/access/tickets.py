@@ -34,5 +34,8 @@ class Tickets:
         credentials, ends_ms = self._issued.get(read_cookie(headers, self.cookie_name), (None, 0))
         return credentials if ends_ms > wall_ms() else None
 
+    def is_held(self, credentials: Credentials) -> bool:
+        return any(holder == credentials and ends_ms > wall_ms() for holder, ends_ms in self._issued.values())
+
     def revoke(self, headers: Mapping[str, str]) -> None:
         self._issued.pop(read_cookie(headers, self.cookie_name), None)

@@ -11,7 +11,7 @@ from ottla.console.visit import Page, Visit
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
-from ottla.web.users import Credentials, read_credentials
+from ottla.web.users import password_credentials, read_credentials
 
 _TYPES: Final = {
     "css": "text/css; charset=utf-8",
@@ -23,7 +23,9 @@ _YEAR_S: Final = 365 * 86_400
 
 async def log_in(visit: Visit) -> Response:
     name, password, token = (visit.form.get(each, "") for each in ("name", "password", "token"))
-    credentials = read_credentials(Credentials(name, password, token.strip()).authorization or "", "")
+    credentials = (
+        read_credentials(f"Bearer {token}", "") if token.strip() else password_credentials(name, password)
+    )
     try:
         await visit.request.log_in(credentials)
     except HttpError as error:
@@ -37,7 +39,7 @@ async def log_in(visit: Visit) -> Response:
 
 async def log_out(visit: Visit) -> Response:
     if credentials := visit.console.tickets.credentials(visit.request.headers):
-        visit.console.tickets.revoke(visit.request.headers)
+        visit.console.end_login(visit.request.headers)
         visit.user_name = user_name(credentials)
         with suppress(HttpError):  # it is logged, and must not keep anybody logged in
             await visit.audit("logout")

@@ -7,7 +7,15 @@ from typing import Final
 
 from ottla.console.pages.messages import audited_record, check_not_masked, shown
 from ottla.console.visit import Page, Visit
-from ottla.overview.records.drafts import Draft, draft_of, encode, header_lines, key_draft, parse_headers
+from ottla.overview.records.drafts import (
+    Draft,
+    draft_of,
+    encode,
+    faithful,
+    header_lines,
+    key_draft,
+    parse_headers,
+)
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.masking import MASK
 from ottla.overview.records.single import has_usual_partition, write_record
@@ -29,9 +37,11 @@ async def edit_message(visit: Visit) -> Response:
     """The form has only what the page of the message shows."""
     stored = (await audited_record(visit, "messages.read")).record
     record, leaders = await shown(visit, stored), await Leaders.of(visit.cluster, stored.topic)
-    key = key_draft(record.key)
+    schemas = visit.watcher.services.record_schemas
+    key = await in_thread(lambda: faithful(key_draft(record.key), record.key, schemas, is_key=True))
+    value = await in_thread(lambda: faithful(draft_of(record.value), record.value, schemas))
     partition = None if MASK in key.text or has_usual_partition(leaders, stored) else stored.partition
-    return _form(visit, key, draft_of(record.value), header_lines(record), partition=partition)
+    return _form(visit, key, value, header_lines(record), partition=partition)
 
 
 async def produce(visit: Visit) -> Response:

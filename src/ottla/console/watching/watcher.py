@@ -27,6 +27,8 @@ _FIRST_S: Final = 8
 _PAUSE_FACTOR: Final = 3
 """A large cluster is polled less often, so that polls take at most a quarter of the time."""
 _USERS_MAX: Final = 100
+_LOGINS_PER_USER_MAX: Final = 5
+"""A user can get any number of tokens."""
 _READERS_MAX: Final = 4
 _log = logging.getLogger("ottla.console")
 
@@ -34,7 +36,7 @@ _log = logging.getLogger("ottla.console")
 class Watcher:
     """The connections and the knowledge of one user."""
 
-    def __init__(self, settings: ClientSettings, services: Services) -> None:
+    def __init__(self, settings: ClientSettings, services: Services, user_name: str) -> None:
         settings = replace(
             settings,
             client_id="ottla-console",
@@ -43,7 +45,7 @@ class Watcher:
             socket_connection_setup_timeout_ms=2_000,
         )
         self.cluster = Cluster(settings.addresses, settings, lambda _: None)
-        self.services = services
+        self.services, self.user_name = services, user_name
         self.readers = asyncio.Semaphore(_READERS_MAX)
         """Each request that reads records holds megabytes, and all share one connection to a broker."""
         self.history = History()
@@ -51,7 +53,7 @@ class Watcher:
         self.latest: Snapshot | None = None
         self.error = ""
         """Why the last poll has failed. `latest` is then out of date."""
-        self.used_s = _now_s()
+        self.used_s, self._is_ended = _now_s(), False
         self._poll_s = 0.0
         """The duration of the last poll."""
         self._is_wanted = asyncio.Event()
@@ -76,9 +78,14 @@ class Watcher:
         self._is_wanted.set()
         await self._wait(self._next_poll, timeout_s)
 
+    def end(self) -> None:
+        """Stop after the current poll."""
+        self._is_ended = True
+        self._is_wanted.set()
+
     async def run(self) -> None:
         """Poll until nobody has used this watcher for the span of the history."""
-        while _now_s() - self.used_s < SPAN_MS / 1000:
+        while not self._is_ended and _now_s() - self.used_s < SPAN_MS / 1000:
             self._is_wanted.clear()
             ended, self._next_poll, began_s = self._next_poll, asyncio.Event(), _now_s()
             await self._poll()
@@ -117,28 +124,42 @@ class Watchers:
         self._watchers: dict[Credentials | None, Watcher] = {}
         self._tasks: set[asyncio.Task[None]] = set()
 
-    def of(self, user: User, credentials: Credentials) -> Watcher:
+    def of(self, user: User, credentials: Credentials, name: str) -> Watcher:
         """Raises HttpError."""
         key = None if user.settings is None else credentials
         if key not in self._watchers:
+            own = [
+                login for login, each in self._watchers.items() if login and name and each.user_name == name
+            ]
+            if len(own) >= _LOGINS_PER_USER_MAX:
+                self.end(min(own, key=lambda each: self._watchers[each].used_s))
             if len(self._watchers) >= _USERS_MAX:
                 text = Text("This console serves {n} users already. Try again later.", n=_USERS_MAX)
                 raise HttpError(HTTPStatus.SERVICE_UNAVAILABLE, text)
-            self._watchers[key] = Watcher(user.settings or self._own_settings, Services(self._config, key))
-            self._tasks.add(task := asyncio.create_task(self._run(key)))
+            self._watchers[key] = Watcher(
+                user.settings or self._own_settings, Services(self._config, key), name
+            )
+            self._tasks.add(task := asyncio.create_task(self._run(key, self._watchers[key])))
             task.add_done_callback(self._tasks.discard)
         self._watchers[key].used_s = _now_s()
         return self._watchers[key]
+
+    def end(self, credentials: Credentials) -> None:
+        """Free the place of a login. Its next request gets a new watcher."""
+        if watcher := self._watchers.pop(credentials, None):
+            watcher.end()
 
     async def aclose(self) -> None:
         if running := [task for task in self._tasks if task.cancel()]:
             await asyncio.wait(running)
 
-    async def _run(self, key: Credentials | None) -> None:
+    async def _run(self, key: Credentials | None, watcher: Watcher) -> None:
         try:
-            await self._watchers[key].run()
+            await watcher.run()
         finally:
-            await self._watchers.pop(key).aclose()
+            if self._watchers.get(key) is watcher:
+                del self._watchers[key]
+            await watcher.aclose()
 
 
 def _now_s() -> float:

@@ -15,6 +15,8 @@ _DECODED_BYTES_MAX: Final = 2**23
 """Of one chunk. Compressed batches can be far larger than the response."""
 _RECORD_BYTES: Final = 200
 """The memory of a record without its content, and as much for each header."""
+HEADERS_MAX: Final = 2**19
+"""Of a few hundred records. A compressed batch of some kilobytes can have 30 million."""
 
 
 class Chunk(NamedTuple):
@@ -52,7 +54,12 @@ def backwards_offset(unread: Range) -> int:
 def sift_forwards(partition: TopicPartition, data: PartitionData, unread: Range, sieve: Sieve) -> Chunk:
     """Examine a response for `unread.low`. Raises CorruptBatch, InvalidRecord."""
     fetched = FetchedPartition(
-        partition, data, unread.low, read_committed=sieve.is_committed_only, check_crcs=True
+        partition,
+        data,
+        unread.low,
+        read_committed=sieve.is_committed_only,
+        check_crcs=True,
+        headers_max=HEADERS_MAX,
     )
     hits, decoded, next_ms = deque[RawRecord](), 0, unread.next_ms
     while len(hits) < sieve.limit and decoded < _DECODED_BYTES_MAX and fetched.position < unread.high:
@@ -77,7 +84,9 @@ def sift_backwards(
     if headers[-1].last_offset + 1 < unread.high:
         return _with_shorter_span(unread, headers[-1].last_offset + 1 - offset)
     low = max(unread.low, min(offset, headers[0].base_offset))
-    fetched = FetchedPartition(partition, data, low, read_committed=sieve.is_committed_only, check_crcs=True)
+    fetched = FetchedPartition(
+        partition, data, low, read_committed=sieve.is_committed_only, check_crcs=True, headers_max=HEADERS_MAX
+    )
     hits, decoded, next_ms = deque[RawRecord](maxlen=sieve.limit), 0, unread.next_ms
     while fetched.position < unread.high:
         if decoded > _DECODED_BYTES_MAX and fetched.position > headers[0].last_offset + 1:

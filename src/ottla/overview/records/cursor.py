@@ -45,9 +45,11 @@ class Cursor(Struct, array_like=True):
     is_committed_only: bool
     ranges: dict[Annotated[int, Meta(ge=0, lt=2**31)], Range]
     opened_ms: _Offset
-    """A live reader starts at this time in partitions that appear later."""
+    """A live reader starts at this time in partitions that were unavailable at the start."""
     total: _Offset = 0
     """The number of offsets at the start."""
+    partitions: _Offset = 0
+    """Their number at the start. All records of further partitions are new, whatever their timestamps."""
 
     @property
     def remaining(self) -> int:

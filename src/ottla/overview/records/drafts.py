@@ -1,7 +1,9 @@
 """A record as texts that a person can edit, and the bytes for such texts."""
 
+import json as standard_json
 import re
 from base64 import b64decode, b64encode
+from contextlib import suppress
 from typing import Final, NamedTuple
 from urllib.parse import quote, unquote
 
@@ -13,7 +15,7 @@ from ottla.overview.records.cursor import Refused
 from ottla.overview.records.decoding import Content, Shown
 from ottla.overview.records.display import in_full, visible
 from ottla.overview.records.masking import MASK
-from ottla.overview.records.registered import Schemas
+from ottla.overview.records.registered import NoSchema, Schemas, avro_tree, type_name
 from ottla.overview.text import Text
 from ottla.protocol.records.records import Header
 from ottla.schemas.hl7.errors import Hl7Error
@@ -60,6 +62,41 @@ def key_draft(key: Content | None) -> Draft:
     if key.text and _is_typable(key):
         return Draft("text", key.text)
     return draft if MASK in key.text else Draft("base64", b64encode(key.data or key.text.encode()).decode())
+
+
+def faithful(draft: Draft, content: Content | None, schemas: Schemas, *, is_key: bool = False) -> Draft:
+    """Return a draft that gives the same value if it is not edited. Can block. Raises Refused.
+
+    The JSON that people see lacks the branches of unions, the type of a message and its unknown fields.
+    """
+    if content is None or draft.format != "schema" or not isinstance(content.schema_id, int):
+        return draft
+    try:
+        schema, prefix = schemas.find(content.schema_id), id_prefix(content.schema_id)
+    except NoSchema as error:
+        raise Refused(error.text) from None
+    if content.data is None:
+        if schema.kind == "PROTOBUF" and content.type_name != type_name(schema, b"\0"):
+            raise Refused(Text("Only the first message of a Protobuf schema can be written here."))
+        return draft
+    if not content.data.startswith(prefix) or (schema.kind == "JSON" and not is_key):
+        return draft
+    from ottla.client.schemas.as_json import read_message
+
+    stored, candidates = content.data.removeprefix(prefix), [draft]
+    if schema.kind == "AVRO":
+        tree = avro_tree(schema, stored, has_labels=True)
+        text = standard_json.dumps(tree, indent=2, default=lambda each: each.decode("latin-1"))
+        candidates.append(draft._replace(text=text))
+    is_unordered = schema.kind == "PROTOBUF" and not is_key
+    for each in candidates:
+        with suppress(Refused):
+            written = (encode(each, schemas) or b"").removeprefix(prefix)
+            if written == stored or (
+                is_unordered and read_message(schema, written) == read_message(schema, stored)
+            ):
+                return each
+    return Draft("base64", b64encode(content.data).decode())
 
 
 def header_lines(record: Shown) -> str:
@@ -151,7 +188,7 @@ def _with_schema(text: bytes, name: str, schemas: Schemas) -> bytes:
     except (RegistryError, ValueError) as error:
         raise Refused(Text("The schema is not available: {reason}", reason=str(error))) from None
     try:
-        return id_prefix(id_) + from_json(schema, text)
+        return id_prefix(id_) + from_json(schema, text, has_decimals=True)
     except (RegistryError, ValueError) as error:
         raise Refused(Text("This does not match the schema: {reason}", reason=str(error))) from None
 

@@ -6,6 +6,7 @@ from typing import Any
 from msgspec import MsgspecError, Raw, json
 
 from ottla.overview.records.decoding import Content, Shown
+from ottla.overview.records.display import visible
 
 
 def json_line(topic: str, record: Shown) -> bytes:
@@ -19,7 +20,7 @@ def json_line(topic: str, record: Shown) -> bytes:
         **_fields("value", record.value),
         "headers": [{"name": name, **_fields("value", each)} for name, each in record.headers],
     }
-    return json.encode(line) + b"\n"
+    return visible(json.encode(line).decode()).encode() + b"\n"
 
 
 def _fields(name: str, content: Content | None) -> dict[str, Any]:

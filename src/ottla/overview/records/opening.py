@@ -41,7 +41,7 @@ async def open_cursor(leaders: Leaders, selection: Selection) -> tuple[Cursor, l
     if selection.offset is not None:
         notices += _start_at(ranges, selection.offset)
     cursor = Cursor(leaders.topic.id, selection.is_backwards, is_committed_only, ranges, opened_ms)
-    cursor.total = cursor.remaining
+    cursor.total, cursor.partitions = cursor.remaining, len(leaders.topic.partitions)
     held, _ = await asyncio.gather(_held_back(leaders, cursor), _estimate_times(leaders, cursor, selection))
     return cursor, notices + held
 
@@ -49,7 +49,9 @@ async def open_cursor(leaders: Leaders, selection: Selection) -> tuple[Cursor, l
 def at_end(cursor: Cursor) -> Cursor:
     """Return a cursor for the records after those of a new `cursor`."""
     ranges = {partition: Range(each.high, each.high) for partition, each in cursor.ranges.items()}
-    return Cursor(cursor.topic_id, False, cursor.is_committed_only, ranges, cursor.opened_ms)
+    return Cursor(
+        cursor.topic_id, False, cursor.is_committed_only, ranges, cursor.opened_ms, 0, cursor.partitions
+    )
 
 
 async def extend(
@@ -61,10 +63,13 @@ async def extend(
         backlog_max: Skip all but this number of unread offsets in each partition.
     """
     if cursor.topic_id != leaders.topic.id:  # the topic was deleted and created again
-        cursor.topic_id, cursor.ranges, cursor.opened_ms = leaders.topic.id, {}, 0
+        cursor.topic_id, cursor.ranges, cursor.partitions = leaders.topic.id, {}, 0
     partitions, skipped = _partitions(leaders, selection), 0
     ends = await leaders.offsets(partitions, LATEST, is_committed_only=cursor.is_committed_only)
-    for partition, start in (await leaders.offsets(ends.keys() - cursor.ranges, cursor.opened_ms)).items():
+    unknown = ends.keys() - cursor.ranges
+    added = {each for each in unknown if each >= cursor.partitions}
+    starts = await leaders.offsets(added, EARLIEST) | await leaders.offsets(unknown - added, cursor.opened_ms)
+    for partition, start in starts.items():
         cursor.ranges[partition] = Range(ends[partition].offset if start.offset < 0 else start.offset, 0)
     for partition in ends.keys() & cursor.ranges:
         unread, end = cursor.ranges[partition], ends[partition].offset

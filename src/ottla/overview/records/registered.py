@@ -74,7 +74,11 @@ def tree_of(schema: "Schema", content: bytes) -> Any:
     Raises ValueError, RegistryError.
     """
     if schema.kind == "AVRO":
-        return _avro(schema).decode(content)
+        return (
+            avro_tree(schema, content, has_labels=False)
+            if _has_decimals(schema)
+            else _avro(schema).decode(content)
+        )
     from google.protobuf import json_format
 
     from ottla.client.schemas.as_json import read_message
@@ -93,7 +97,23 @@ def tree_of(schema: "Schema", content: bytes) -> Any:
 
 def trees_of(schema: "Schema", contents: list[bytes]) -> list[Any]:
     """Return `tree_of` for each Avro value. Raises ValueError, RegistryError."""
+    if _has_decimals(schema):
+        return [avro_tree(schema, each, has_labels=False) for each in contents]
     return _avro(schema).decode_all(contents)
+
+
+def avro_tree(schema: "Schema", content: bytes, *, has_labels: bool) -> Any:
+    """Return Avro whose decimals are texts such as `12.50`. Raises ValueError, RegistryError."""
+    from ottla.client.schemas.avro_decimals import with_decimals
+    from ottla.client.schemas.avro_plain import plain_avro
+    from ottla.client.schemas.schema import parsed
+
+    return with_decimals(plain_avro(schema).decode(content), parsed(schema).model, has_labels=has_labels)
+
+
+@lru_cache(1_000)
+def _has_decimals(schema: "Schema") -> bool:
+    return any('"decimal"' in each for each in [schema.text, *(text for _, text in schema.dependencies())])
 
 
 def digits_of(schema: "Schema", contents: list[bytes]) -> str | None:

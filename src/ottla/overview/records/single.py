@@ -12,6 +12,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.producer.murmur2 import partition_for_key
 from ottla.client.ports import wall_ms
 from ottla.overview.findings import NotFound
+from ottla.overview.records.chunks import HEADERS_MAX
 from ottla.overview.records.cursor import Refused
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import check_partition
@@ -126,7 +127,9 @@ async def _fetch(leaders: Leaders, partition: int, offset: int, *, is_committed_
 def _record_at(
     name: TopicPartition, data: PartitionData, offset: int, *, is_committed_only: bool
 ) -> RawRecord | None:
-    fetched = FetchedPartition(name, data, offset, read_committed=is_committed_only, check_crcs=True)
+    fetched = FetchedPartition(
+        name, data, offset, read_committed=is_committed_only, check_crcs=True, headers_max=HEADERS_MAX
+    )
     try:
         return next((each for each in fetched.next_records()[:1] if each.offset == offset), None)
     except (CorruptBatch, InvalidRecord, UnsupportedCompression):

@@ -18,13 +18,18 @@ _NULL = 1
 """The encoded size of a missing key or value."""
 
 
-def decoded(data: bytes, header: BatchHeader, partition: TopicPartition) -> Iterator[list[RawRecord]]:
-    """Yield the records in `data`, the uncompressed records of a batch. Raises InvalidRecord."""
+def decoded(
+    data: bytes, header: BatchHeader, partition: TopicPartition, headers_max: int | None = None
+) -> Iterator[list[RawRecord]]:
+    """Yield the records in `data`, the uncompressed records of a batch. Raises InvalidRecord.
+
+    `headers_max` limits the headers of each list. Two bytes can be a header, which takes 64 in memory.
+    """
     at, remaining = 0, header.record_count
     while remaining > 0:
         count = min(remaining, _AT_ONCE)
         try:
-            found, at = _decode(data, at, count, header, partition)
+            found, at = _decode(data, at, count, header, partition, headers_max)
         except (IndexError, _Damaged):
             found, at = [], -1
         remaining -= count
@@ -38,7 +43,12 @@ class _Damaged(Exception):
 
 
 def _decode(  # noqa: C901  # a function for each part would take twice as long
-    data: bytes, at: int, count: int, header: BatchHeader, topic_partition: TopicPartition
+    data: bytes,
+    at: int,
+    count: int,
+    header: BatchHeader,
+    topic_partition: TopicPartition,
+    headers_left: int | None,
 ) -> tuple[list[RawRecord], int]:
     """Decode `count` records from position `at` on. Returns them and the position after them.
 
@@ -93,6 +103,11 @@ def _decode(  # noqa: C901  # a function for each part would take twice as long
                     size, at = _read_doubled(data, at - 1)
             value = data[at : (at := at + (size >> 1))]
         if data[at]:
+            if (
+                headers_left is not None
+                and (headers_left := headers_left - (_read_doubled(data, at)[0] >> 1)) < 0
+            ):
+                raise InvalidRecord("The records have too many headers")
             headers = read_headers(data, at, end)
         elif at + 1 == end:
             headers = ()

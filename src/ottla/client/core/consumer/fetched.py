@@ -28,12 +28,15 @@ class FetchedPartition:
         read_committed: bool,
         check_crcs: bool,
         leader_epoch: int = -1,
+        headers_max: int | None = None,
     ) -> None:
         self.partition, self.position = partition, position
         self.leader_epoch = leader_epoch
         self.is_decoded = False
         """Whether all records were returned."""
-        self._parts = _Reader(data, read_committed=read_committed, check_crcs=check_crcs).parts(partition)
+        self._parts = _Reader(data, read_committed=read_committed, check_crcs=check_crcs).parts(
+            partition, headers_max
+        )
 
     def next_records(self) -> list[RawRecord]:
         """Return the next few hundred records, or [] after the last one.
@@ -62,14 +65,16 @@ class _Reader:
         self._aborted = sorted(((each.first_offset, each.producer_id) for each in aborted), reverse=True)
         self._aborting: set[int] = set()
 
-    def parts(self, partition: TopicPartition) -> Iterator[tuple[BatchHeader, list[RawRecord], bool]]:
+    def parts(
+        self, partition: TopicPartition, headers_max: int | None
+    ) -> Iterator[tuple[BatchHeader, list[RawRecord], bool]]:
         """Yield a header, some of its records, and whether it is the last. An empty list ends each batch."""
         for at, header in batches(self._buffer):
             if self._check_crcs:
                 validate(self._buffer, at, header)
             is_last = at + header.size >= len(self._buffer)
             if not self._is_hidden(at, header):
-                for found in decoded(record_bytes(self._buffer, at, header), header, partition):
+                for found in decoded(record_bytes(self._buffer, at, header), header, partition, headers_max):
                     yield header, found, is_last
             yield header, [], is_last
 
