@@ -40,10 +40,12 @@ class LagTimes:
         self._ends: deque[tuple[int, Mapping[TopicPartition, int]]] = deque(maxlen=_SAMPLES)
         self._denied_ms: dict[str, int] = {}
         self._failed: set[_Place] = set()
+        self._topic_ids: dict[str, bytes] = {}
 
     async def added_to(self, cluster: Cluster, state: GroupsState) -> GroupsState:
         """Return the state with `behind_ms` in each partition, as far as it is known."""
         wanted = dict(_places(state))
+        self._forget_old_topics({name: each.id for name, each in cluster.view.topics.items()})
         self._forget(wanted, state.now_ms)
         await self._read(cluster, state, wanted)
         ends = {
@@ -57,8 +59,17 @@ class LagTimes:
             self._ends.append((state.now_ms, ends))
         return state._replace(groups=groups)
 
+    def _forget_old_topics(self, ids: dict[str, bytes]) -> None:
+        """A topic that is created again, also in another cluster, has other records at the same offsets."""
+        old = {topic for topic, id_ in self._topic_ids.items() if ids.get(topic) != id_}
+        self._topic_ids = ids
+        if old:
+            self._reads = {place: read for place, read in self._reads.items() if place[0].topic not in old}
+            for at, (at_ms, ends) in enumerate(list(self._ends)):
+                self._ends[at] = at_ms, {name: end for name, end in ends.items() if name.topic not in old}
+
     def _forget(self, wanted: Mapping[_Place, int], now_ms: int) -> None:
-        """A longer log can have a record after markers. A shorter one was truncated or created again."""
+        """A longer log can have a record after markers. A shorter one was truncated."""
         self._reads = {
             place: read
             for place, read in self._reads.items()

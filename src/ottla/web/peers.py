@@ -24,10 +24,12 @@ _HEADER_BYTES_MAX = 2**16
 class PeerUnreachable(Exception):
     """An instance has not responded. The text has its address, but not the path of the request."""
 
-    def __init__(self, text: str, status: int | None = None) -> None:
+    def __init__(self, text: str, status: int | None = None, *, may_have_arrived: bool = True) -> None:
         super().__init__(text)
         self.status = status
         """That of the response, if only its body has failed."""
+        self.may_have_arrived = may_have_arrived
+        """False if there was no connection, so that the request has had no effect."""
 
 
 class Peers:
@@ -62,10 +64,10 @@ class Peers:
 
         url = urlsplit(base_url)
         if url.scheme != "https" and not (self._allows_plain or is_loopback(url.hostname or "")):
-            raise PeerUnreachable(f"{base_url} is not asked, because it has no TLS.")
+            raise PeerUnreachable(f"{base_url} is not asked, because it has no TLS.", may_have_arrived=False)
         if self._session is None:
             self._session = ClientSession(cookie_jar=DummyCookieJar(), max_field_size=_HEADER_BYTES_MAX)
-        status = None
+        status, may_have_arrived = None, True
         try:
             async with (
                 asyncio.timeout(timeout_s),
@@ -86,12 +88,14 @@ class Peers:
         except TimeoutError:
             reason = "timed out"
         except ClientConnectorError as error:  # its own text has the repr of the TLS context
-            reason = _reason(error.__cause__ or error)
+            reason, may_have_arrived = _reason(error.__cause__ or error), False
         except TlsError as error:
-            reason = str(error)
+            reason, may_have_arrived = str(error), False
         except (ClientError, ValueError) as error:  # its text can have the path, and so the key of a record
             reason = type(error).__name__
-        raise PeerUnreachable(f"{base_url} does not respond: {reason}.", status)
+        raise PeerUnreachable(
+            f"{base_url} does not respond: {reason}.", status, may_have_arrived=may_have_arrived
+        )
 
     async def _read(self, base_url: str, response: "ClientResponse") -> bytes:
         body, bytes_max = bytearray(), self._response_bytes_max

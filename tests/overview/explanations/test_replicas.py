@@ -79,6 +79,7 @@ def test_a_frozen_leader_is_not_replaced_without_a_controller(commands_work: Ver
 
     found = explained(situation, "leader-silent+broker-silent")
     assert "No controller is active" in found.answer
+    assert "another replica" not in found.answer
     commands_work(found)
 
 

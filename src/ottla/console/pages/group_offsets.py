@@ -7,6 +7,7 @@ from http import HTTPStatus
 from typing import Final
 
 from ottla.console.pages.groups import GroupRow, find_group
+from ottla.console.pages.topic_identity import check_identity, identity
 from ottla.console.rendering.listing import listing
 from ottla.console.visit import Page, Visit
 from ottla.overview.offset_resets import Move, Plan, Target, apply_reset, input_topics, plan_reset
@@ -43,6 +44,7 @@ async def preview(visit: Visit) -> Response:
         left_out=listed(plan.left_out) if plan else "",
         listing=listing(visit.query, moves, str),
         encoded=" ".join(map(_encode, moves)),
+        identity=identity(visit, {each.partition.topic for each in moves}),
         repeated=-sum(each for each in changes if each < 0),
         skipped=sum(each for each in changes if each > 0),
     )
@@ -52,6 +54,7 @@ async def reset(visit: Visit) -> Response:
     name, moves = visit.parts["group"], _decode(visit.form["plan"])
     offsets = {str(each.partition): [each.before, each.after] for each in moves}
     await visit.audit("group.reset", group=name, offsets=offsets)
+    await check_identity(visit, {each.partition.topic for each in moves})
     await apply_reset(visit.cluster, name, moves)
     await visit.watcher.refresh()
     notice = Text(

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from ottla.client import configs, topics
 from ottla.client.core.admin.configs import ConfigSource
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT
+from ottla.console.pages.topic_identity import check_identity, identity
 from ottla.console.rendering.listing import listing
 from ottla.console.visit import Page, Visit
 from ottla.console.watching.snapshot import Snapshot
@@ -92,7 +93,13 @@ async def show_settings(visit: Visit) -> Response:
     rows = listing(visit.query, entries, lambda each: each.name)
     count = len(snapshot.topics[name])
     return visit.render(
-        "topic_settings.html", topic=name, listing=rows, entries=entries, sources=_SOURCES, partitions=count
+        "topic_settings.html",
+        topic=name,
+        listing=rows,
+        entries=entries,
+        sources=_SOURCES,
+        partitions=count,
+        identity=identity(visit, [name]),
     )
 
 
@@ -110,6 +117,7 @@ async def change_setting(visit: Visit) -> Response:
     """Without a value, the key gets its default again."""
     name, key, value = visit.parts["topic"], visit.form["key"].strip(), visit.form.get("value")
     await visit.audit("topic.configure", topic=name, key=key, value=value)
+    await check_identity(visit, [name])
     await configs.alter_configs(
         visit.cluster, name, {} if value is None else {key: value}, [key] * (value is None)
     )
@@ -120,6 +128,7 @@ async def change_setting(visit: Visit) -> Response:
 async def add_partitions(visit: Visit) -> Response:
     name, count = visit.parts["topic"], _count(visit, "partitions", 2**31)
     await visit.audit("topic.partitions", topic=name, partitions=count)
+    await check_identity(visit, [name])
     await topics.create_partitions(visit.cluster, {name: count})
     await _wait_until(visit, lambda snapshot: len(snapshot.topics.get(name, ())) >= count)
     return visit.redirect(visit.url("topics", name), Text("The topic has {n} partitions now.", n=count))
@@ -130,6 +139,7 @@ async def delete_topic(visit: Visit) -> Response:
     if visit.form["name"] != name:
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("To confirm, type {name}.", name=name))
     await visit.audit("topic.delete", topic=name)
+    await check_identity(visit, [name])
     await topics.delete_topics(visit.cluster, [name])
     await _wait_until(visit, lambda snapshot: name not in snapshot.topics)
     return visit.redirect(visit.url("topics"), Text("The topic {name} is deleted.", name=name))

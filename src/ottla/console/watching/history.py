@@ -27,6 +27,8 @@ class History:
 
     def add(self, snapshot: Snapshot) -> None:
         """Take a sample, unless the last one is recent. Forget topics and groups that are gone."""
+        if self._last is not None and self._last.cluster.id != snapshot.cluster.id:
+            self._series, self._last = {}, None  # another cluster has taken the address
         if self._last is not None and 0 <= snapshot.at_ms - self._last.at_ms < _STEP_MS:
             return
         self._times_ms = [each for each in self._times_ms if 0 < snapshot.at_ms - each <= SPAN_MS]

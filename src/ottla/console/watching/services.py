@@ -81,6 +81,9 @@ class RestService:
                     raise HttpError(max(response.status, HTTPStatus.BAD_REQUEST), response.error_message)
                 return json.loads(response.body or b"null")
             except PeerUnreachable as error:
+                if method != "GET" and error.may_have_arrived:  # a second replay would double records
+                    text = Text("{error} The change may still take effect.", error=str(error))
+                    raise HttpError(HTTPStatus.BAD_GATEWAY, text) from None
                 reasons.append(str(error))
             except ValueError:
                 raise self._unexpected() from None

@@ -7,6 +7,7 @@ from dataclasses import replace
 from http import HTTPStatus
 from typing import Final
 
+from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.console.config import ConsoleConfig
 from ottla.console.watching.groups import GroupTracker
@@ -103,6 +104,8 @@ class Watcher:
         try:
             self.latest, self.error = await take_snapshot(self.cluster, self.groups), ""
             self.history.add(self.latest)
+        except CallTimedOut:  # its own text is for the logs of Kafka's clients
+            self.error = Text("The brokers did not answer in time.")
         except KafkaError as error:
             self.error = str(error)
         except Exception as error:  # noqa: BLE001  # the next poll may succeed

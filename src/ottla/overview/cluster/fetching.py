@@ -10,7 +10,7 @@ from ottla.client.core.admin.cluster import DescribedCluster, describe_cluster
 from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.admin.offsets import LATEST, list_offsets
 from ottla.client.core.admin.quorum import DescribedQuorum, describe_quorum
-from ottla.client.core.admin.reassignments import list_reassignments
+from ottla.client.core.admin.reassignments import Reassignment, list_reassignments
 from ottla.client.core.admin.topics import DescribedPartition, DescribedTopic, list_topics
 from ottla.client.ports import wall_ms
 from ottla.client.topic_descriptions import described_topics
@@ -36,15 +36,16 @@ Partitions = Mapping[TopicPartition, DescribedPartition]
 async def fetch_cluster(cluster: Cluster) -> ClusterState:
     """Get the state of the cluster. Raises ApiError, CallTimedOut."""
     described, is_quorum_hidden = await cluster.call(describe_cluster(fenced=True)), False
+    moving: dict[TopicPartition, Reassignment] = {}
     try:
         quorum = await cluster.call(describe_quorum(), _QUORUM_TIMEOUT_MS)
+        moving = await cluster.call(list_reassignments(None), _QUORUM_TIMEOUT_MS)
     except CallTimedOut:
         nodes = await nodes_without_quorum(cluster, described.nodes)
     except AuthorizationFailed:
         nodes, is_quorum_hidden = _nodes(described, _HIDDEN_QUORUM, wall_ms()), True
     else:
         nodes = _nodes(described, quorum, wall_ms())
-    has_quorum = any(node.leads_quorum for node in nodes)
     down = {node.id for node in nodes if not node.alive}
     partitions = {
         TopicPartition(topic.name, each.partition): each._replace(
@@ -53,7 +54,6 @@ async def fetch_cluster(cluster: Cluster) -> ClusterState:
         for topic in await all_topics(cluster)
         for each in topic.partitions
     }
-    moving = await cluster.call(list_reassignments(None)) if has_quorum else {}
     lacking = sorted(
         {
             topic_partition.topic

@@ -83,6 +83,8 @@ def _explain(
     facts: ReplicaFacts, diagnosis: _Diagnosis, names: Sequence[TopicPartition], bootstrap: str
 ) -> Explanation:
     severity, question, effect = _effect(diagnosis.state, listed(names, most=3), len(names))
+    if diagnosis.state == "leader-silent" and not facts.has_controller:
+        effect = Text("Without a leader, clients can't read or write.")
     causes = [_cause(broker, reason) for broker, reason in diagnosis.causes]
     suggestions = [_advice(facts, names[0], *each, bootstrap) for each in diagnosis.causes]
     if not facts.has_controller:

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ottla.server.node.monitoring.endpoint import Endpoint
     from ottla.server.node.node import Node
 
-_HEAD_BYTES_MAX: Final = 8 * 1024
+_LINE_BYTES_MAX: Final = 8 * 1024
 _BACKLOG: Final = 16
 
 
@@ -31,7 +31,7 @@ class MetricsListener:
         host, port = self._address
         try:
             self._server = await asyncio.start_server(
-                self._accept, bind_hosts(host), port, limit=_HEAD_BYTES_MAX, backlog=_BACKLOG
+                self._accept, bind_hosts(host), port, limit=_LINE_BYTES_MAX, backlog=_BACKLOG
             )
         except OSError as error:
             code = error.errno or 0

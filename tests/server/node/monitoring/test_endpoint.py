@@ -39,10 +39,22 @@ def test_a_running_node_is_healthy_and_ready(address: str) -> None:
         (b"HEAD /metrics HTTP/1.1\r\n\r\n", 200, b"\r\n\r\n"),
         (b"POST /metrics HTTP/1.1\r\n\r\n", 405, b"Use GET.\n"),
         (b"GET /metrics HTTP/1.1\r\nHost: localhost.evil.example\r\n\r\n", 403, b"in the address.\n"),
-        (b"\x16\x03\xff\x00\r\n\r\n", 400, b"plain HTTP/1.1.\n"),
+        (b"\x16\x03\xff\x00", 400, b"plain HTTP/1.1.\n"),
+        (b"GET /ready HTTP/1.1\n\n", 400, b"plain HTTP/1.1.\n"),
+        (b"GET /ready HTTP/1.1\r\n" + b"a: b\r\n" * 1_500, 400, b"plain HTTP/1.1.\n"),
         (b"GET /" + b"a" * 9_000, 400, b"plain HTTP/1.1.\n"),
     ],
-    ids=["unknown path", "query", "HEAD", "POST", "foreign host", "not HTTP", "endless"],
+    ids=[
+        "unknown path",
+        "query",
+        "HEAD",
+        "POST",
+        "foreign host",
+        "TLS",
+        "bare LF",
+        "many headers",
+        "endless",
+    ],
 )
 def test_each_request_gets_a_fitting_response(address: str, sent: bytes, status: int, end: bytes) -> None:
     with connect(address) as connection:

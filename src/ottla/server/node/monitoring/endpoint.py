@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 CONNECTIONS_MAX: Final = 16
 """They use file descriptors of the reserve, and each may keep one response in memory."""
 _CONNECTION_S_MAX: Final = 30
+_HEAD_BYTES_MAX: Final = 8 * 1024
 
 
 @dataclass(eq=False)
@@ -97,10 +98,18 @@ class Endpoint:
 
 
 async def _read_request(reader: asyncio.StreamReader) -> Request | None:
+    """Return None as soon as the bytes can't be HTTP, because a client of TLS would wait for a response."""
+    head = await reader.readexactly(1)
     try:
-        return parse_request(await reader.readuntil(b"\r\n\r\n"))
+        while head[:1].isupper() and len(head) <= _HEAD_BYTES_MAX:
+            head += await reader.readuntil(b"\n")
+            if not head.endswith(b"\r\n"):
+                break
+            if head.endswith(b"\r\n\r\n"):
+                return parse_request(head)
     except asyncio.LimitOverrunError:
-        return None
+        pass
+    return None
 
 
 async def _write(writer: asyncio.StreamWriter, pieces: list[bytes]) -> None:

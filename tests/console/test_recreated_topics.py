@@ -1,0 +1,71 @@
+"""A topic is deleted and created again while a page is open."""
+
+import html
+import re
+import time
+from collections.abc import Iterator
+
+import pytest
+
+from ottla.client.blocking import Admin, Producer
+from ottla.protocol.ids import TopicPartition
+from ottla.testing import Kafka
+from tests.support.console import Shown, Visitor
+from tests.support.waiting import wait_until
+
+
+@pytest.fixture
+def admin(kafka: Kafka) -> Iterator[Admin]:
+    with Admin(bootstrap_servers=kafka.bootstrap) as opened:
+        yield opened
+
+
+def hidden_fields(shown: Shown, action: str) -> dict[str, str]:
+    (form, *_) = re.findall(rf'<form[^>]*action="{action}".*?</form>', shown.html, re.DOTALL)[::-1]
+    return {
+        name: html.unescape(value) for name, value in re.findall(r'"hidden" name="(\w+)" value="(.*?)"', form)
+    }
+
+
+def create_again(admin: Admin, topic: str) -> None:
+    admin.delete_topics([topic])
+    admin.create_topic(topic, 1)
+    wait_until(lambda: topic in [each.name for each in admin.list_topics()])
+
+
+@pytest.mark.parametrize("action", ["delete", "settings", "partitions"])
+def test_a_dialog_does_not_change_a_new_topic_of_the_same_name(
+    kafka: Kafka, admin: Admin, visitor: Visitor, action: str
+) -> None:
+    topic = kafka.topic()
+    path, typed = f"/topics/{topic}/{action}", {"name": topic, "key": "retention.ms", "partitions": 2}
+    old = hidden_fields(visitor.get(f"/topics/{topic}/settings"), path)
+    create_again(admin, topic)
+    assert visitor.post(path, **old, **typed).status == 409
+    new = hidden_fields(visitor.get(f"/topics/{topic}/settings"), path)
+    assert visitor.post(path, **new, **typed).status == 303
+
+
+def test_a_reset_does_not_skip_messages_of_a_new_topic_of_the_same_name(
+    kafka: Kafka, admin: Admin, visitor: Visitor
+) -> None:
+    topic = kafka.topic()
+    path, start = f"/groups/{topic}/offsets", {TopicPartition(topic, 0): 0}
+    kafka.produce(topic, b"a", b"b")
+    admin.alter_group_offsets(topic, start)
+    old = hidden_fields(visitor.get(path, to="latest"), path)
+    create_again(admin, topic)
+    admin.alter_group_offsets(topic, start)
+    assert visitor.post(path, **old).status == 409
+    assert visitor.post(path, **hidden_fields(visitor.get(path, to="latest"), path)).status == 303
+
+
+def test_the_lag_in_time_is_that_of_the_new_topic(kafka: Kafka, admin: Admin, visitor: Visitor) -> None:
+    topic = kafka.topic()
+    for days in (3, 5):
+        create_again(admin, topic)
+        with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+            producer.enqueue(topic, b"x", timestamp_ms=int(time.time() - days * 86_400 - 60) * 1000)
+        admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 0})
+        visitor.get(f"/groups/{topic}/offsets", to="latest")  # waits for a poll
+        assert f"No members 1 {days} d" in visitor.get("/groups", q=topic).text
