@@ -1,14 +1,18 @@
 """`ottla tail`."""
 
+import asyncio
 import json
 import signal
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
 
 import pytest
 
 from ottla.cli.main import run
+from ottla.client import Admin
 from ottla.client.groups import all_groups
 from ottla.testing import Kafka, broker
 from tests.overview.records.topics import with_cluster, write
@@ -77,3 +81,51 @@ def test_it_follows_until_ctrl_c_and_leaves_no_group(kafka: Kafka) -> None:
             tail.send_signal(signal.SIGINT)
     assert tail.returncode == 0
     assert not with_cluster(kafka.bootstrap, all_groups)
+
+
+@contextmanager
+def running_tail(kafka: Kafka, topic: str, *options: str) -> Iterator[Any]:
+    """Yield the process after its first line."""
+    command = [sys.executable, "-m", "ottla", "tail", topic, kafka.bootstrap, "--json", *options]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as tail:
+        try:
+            assert tail.stdout is not None
+            tail.stdout.readline()
+            yield tail
+        finally:
+            tail.kill()
+
+
+async def change_topic(kafka: Kafka, topic: str, *, exists: bool) -> None:
+    async with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        await (admin.create_topic(topic, 1) if exists else admin.delete_topics([topic]))
+
+
+@pytest.mark.integration
+def test_ctrl_c_ends_it_while_its_pipe_is_full(kafka: Kafka) -> None:
+    write(kafka.bootstrap, name := kafka.topic(), [(0, b"old")] * 2_000)
+    with running_tail(kafka, name, "--from-beginning") as tail:
+        tail.send_signal(signal.SIGINT)
+        assert tail.wait(30) == 0
+
+
+@pytest.mark.integration
+def test_it_does_not_go_on_in_the_middle_of_a_new_topic(kafka: Kafka) -> None:
+    write(kafka.bootstrap, name := kafka.topic(), [(0, b"old")] * 2_001)
+    with running_tail(kafka, name, "--from-beginning", "--no-follow") as tail:
+        for exists in (False, True):
+            asyncio.run(change_topic(kafka, name, exists=exists))
+        write(kafka.bootstrap, name, [(0, b"new")] * 2_001)
+        assert b"new" not in tail.stdout.read()
+        assert b"created again" in tail.stderr.read()
+
+
+@pytest.mark.integration
+def test_it_waits_for_a_deleted_topic(kafka: Kafka) -> None:
+    kafka.produce(name := kafka.topic(), b"old")
+    with running_tail(kafka, name) as tail:
+        asyncio.run(change_topic(kafka, name, exists=False))
+        assert b"was deleted" in tail.stderr.readline()
+        asyncio.run(change_topic(kafka, name, exists=True))
+        kafka.produce(name, b"new")
+        assert json.loads(tail.stdout.readline())["value"] == "new"

@@ -2,23 +2,27 @@
 
 import asyncio
 import json
+import time
 from collections.abc import Iterator
 from contextlib import aclosing
 from pathlib import Path
+from typing import Any
 
 import pytest
 
+from ottla.console.access.audit import user_name
 from ottla.console.config import ConsoleConfig
 from ottla.console.routes import all_pages
 from ottla.console.visit import Page
 from ottla.console.watching.watcher import Watchers
 from ottla.protocol.config_exception import ConfigException
-from ottla.testing import Kafka
+from ottla.testing import Kafka, broker
 from ottla.web.users import Credentials, User
 from tests.console.conftest import Audit
 from tests.support.console import Visitor, console
 from tests.support.guarded import guarded_broker
-from tests.support.identity_provider import IdentityProvider
+from tests.support.identity_provider import IdentityProvider, allowing
+from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
 
 Guarded = tuple[Kafka, dict[str, str]]
@@ -279,3 +283,34 @@ def test_the_tokens_of_one_user_do_not_fill_the_console(kafka: Kafka) -> None:
             assert watchers.of(user, Credentials("root", "secret"), "root") is other
 
     asyncio.run(visit())
+
+
+def test_a_name_that_no_login_checks_is_not_in_the_trail(visitor: Visitor, audit: Audit) -> None:
+    visitor.post("/login", name="root", password="any")
+    assert audit()[-1]["user"] == "ANONYMOUS"
+    assert user_name(Credentials("root", "any", subject="CN=ana"), is_verified=False) == "CN=ana"
+
+
+def test_a_login_ends_with_its_token(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("KAFKA_OPTS", allowing(tmp_path / "keys"))
+    provider, (plain, controller, sasl) = IdentityProvider(), free_ports(3)
+    listeners = f"PLAINTEXT://127.0.0.1:{plain},CONTROLLER://127.0.0.1:{controller},LOGIN://127.0.0.1:{sasl}"
+    config: dict[str, Any] = {
+        **{key.replace(".", "_"): text for key, text in provider.properties(tmp_path / "keys").items()},
+        "listeners": listeners,
+        "advertised_listeners": listeners,
+        "controller_quorum_bootstrap_servers": f"127.0.0.1:{controller}",
+        "listener_security_protocol_map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LOGIN:SASL_PLAINTEXT",
+        "sasl_enabled_mechanisms": "OAUTHBEARER",
+    }
+    module = "org.apache.kafka.common.security.plain.PlainLoginModule"
+    keys = {
+        "kafka.security.protocol": "SASL_PLAINTEXT",
+        "kafka.sasl.mechanism": "PLAIN",
+        "kafka.sasl.jaas.config": f'{module} required username="a" password="b";',
+    }
+    with broker(**config), console(f"127.0.0.1:{sasl}", keys) as visitor:
+        visitor.post("/login", token=provider.new_token())
+        assert visitor.get("/topics").status == 200
+        monkeypatch.setattr("ottla.console.access.tokens.wall_ms", lambda: (time.time() + 601) * 1000)
+        assert visitor.get("/topics").status == 401

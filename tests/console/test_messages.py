@@ -9,13 +9,16 @@ from functools import partial
 import pytest
 
 from ottla.client.cluster import Cluster
+from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, id_prefix
+from ottla.client.schemas import SchemaRegistry
+from ottla.client.schemas.schema import Schema
 from ottla.console.config import ConsoleConfig
 from ottla.overview.records.cursor import Cursor, Range
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.single import write_record
 from ottla.protocol.config_exception import ConfigException
 from ottla.protocol.records.records import Header
-from ottla.testing import Kafka
+from ottla.testing import Kafka, schema_registry
 from tests.console.conftest import Audit
 from tests.overview.records.topics import with_cluster
 from tests.schemas.hl7_samples import admission
@@ -138,6 +141,7 @@ def test_a_dead_letter_has_the_mask_of_its_origin(
     pages = [visitor.get(path + end) for end in ("", "/0/0", "/0/0/edit", "/0/0/download")]
     assert all("pulse" in each.html and "Quixote" not in each.html for each in pages)
     assert visitor.get(path, q="Quixote").text == visitor.get(path, q="Sancho").text
+    assert visitor.post(f"{path}/new", **_fields(pages[2].html)).status == 400
     assert visitor.get(f"{path}/0/0/download", bytes="").status == 403
     assert visitor.post(f"{path}/0/0/copy", to=kafka.topic()).status == 403
 
@@ -169,13 +173,29 @@ def test_an_edited_message_keeps_its_key_partition_and_headers(kafka: Kafka, key
         path = f"/topics/{topic}/messages"
         for partition in (0, 1):
             with_cluster(kafka.bootstrap, partial(_write, topic, partition, key, headers))
-            page = visitor.get(f"{path}/{partition}/0/edit").html
-            fields = re.findall(r'(?s)<textarea name="(\w+)".*?>\n(.*?)</textarea>', page)
-            fields += re.findall(r'(?s)<select name="(\w+)">.*?value="(\w+)" selected', page)
-            fields += re.findall(r'name="(partition)"[^>]* value="(\d+)"', page)
-            visitor.post(f"{path}/new", **{name: html.unescape(text) for name, text in fields})
+            visitor.post(f"{path}/new", **_fields(visitor.get(f"{path}/{partition}/0/edit").html))
     found = sorted((each.partition, each.key, each.headers) for each in kafka.read(topic))
     assert found == [(partition, key, headers) for partition in (0, 0, 1, 1)]
+
+
+def _fields(page: str) -> dict[str, str]:
+    fields = re.findall(r'(?s)<textarea name="(\w+)".*?>\n(.*?)</textarea>', page)
+    fields += re.findall(r'(?s)<select name="(\w+)">.*?value="(\w+)" selected', page)
+    fields += re.findall(r'name="(partition)"[^>]* value="(\d+)"', page)
+    return {name: html.unescape(text) for name, text in fields}
+
+
+def test_the_id_of_a_schema_stays_in_its_header_until_a_schema_is_chosen(kafka: Kafka) -> None:
+    with schema_registry(kafka, kafka.topic() + "-schemas") as url:
+        id_ = SchemaRegistry(url).register_blocking("any", Schema("JSON", "{}")).number
+        topic, headers = kafka.topic(), ((KEY_HEADER, id_prefix(id_)), (VALUE_HEADER, id_prefix(id_)))
+        with_cluster(kafka.bootstrap, partial(_write, topic, 0, b'{"id": 1}', headers))
+        with console(kafka.bootstrap, {"schema.registry.url": url}) as visitor:
+            form = _fields(visitor.get(f"/topics/{topic}/messages/0/0/edit").html)
+            for change in ({}, {"value_format": "schema", "value_schema": "any", "value": "1"}):
+                visitor.post(f"/topics/{topic}/messages/new", **(form | change))
+    first, same, changed = [(each.key, each.value, each.headers) for each in kafka.read(topic)]
+    assert (same, changed) == (first, (first[0], id_prefix(id_) + b"1", headers[:1]))
 
 
 async def _write(topic: str, partition: int, key: bytes, headers: Sequence[Header], cluster: Cluster) -> None:

@@ -9,6 +9,7 @@ from importlib import import_module
 from typing import Final
 
 from ottla.console import pages
+from ottla.console.access.tokens import has_expired
 from ottla.console.visit import Console, Page, Visit
 from ottla.overview.findings import NotFound
 from ottla.overview.records.cursor import Refused
@@ -24,6 +25,7 @@ from ottla.protocol.errors import (
 from ottla.web.errors import HttpError
 from ottla.web.messages import Request, Response, error_response
 from ottla.web.routes import Route
+from ottla.web.users import not_logged_in
 
 _PUBLIC_BODY_BYTES_MAX: Final = 2**16
 _STATUSES: Final = (
@@ -80,6 +82,8 @@ def error_page(console: Console, error: HttpError, headers: Mapping[str, str], a
 
 
 async def _respond(console: Console, page: Page, request: Request) -> Response:
+    if request.user.settings is not None and has_expired(request.credentials):
+        raise not_logged_in("The token has expired.")  # the server remembers a login for some seconds
     visit, is_change = (
         Visit(console, request),
         page.method == "POST" and not (page.is_public or page.only_reads),

@@ -14,6 +14,7 @@ from ottla.console.routes import error_page, routes
 from ottla.console.visit import Console
 from ottla.console.watching.watcher import Watchers
 from ottla.protocol.config_exception import ConfigException
+from ottla.web.cluster_login import has_http_credentials
 from ottla.web.logins import NoLogin, choose_login
 from ottla.web.server import serving
 from ottla.web.service import Service
@@ -30,6 +31,7 @@ async def running_console(config: ConsoleConfig, sockets: Sequence[socket.socket
             audit=audit,
             tickets=Tickets(),
             templates={code: Templates(Language(code), config.base_path) for code in NAMES},
+            verifies_names=config.password_file is not None or has_http_credentials(config.client_settings()),
         )
         async with serving(_service(console, sockets), routes(console)) as listeners:
             yield listeners[0].url + config.base_path

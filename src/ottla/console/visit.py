@@ -31,6 +31,8 @@ class Console:
     tickets: Tickets
     templates: Mapping[str, Templates]
     """By the code of their language."""
+    verifies_names: bool
+    """Whether users log in with a password or a token, and not with a certificate or not at all."""
 
     def end_login(self, headers: Mapping[str, str]) -> None:
         """Revoke the ticket of a browser. If it was the last, stop polling in the name of its user."""
@@ -78,7 +80,7 @@ class Visit:
         self.config = console.config
         self.parts = {key: name_in_path(part) for key, part in request.parts.items()}
         self.query = dict(request.parameters)
-        self.user_name = user_name(request.credentials)
+        self.user_name = user_name(request.credentials, is_verified=console.verifies_names)
         """Empty if the console has no login."""
         self.templates = console.templates_for(request.headers)
         self.url = self.templates.url

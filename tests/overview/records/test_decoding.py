@@ -352,3 +352,28 @@ def test_a_number_that_a_decimal_can_not_hold_is_refused(number: str) -> None:
 def test_a_line_of_json_has_no_control_characters() -> None:
     line = json_line("t", PLAIN.show(stored('{"a": "\x9b2J"}'.encode())))
     assert (line.isascii(), json.loads(line)["value"]) == (True, {"a": "\x9b2J"})
+
+
+@pytest.mark.parametrize(
+    ("schema", "content", "is_key"),
+    [
+        (with_field({"type": "array", "items": EVENTS}), b"\2\2\0", False),
+        (TWO_MESSAGES, b"\0\x08\1\x10\1", False),
+        (JSON_SCHEMA, b'{"a": 1}', True),
+    ],
+)
+def test_a_masked_draft_that_could_change_is_refused(schema: Schema, content: bytes, is_key: bool) -> None:
+    shown = masking().value(stored(value_of(schema, content)))
+    with pytest.raises(Refused, match="Produce a new message"):
+        faithful(draft_of(shown), shown, Schemas(REGISTRY), is_key=is_key)
+
+
+def test_infinity_stays_a_number_in_a_masked_topic() -> None:
+    shown = masking().value(stored(value_of(with_field(["null", "float"]), b"\2\0\0\x80\x7f")))
+    assert draft_of(shown).text == '{"a":Infinity}'
+
+
+def test_a_pattern_that_python_lacks_is_explained() -> None:
+    name = int.from_bytes(value_of(Schema("JSON", json.dumps({"pattern": r"\p{L}"})), b""))
+    with pytest.raises(Refused, match="pattern"):
+        encode(Draft("schema", '"a"', str(name)), Schemas(REGISTRY))

@@ -15,6 +15,7 @@ from ottla.client.core.producer.murmur2 import partition_for_key
 from ottla.client.offsets import delete_before
 from ottla.client.topics import create_partitions
 from ottla.overview.findings import NotFound
+from ottla.overview.groups import time_of_record
 from ottla.overview.records.chunks import Sieve, backwards_offset, sift_backwards
 from ottla.overview.records.cursor import Cursor, Range, Refused
 from ottla.overview.records.decoding import Decoder
@@ -25,6 +26,7 @@ from ottla.overview.records.reading import read_step
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Search
 from ottla.overview.records.single import read_record, write_record
+from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.records import Record
@@ -224,10 +226,14 @@ def test_a_forged_cursor_is_refused(text: str) -> None:
 
 def test_too_many_headers_are_not_decoded(kafka: Kafka, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("ottla.overview.records.chunks.HEADERS_MAX", 2)
+    monkeypatch.setattr("ottla.client.core.admin.record_times._HEADERS_MAX", 2)
     topic = kafka.topic()
 
     async def produce(cluster: Cluster) -> None:
-        await write_record(await Leaders.of(cluster, topic), key=None, value=b"", headers=[("a", b"")] * 3)
+        leaders = await Leaders.of(cluster, topic)
+        await write_record(leaders, key=None, value=b"", headers=[("a", b"")] * 3)
+        with pytest.raises(KafkaError, match="damaged"):
+            await time_of_record(cluster, leaders.leader(0), TopicPartition(topic, 0), 0, 1)
 
     with_cluster(kafka.bootstrap, produce)
     step = read_all(kafka.bootstrap, topic)

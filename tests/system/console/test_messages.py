@@ -159,3 +159,14 @@ def test_masked_hl7_shows_its_other_fields_by_name_also_in_spanish(
     page.get_by_title("Español").click()
     expect(page.get_by_role("button", name="Buscar")).to_be_visible()
     check_page(page, "messages-masked-spanish")
+
+
+@pytest.mark.proof
+def test_a_large_export_ends_early_and_says_so(page: Page, url: str, kafka: Kafka) -> None:
+    kafka.produce(topic := kafka.topic(), *[b"a"] * 5_001)
+    page.goto(f"{url}/topics/{topic}/messages")
+    page.locator("#exporting").evaluate("dialog => dialog.dataset.bytesMax = 1")
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Export").click()
+    assert 0 < len(Path(download.value.path()).read_text().splitlines()) <= 5_000
+    expect(page.locator("#export-notices")).to_contain_text("the file is incomplete")

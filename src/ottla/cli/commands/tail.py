@@ -2,7 +2,12 @@
 
 import argparse
 import asyncio
+import os
+import signal
 import sys
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from datetime import datetime
 from typing import Final
 
@@ -32,6 +37,7 @@ from ottla.overview.topics import fetch_topics
 _REGISTRY: Final = "http://localhost:8081"
 _INCOMPLETE: Final = 3
 _POLL_S: Final = 0.2
+_EXIT_S: Final = 1
 _STEP_RECORDS: Final = 2_000
 _LINE_MAX, _VALUE_MAX, _HEADERS_MAX = 100, 10_000, 100
 _COLOURS: Final = {
@@ -56,7 +62,32 @@ def run(arguments: list[str]) -> int:
     try:
         return run_reporting("tail", options.bootstrap, _tail(options))
     except KeyboardInterrupt:
-        return 0 if options.follow else 130
+        return _code_after_ctrl_c(options)
+
+
+def _code_after_ctrl_c(options: argparse.Namespace) -> int:
+    return 0 if options.follow else 130
+
+
+@contextmanager
+def _exiting_after_ctrl_c(code: int) -> Iterator[None]:
+    """Exit soon after Ctrl+C, also if a full pipe or a frozen registry blocks the cancellation."""
+    cancel = signal.getsignal(signal.SIGINT)
+    if not callable(cancel) or threading.current_thread() is not threading.main_thread():
+        yield
+        return
+
+    def on_signal(number: int, _: object) -> None:
+        timer = threading.Timer(_EXIT_S, os._exit, [code])
+        timer.daemon = True
+        timer.start()
+        cancel(number, None)
+
+    signal.signal(signal.SIGINT, on_signal)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGINT, cancel)
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -110,7 +141,8 @@ async def _tail(options: argparse.Namespace) -> int:
     decoder = Decoder(_schemas(properties, options.registry))
     async with connected("tail", options.bootstrap, options.command_config) as cluster:
         try:
-            return await _Tail(cluster, decoder, options).run()
+            with _exiting_after_ctrl_c(_code_after_ctrl_c(options)):
+                return await _Tail(cluster, decoder, options).run()
         except NotFound:
             await fetch_topics(cluster, options.topic)  # raises it with suggestions
             raise
@@ -161,7 +193,7 @@ class _Tail:
         self._report(notices)
         if cursor.is_backwards:
             cursor = await self._before_last(leaders, cursor)
-        await self._print_all(leaders, cursor)
+        await self._print_all(cursor)
         is_following = self._options.follow and self._options.until is None
         code = _INCOMPLETE if self._reported else 0
         if not self._count:
@@ -171,7 +203,10 @@ class _Tail:
             try:
                 leaders = await Leaders.of(self._cluster, self._options.topic)
                 self._report(await extend(leaders, cursor, self._selection))
-                await self._print_all(leaders, cursor)
+                with suppress(Refused):  # the topic was created again, so `extend` starts at its beginning
+                    await self._print_all(cursor)
+            except NotFound:
+                self._report(["The topic was deleted. Waiting for a new one, until Ctrl+C."])
             except CallTimedOut:
                 self._report([f"No broker answers at {self._cluster.address}. Trying again."])
         return code
@@ -188,8 +223,9 @@ class _Tail:
                 forwards.ranges[each.partition].low = each.offset
         return forwards
 
-    async def _print_all(self, leaders: Leaders, cursor: Cursor) -> None:
+    async def _print_all(self, cursor: Cursor) -> None:
         while cursor.remaining:
+            leaders = await Leaders.of(self._cluster, self._options.topic)  # a pager can block for hours
             step = await read_step(leaders, cursor, self._decoder, self._search, limit=_STEP_RECORDS)
             self._report(step.notices)
             self._count += len(step.records)

@@ -9,10 +9,9 @@ from contextlib import asynccontextmanager, suppress
 from datetime import UTC, datetime
 from typing import Final
 
-import jwt
-
 from ottla.client import Admin, Producer
 from ottla.client.ports import wall_ms
+from ottla.console.access.tokens import token_claims
 from ottla.console.config import ConsoleConfig
 from ottla.overview.text import Text
 from ottla.protocol.config_exception import ConfigException
@@ -79,12 +78,14 @@ async def open_audit_trail(config: ConsoleConfig) -> AsyncIterator[AuditTrail]:
         yield AuditTrail(config, producer)
 
 
-def user_name(credentials: Credentials) -> str:
-    """Return the name for the trail. The brokers have verified a token, so its claims need no check here."""
-    if credentials.token:
-        with suppress(jwt.PyJWTError, KeyError):
-            return str(jwt.decode(credentials.token, options={"verify_signature": False})["sub"])
-    return credentials.name or credentials.subject
+def user_name(credentials: Credentials, *, is_verified: bool) -> str:
+    """Return the name for the trail.
+
+    `is_verified` says whether the login has checked the password or the token. If not, they prove no name.
+    """
+    if not is_verified:
+        return credentials.subject
+    return str(token_claims(credentials).get("sub", credentials.name or credentials.subject))
 
 
 def _append(config: ConsoleConfig, text: str) -> None:

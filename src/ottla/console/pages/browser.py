@@ -32,7 +32,7 @@ async def log_in(visit: Visit) -> Response:
         if error.status != HTTPStatus.UNAUTHORIZED:
             raise
         raise HttpError(HTTPStatus.FORBIDDEN, Text("The name, the password or the token is wrong.")) from None
-    visit.user_name = user_name(credentials)
+    visit.user_name = user_name(credentials, is_verified=visit.console.verifies_names)
     await visit.audit("login")
     return _back(visit, _ticket_cookie(visit, visit.console.tickets.issue(credentials)))
 
@@ -40,7 +40,7 @@ async def log_in(visit: Visit) -> Response:
 async def log_out(visit: Visit) -> Response:
     if credentials := visit.console.tickets.credentials(visit.request.headers):
         visit.console.end_login(visit.request.headers)
-        visit.user_name = user_name(credentials)
+        visit.user_name = user_name(credentials, is_verified=visit.console.verifies_names)
         with suppress(HttpError):  # it is logged, and must not keep anybody logged in
             await visit.audit("logout")
     return visit.redirect(visit.url(), headers=_ticket_cookie(visit, ""))

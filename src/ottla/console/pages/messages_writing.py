@@ -5,6 +5,7 @@ from contextlib import suppress
 from http import HTTPStatus
 from typing import Final
 
+from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER
 from ottla.console.pages.messages import audited_record, check_not_masked, shown
 from ottla.console.visit import Page, Visit
 from ottla.overview.records.drafts import (
@@ -37,9 +38,15 @@ async def edit_message(visit: Visit) -> Response:
     """The form has only what the page of the message shows."""
     stored = (await audited_record(visit, "messages.read")).record
     record, leaders = await shown(visit, stored), await Leaders.of(visit.cluster, stored.topic)
-    schemas = visit.watcher.services.record_schemas
-    key = await in_thread(lambda: faithful(key_draft(record.key), record.key, schemas, is_key=True))
-    value = await in_thread(lambda: faithful(draft_of(record.value), record.value, schemas))
+    schemas, names = visit.watcher.services.record_schemas, dict(stored.headers)
+    key = await in_thread(
+        lambda: faithful(
+            key_draft(record.key), record.key, schemas, is_key=True, has_id_header=KEY_HEADER in names
+        )
+    )
+    value = await in_thread(
+        lambda: faithful(draft_of(record.value), record.value, schemas, has_id_header=VALUE_HEADER in names)
+    )
     partition = None if MASK in key.text or has_usual_partition(leaders, stored) else stored.partition
     return _form(visit, key, value, header_lines(record), partition=partition)
 
@@ -47,7 +54,7 @@ async def edit_message(visit: Visit) -> Response:
 async def produce(visit: Visit) -> Response:
     topic, form, schemas = visit.parts["topic"], visit.form, visit.watcher.services.record_schemas
     _check_target(visit, topic)
-    if visit.config.masks.of(topic) and any(MASK in each for each in form.values()):
+    if visit.config.masks and any(MASK in each for each in form.values()):
         text = Text("Replace each {mask}. Masked values are never copied.", mask=MASK)
         raise HttpError(HTTPStatus.BAD_REQUEST, text)
     drafts = [
@@ -56,12 +63,14 @@ async def produce(visit: Visit) -> Response:
     ]
     key, value = [await in_thread(encode, each, schemas) for each in drafts]
     headers, number = parse_headers(form.get("headers", "")), visit.whole_number("partition", -1)
+    ids = zip((KEY_HEADER, VALUE_HEADER), drafts, strict=True)
+    outdated = [name for name, draft in ids if draft.format == "schema"]  # `encode` has written its own id
     await visit.audit("messages.produce", topic=topic, tombstone=value is None)
     place = await write_record(
         await Leaders.of(visit.cluster, topic),
         key=key if key or drafts[0].format == "base64" else None,
         value=value,
-        headers=headers,
+        headers=[each for each in headers if each[0] not in outdated],
         partition=None if number < 0 else number,
     )
     return await _written(visit, topic, *place)
@@ -124,7 +133,7 @@ def _form(visit: Visit, key: Draft, value: Draft, headers: str, partition: int |
         headers=headers,
         partition=partition,
         has_registry=bool(visit.watcher.services.schemas.urls),
-        is_masked=MASK in key.text + value.text + headers and visit.config.masks.of(topic) is not None,
+        is_masked=MASK in key.text + value.text + headers and bool(visit.config.masks),
     )
 
 

@@ -92,10 +92,10 @@ async function toggle(row) {
   cell.replaceChildren(message);
 }
 
-/** Collect the steps in blobs, which the browser can keep on disk. */
+/** Collect the steps in blobs. A browser has limited room for them, so a large export ends early. */
 async function exportAll({ url, name }) {
   const [dialog, save, parts, exporting] = [byId("exporting"), byId("save"), [], new AbortController()];
-  let [cursor, total] = ["", 0];
+  let [cursor, total, size] = ["", 0, 0];
   save.textContent = save.dataset.running;
   save.onclick = () => (exporting.abort(), (save.textContent = save.dataset.done), download(parts, name));
   dialog.onclose = () => exporting.abort();
@@ -113,11 +113,13 @@ async function exportAll({ url, name }) {
       const start = bytes.indexOf(10) + 1;
       const state = JSON.parse(new TextDecoder().decode(bytes.subarray(0, start)));
       parts.push(new Blob([bytes.subarray(start)]));
+      size += parts.at(-1).size;
       cursor = state.cursor;
       dialog.querySelector("progress").value = state.progress;
       byId("exported").textContent = counted((total += state.count));
       addNotices(byId("export-notices"), state.notices.map(note));
-    } while (cursor);
+    } while (cursor && size < Number(dialog.dataset.bytesMax));
+    if (cursor) byId("export-notices").append(note(dialog.dataset.tooLarge));
     save.click();
   } catch {
     if (!exporting.signal.aborted) byId("export-notices").append(note(offline().error));

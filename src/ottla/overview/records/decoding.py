@@ -152,7 +152,7 @@ class Decoder:
             if schema.kind == "PROTOBUF":
                 return digits_of(schema, contents) if needs_only_digits and not mask else None
             trees = trees_of(schema, contents)
-            return mask.in_tree(trees) if mask else _to_json(trees)
+            return mask.in_tree(trees, _to_json) if mask else _to_json(trees)
         except (Unmaskable, NoSchema, ValueError, RecursionError, RegistryError):
             return None  # decoding each value gives the reason
 
@@ -197,7 +197,7 @@ class Decoder:
         schema, content, mask = self._schemas.find(id_), data[start:], self._fields
         if schema.kind != "JSON":
             tree = tree_of(schema, content)
-            text = mask.in_tree(tree) if mask else _to_json(tree)
+            text = mask.in_tree(tree, _to_json) if mask else _to_json(tree)
         elif mask:
             text = mask.in_json(content)
         else:

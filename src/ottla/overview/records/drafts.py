@@ -4,22 +4,25 @@ import json as standard_json
 import re
 from base64 import b64decode, b64encode
 from contextlib import suppress
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 from urllib.parse import quote, unquote
 
 from msgspec import MsgspecError, Raw, json
 
-from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, id_prefix
+from ottla.client.schema_ids import id_prefix
 from ottla.client.serde import RegistryError
 from ottla.overview.records.cursor import Refused
 from ottla.overview.records.decoding import Content, Shown
 from ottla.overview.records.display import in_full, visible
 from ottla.overview.records.masking import MASK
-from ottla.overview.records.registered import NoSchema, Schemas, avro_tree, type_name
+from ottla.overview.records.registered import NoSchema, Schemas, avro_tree
 from ottla.overview.text import Text
 from ottla.protocol.records.records import Header
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import Message
+
+if TYPE_CHECKING:
+    from ottla.client.schemas.schema import Schema
 
 _EDITED_MAX: Final = 2**20
 _BASE64: Final = ":base64"
@@ -64,22 +67,34 @@ def key_draft(key: Content | None) -> Draft:
     return draft if MASK in key.text else Draft("base64", b64encode(key.data or key.text.encode()).decode())
 
 
-def faithful(draft: Draft, content: Content | None, schemas: Schemas, *, is_key: bool = False) -> Draft:
+def faithful(
+    draft: Draft,
+    content: Content | None,
+    schemas: Schemas,
+    *,
+    is_key: bool = False,
+    has_id_header: bool = False,
+) -> Draft:
     """Return a draft that gives the same value if it is not edited. Can block. Raises Refused.
 
     The JSON that people see lacks the branches of unions, the type of a message and its unknown fields.
+    With `has_id_header`, the id of the schema is in a header, whereas `encode` would put it before the data.
     """
-    if content is None or draft.format != "schema" or not isinstance(content.schema_id, int):
+    if content is None or content.schema_id is None:
         return draft
     try:
         schema, prefix = schemas.find(content.schema_id), id_prefix(content.schema_id)
     except NoSchema as error:
         raise Refused(error.text) from None
     if content.data is None:
-        if schema.kind == "PROTOBUF" and content.type_name != type_name(schema, b"\0"):
-            raise Refused(Text("Only the first message of a Protobuf schema can be written here."))
+        if has_id_header or _can_lose_data(schema, is_key=is_key):
+            raise Refused(
+                Text("This topic is masked, and the form could change hidden details. Produce a new message.")
+            )
         return draft
-    if not content.data.startswith(prefix) or (schema.kind == "JSON" and not is_key):
+    if has_id_header:
+        return Draft("base64", b64encode(content.data).decode())
+    if schema.kind == "JSON" and not is_key:
         return draft
     from ottla.client.schemas.as_json import read_message
 
@@ -99,12 +114,24 @@ def faithful(draft: Draft, content: Content | None, schemas: Schemas, *, is_key:
     return Draft("base64", b64encode(content.data).decode())
 
 
+def _can_lose_data(schema: "Schema", *, is_key: bool) -> bool:
+    """Return whether JSON can't express all values. A test of the value itself would reveal masked fields."""
+    if schema.kind != "AVRO":
+        return schema.kind == "PROTOBUF" or is_key  # unknown fields, or the spaces in a key
+    from ottla.client.schemas.schema import parsed
+
+    pending, seen = [parsed(schema).model], set()
+    while pending:
+        if (type_ := pending.pop()) not in seen:
+            seen.add(type_)
+            pending += [*type_.inner, *(each.type for each in type_.fields.values())]
+    return any(sum(branch.kind != "null" for branch in each.inner) > 1 for each in seen)
+
+
 def header_lines(record: Shown) -> str:
-    """Return the text for `parse_headers`. The id of a schema is left out: `encode` writes its own."""
+    """Return the text for `parse_headers`."""
     lines = []
     for name, content in record.headers:
-        if name in (KEY_HEADER, VALUE_HEADER):
-            continue
         name = _ESCAPED_IN_NAMES(lambda found: quote(found[0]), name)  # noqa: PLW2901
         if content is None:
             lines.append(name)
@@ -191,6 +218,8 @@ def _with_schema(text: bytes, name: str, schemas: Schemas) -> bytes:
         return id_prefix(id_) + from_json(schema, text, has_decimals=True)
     except (RegistryError, ValueError) as error:
         raise Refused(Text("This does not match the schema: {reason}", reason=str(error))) from None
+    except re.error:
+        raise Refused(Text("The schema has a pattern that the console can't check.")) from None
 
 
 def _as_id(name: str) -> int | None:

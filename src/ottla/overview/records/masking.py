@@ -10,7 +10,7 @@
 """
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
@@ -114,13 +114,14 @@ class Mask:
         except (MsgspecError, ValueError, RecursionError):
             raise Unmaskable from None
 
-    def in_tree(self, tree: Any) -> str:
-        """Return a parsed value as masked JSON. Raises Unmaskable."""
+    def in_tree(self, tree: Any, encode: Callable[[Any], str] | None = None) -> str:
+        """Return a parsed value as masked JSON. Without `encode`, NaN becomes null. Raises Unmaskable."""
         for each in tree if type(tree) is list else [tree]:
             if type(each) is not dict or not (self._paths.rules or _is_hl7(each)):
                 raise Unmaskable  # the rules were written for something else
         try:
-            return json.encode(self._walk(tree, self._paths)).decode()
+            masked = self._walk(tree, self._paths)
+            return encode(masked) if encode else json.encode(masked).decode()
         except (RecursionError, UnicodeError):
             raise Unmaskable from None
 

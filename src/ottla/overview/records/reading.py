@@ -53,15 +53,20 @@ async def read_step(
 
     Raises Refused, ApiError, NotFound, CallTimedOut.
     """
-    if cursor.topic_id != leaders.topic.id:
-        raise Refused(Text("The topic was deleted and created again. Start again."))
+    _check_same_topic(leaders, cursor)
     matcher = Matcher(search, decoder)
     merge = _Merge(leaders, cursor, Sieve(matcher.matching, limit, cursor.is_committed_only))
     found = await merge.run()
+    _check_same_topic(leaders, cursor)  # a failed fetch refreshes the leaders
     for unread in cursor.ranges.values() if decoder.mask else ():
         unread.span = FIRST_SPAN  # it would reveal the sizes of records
     shown = await in_thread(lambda: [decoder.show(each) for each in found]) if found else []
     return Step(shown, [*unavailable_notices(merge.unavailable), *merge.notices, *matcher.notices])
+
+
+def _check_same_topic(leaders: Leaders, cursor: Cursor) -> None:
+    if cursor.topic_id != leaders.topic.id:
+        raise Refused(Text("The topic was deleted and created again. Start again."))
 
 
 class _Merge:

@@ -2,12 +2,16 @@
 
 from ottla.client.core.call import Call, Node, raise_error
 from ottla.client.core.consumer.fetched import FetchedPartition
+from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 from ottla.protocol.wire.messages.fetch_response import FetchResponse
 
 _BYTES_MAX = 65536
 """Enough for the markers of transactions that may stand before the record."""
+_HEADERS_MAX = 2**19
+"""Of a few hundred records. A compressed batch of some kilobytes can have 30 million."""
 _BY_NAME_MAX = 12
 """The last version of Fetch with topic names instead of ids."""
 
@@ -16,7 +20,7 @@ def record_time(node: int, partition: TopicPartition, offset: int) -> Call[tuple
     """Return the timestamp of the first record at or after `offset`, and the offset up to which it has read.
 
     The timestamp is None if the response has no record. It has at most one segment, so more can follow.
-    `node` must lead the partition. Raises ApiError.
+    `node` must lead the partition. Raises KafkaError, also for damaged data.
     """
     wanted = FetchPartition(
         partition=partition.partition, fetch_offset=offset, partition_max_bytes=_BYTES_MAX
@@ -29,7 +33,12 @@ def record_time(node: int, partition: TopicPartition, offset: int) -> Call[tuple
         raise_error(response.error_code)
         data = response.responses[0].partitions[0]
         raise_error(data.error_code)
-        fetched = FetchedPartition(partition, data, offset, read_committed=False, check_crcs=True)
-        return next((record.timestamp for record in fetched.next_records()), None), fetched.position
+        fetched = FetchedPartition(
+            partition, data, offset, read_committed=False, check_crcs=True, headers_max=_HEADERS_MAX
+        )
+        try:
+            return next((record.timestamp for record in fetched.next_records()), None), fetched.position
+        except (CorruptBatch, InvalidRecord, UnsupportedCompression):
+            raise KafkaError(f"The data of {partition} at offset {offset} is damaged.") from None
 
     return Call("fetch", Node(node), request, read, _BY_NAME_MAX)
