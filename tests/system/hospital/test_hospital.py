@@ -36,6 +36,7 @@ def test_the_example_uses_only_the_public_api() -> None:
 def test_the_hospital_serves_a_patient_and_stops_with_ctrl_c(tmp_path: Path) -> None:
     with running_hospital(tmp_path) as hospital:
         wait_until(lambda: hospital.state()["check"]["state"], equals="green", timeout_s=200, interval_s=0.5)
+        assert Visitor(hospital.board).get("/state", {"Host": "evil.example"}).status == 400
         pids = hospital.state()["processes"].values()
         hospital.process.send_signal(signal.SIGINT)
         wait_until(lambda: "Stopping" in hospital.output.read_text())

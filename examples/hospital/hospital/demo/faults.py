@@ -5,11 +5,12 @@ import random
 import shutil
 import signal
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from typing import Final
 
 from hospital.demo.deployment import Deployment
 from hospital.demo.ports import NODES_MAX
-from ottla.client import Admin, TopicPartition
+from ottla.client import Admin, KafkaError, TopicPartition
 
 Fault = Callable[[Deployment], Awaitable[None]]
 
@@ -74,24 +75,32 @@ async def add_broker(hospital: Deployment) -> None:
         raise Impossible(f"{NODES_MAX} brokers are enough for one machine.")
     hospital.nodes.append(new)
     await hospital.start_node(new)
-    async with Admin(properties=hospital.client("admin")) as admin:
-        while new not in [node.id for node in (await admin.describe_cluster()).nodes]:
-            await asyncio.sleep(0.2)
-        topics = await admin.describe_topics([topic.name for topic in await admin.list_topics()])
-        partitions = {
-            TopicPartition(topic.name, each.partition): each.replicas
-            for topic in topics
-            for each in topic.partitions
-        }
-        # Of each `new` partitions, one gets a new first replica, one a new second, and one a new third.
-        moves = {
-            name: [new if place == at % new else broker for place, broker in enumerate(replicas)]
-            for at, (name, replicas) in enumerate(sorted(partitions.items()))
-        }
-        for error in filter(None, (await admin.alter_reassignments(moves)).values()):
-            raise error
-        while await admin.list_reassignments():
-            await asyncio.sleep(0.5)
+    await hospital.wait_for(f"node-{new}", lambda: _move_partitions(hospital, new))
+
+
+async def _move_partitions(hospital: Deployment, new: int) -> bool:
+    """Return False to be called again: the new broker is not up yet, or another fault is under way."""
+    with suppress(KafkaError):
+        async with Admin(properties=hospital.client("admin")) as admin:
+            if new not in [node.id for node in (await admin.describe_cluster()).nodes]:
+                return False
+            topics = await admin.describe_topics([topic.name for topic in await admin.list_topics()])
+            partitions = {
+                TopicPartition(topic.name, each.partition): each.replicas
+                for topic in topics
+                for each in topic.partitions
+            }
+            # Of each `new` partitions, one gets a new first replica, one a new second, and one a new third.
+            moves = {
+                name: [new if place == at % new else broker for place, broker in enumerate(replicas)]
+                for at, (name, replicas) in enumerate(sorted(partitions.items()))
+                if new not in replicas
+            }
+            errors = await admin.alter_reassignments(moves) if moves else {}
+            while await admin.list_reassignments():
+                await asyncio.sleep(0.5)
+            return not any(errors.values())
+    return False
 
 
 async def replay_board(hospital: Deployment) -> None:

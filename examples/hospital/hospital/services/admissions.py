@@ -15,10 +15,12 @@ from typing import Annotated, Any, Final, TypeVar
 
 import sqlalchemy as sql
 from fastapi import FastAPI, HTTPException
+from fastapi.middleware.trustedhost import TrustedHostMiddleware
 from pydantic import StringConstraints
 
 from hospital import events
 from hospital.events import Admitted, Discharged, Patient, Prescribed
+from hospital.settings import HOST_NAMES
 from ottla.client import Topic
 
 Event = TypeVar("Event")
@@ -82,6 +84,7 @@ async def lifespan(_: FastAPI) -> AsyncIterator[None]:
 
 
 app = FastAPI(title="Admissions", lifespan=lifespan)
+app.add_middleware(TrustedHostMiddleware, allowed_hosts=HOST_NAMES)
 
 
 @app.put("/admissions/{admission}")

@@ -11,11 +11,12 @@ from pathlib import Path
 from typing import Any, Final
 
 from fastapi import FastAPI, Request
+from fastapi.middleware.trustedhost import TrustedHostMiddleware
 from fastapi.staticfiles import StaticFiles
 
 from hospital import events
 from hospital.services.board.view import View
-from hospital.settings import KAFKA
+from hospital.settings import HOST_NAMES, KAFKA
 from ottla.client import Consumer, RebalanceListener, Topic, TopicPartition, UndecodableRecord
 
 TOPICS: Final[list[Topic[str, Any]]] = [
@@ -65,6 +66,7 @@ async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, View]]:
 
 
 app = FastAPI(title="Ward board", lifespan=lifespan)
+app.add_middleware(TrustedHostMiddleware, allowed_hosts=HOST_NAMES)
 
 
 @app.get("/state")
