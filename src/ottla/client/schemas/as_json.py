@@ -1,14 +1,18 @@
 """Converts between the data of any registered schema and JSON, for tools that people use."""
 
 import json
+from collections.abc import Iterator
 from decimal import Decimal
+from fractions import Fraction
 from functools import lru_cache
+from math import isfinite
 from typing import Any
+from urllib.parse import urljoin
 
 from google.protobuf import json_format
 from google.protobuf.message import DecodeError, EncodeError
 from google.protobuf.message_factory import GetMessageClass
-from jsonschema import Draft7Validator, validators
+from jsonschema import Draft7Validator, ValidationError, validators
 from msgspec import Raw
 from msgspec.json import encode
 from referencing import Registry, Resource
@@ -112,7 +116,18 @@ def _validator(schema: Schema) -> Any:
     """Return a validator that fetches nothing."""
     known = [(name, Resource.from_contents(json.loads(text), DRAFT7)) for name, text in schema.dependencies()]
     root = json.loads(schema.text)
-    return validators.validator_for(root, Draft7Validator)(root, registry=Registry().with_resources(known))
+    base = str(root.get("$id", "")) if isinstance(root, dict) else ""
+    known += [(urljoin(base, name), resource) for name, resource in known]
+    draft = validators.extend(validators.validator_for(root, Draft7Validator), {"multipleOf": _multiple_of})  # type: ignore[no-untyped-call]
+    return draft(root, registry=Registry().with_resources(known))
+
+
+def _multiple_of(validator: Any, step: float, value: Any, schema: Any) -> Iterator[ValidationError]:
+    """Compare a float by its decimal digits. In binary, 19.99 is no multiple of 0.01."""
+    if not isinstance(value, float) or not isfinite(value):
+        yield from Draft7Validator.VALIDATORS["multipleOf"](validator, step, value, schema)
+    elif Fraction(repr(value)) % Fraction(repr(step)):
+        yield ValidationError("multipleOf")
 
 
 def _avro_datum(tree: Any, type_: Type, path: str, has_decimals: bool) -> Any:
