@@ -113,3 +113,11 @@ def test_the_lag_of_a_broker_is_the_largest_of_its_replicas() -> None:
 
 def test_a_missing_lag_is_unknown() -> None:
     assert cluster().lag_of(2) is None
+
+
+def test_a_broker_that_runs_with_a_failed_disk_is_neither_to_be_started_nor_catching_up() -> None:
+    partitions = {ORDERS: DescribedPartition(0, None, (1,), (), (1,), (1,))}
+    [finding] = findings(ClusterState("id", "a:9092", cluster().nodes, partitions))
+    assert finding.suggestion is not None
+    assert "disk may have failed" in finding.suggestion.text
+    assert finding.suggestion.command[:3] == ("explain", "partition", "orders-0")

@@ -1,11 +1,13 @@
 """`ottla groups` shows the records that no member of a group reads."""
 
+import asyncio
 import json
 
 import pytest
 
 from ottla.cli.main import run
 from ottla.client.blocking import Admin, Consumer
+from ottla.streams import App, Topic
 from ottla.testing import broker
 
 
@@ -25,3 +27,23 @@ def test_a_partition_without_an_owner_is_shown_with_its_lag(capsys: pytest.Captu
             assert run(["groups", "ward", kafka.bootstrap, "--json"]) == 0
     shown = json.loads(capsys.readouterr().out)["ward"]["partitions"]
     assert [(each["lag"], len(each["members"])) for each in shown] == [(0, 1), (2, 0)]
+
+
+def test_an_application_that_merges_topics_of_different_widths_reads_only_partitions_that_exist(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    with broker() as kafka:
+        wide, narrow, merged = kafka.topic(partitions=2), kafka.topic(), kafka.topic()
+        app = App("merge", bootstrap_servers=kafka.bootstrap)
+        lines = app.stream(Topic(wide, value=str)).merge(app.stream(Topic(narrow, value=str)))
+        lines.to(Topic(merged, value=str))
+        kafka.produce(wide, b"read", partition=1)
+
+        async def serve() -> None:
+            async with app:
+                await asyncio.Event().wait()
+
+        with kafka.running(serve()):
+            kafka.read(merged, 1)
+            assert run(["groups", "merge", kafka.bootstrap, "--json"]) == 0
+    assert len(json.loads(capsys.readouterr().out)["merge"]["partitions"]) == 3

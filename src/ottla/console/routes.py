@@ -95,7 +95,7 @@ async def _respond(console: Console, page: Page, request: Request) -> Response:
             visit.check_not_audit_topic(request.parts.get("topic"))
         response = await page.handler(visit)
     except (HttpError, KafkaError, NotFound, Refused) as error:
-        refusal = error if isinstance(error, HttpError) else _refusal(error, visit)
+        refusal = error if isinstance(error, HttpError) else _refusal(error, visit, is_change=is_change)
         if visit.audited is None and is_change and refusal.status == HTTPStatus.FORBIDDEN:
             visit.audited = "change.refused", {"path": request.raw_path}
         if visit.audited is not None:
@@ -108,15 +108,15 @@ async def _respond(console: Console, page: Page, request: Request) -> Response:
     return response
 
 
-def _refusal(error: Exception, visit: Visit) -> HttpError:
+def _refusal(error: Exception, visit: Visit, *, is_change: bool) -> HttpError:
     status = next(status for kind, status in _STATUSES if isinstance(error, kind))
     if isinstance(error, AuthorizationFailed) and (needed := _needed_permissions(visit)):
         text = Text("{error} This needs these Kafka permissions: {needed}.", error=str(error), needed=needed)
         return HttpError(status, text)
-    if status is HTTPStatus.GATEWAY_TIMEOUT:
-        text = Text(
-            "The brokers did not answer in time. A change may still take effect. {error}", error=str(error)
-        )
+    if status is HTTPStatus.GATEWAY_TIMEOUT:  # the error's own text is for the logs of Kafka's clients
+        text = Text("The brokers did not answer in time.")
+        if is_change:
+            text = Text("{error} The change may still take effect.", error=text)
         return HttpError(status, text)
     return HttpError(status, error.args[0] if error.args and isinstance(error.args[0], str) else str(error))
 

@@ -1,12 +1,13 @@
 """Finds out which partitions the members of groups read, and how far behind they are."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
+from math import inf
 from typing import Final, NamedTuple
 
 from ottla.client.cluster import Cluster
-from ottla.client.core.admin.groups import GroupListing
+from ottla.client.core.admin.groups import GroupListing, GroupType
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.record_times import record_time
 from ottla.client.core.cluster_view import ClusterView
@@ -104,7 +105,7 @@ async def fetch_groups(cluster: Cluster, name: str | None) -> GroupsState:
     gap = _gap(view, failed)
     if name is not None and not found:
         raise _not_found(name, gap, cluster.address)
-    groups = await _with_offsets(cluster, brokers, found)
+    groups = await _with_offsets(cluster, brokers, [_within_topics(view, each) for each in found])
     now_ms = wall_ms()
     if name is not None:
         groups = [await with_delays(cluster, brokers, each, now_ms) for each in groups]
@@ -124,6 +125,22 @@ def _topics(group: CoordinatedGroup) -> set[str]:
     return named | {
         name.topic for names in (group.positions, *(m.assignment for m in members)) for name in names
     }
+
+
+def _within_topics(view: ClusterView, group: CoordinatedGroup) -> CoordinatedGroup:
+    """A Streams application has tasks for its widest topic. The last ones read nothing of narrower topics."""
+    if group.listing.type is not GroupType.STREAMS or not group.members:
+        return group
+    widths = {topic: len(view.partitions_of(topic)) or inf for topic in _topics(group)}
+
+    def existing(names: Iterable[TopicPartition]) -> tuple[TopicPartition, ...]:
+        return tuple(name for name in names if name.partition < widths.get(name.topic, inf))
+
+    members = tuple(
+        each._replace(assignment=existing(each.assignment), target=each.target and existing(each.target))
+        for each in group.members
+    )
+    return group._replace(members=members)
 
 
 def _gap(view: ClusterView, failed: frozenset[int]) -> Text | None:

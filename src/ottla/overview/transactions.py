@@ -30,9 +30,10 @@ class OpenTransaction(NamedTuple):
     """A transaction that has not ended."""
 
     transactional_id: str | None
-    """None for a hanging transaction, which no coordinator knows."""
+    """None if no coordinator lists it."""
     producer_id: int
     state: str
+    """Without an id it is Hanging, or Unknown while a coordinator does not answer."""
     duration_ms: int
     timeout_ms: int | None
     partitions: tuple[HeldPartition, ...]
@@ -45,6 +46,8 @@ class TransactionsState(NamedTuple):
 
     transactions: list[OpenTransaction]
     address: str
+    is_complete: bool = True
+    """Whether all coordinators have answered."""
 
 
 async def fetch_transactions(cluster: Cluster) -> TransactionsState:
@@ -75,14 +78,21 @@ async def fetch_transactions(cluster: Cluster) -> TransactionsState:
                 described.started_at_ms,
             )
         )
-    if held and _have_all_coordinators_answered(cluster, brokers):
-        transactions += await _hanging(cluster, brokers, held, wall_ms())
+    is_complete = _have_all_coordinators_answered(cluster, brokers)
+    if held:
+        transactions += await _unlisted(cluster, brokers, held, "Hanging" if is_complete else "Unknown")
     transactions.sort(key=lambda each: -each.duration_ms)
-    return TransactionsState(transactions, cluster.address)
+    return TransactionsState(transactions, cluster.address, is_complete)
 
 
 def findings(state: TransactionsState) -> list[Finding]:
-    """Return a finding if transactions hang. It suggests to abort the oldest."""
+    """Return a finding if transactions may be missing, or if they hang. It suggests to abort the oldest."""
+    if not state.is_complete:
+        gap = Text(
+            "A coordinator of transactions does not answer. Its transactions have no id or are missing."
+        )
+        look = Suggestion(Text("To see what is wrong:"), ("cluster", "--bootstrap-server", state.address))
+        return [Finding(Severity.RISKY, gap, look)]
     blocked = [
         held for each in state.transactions if each.transactional_id is None for held in each.partitions
     ]
@@ -106,12 +116,12 @@ def _have_all_coordinators_answered(cluster: Cluster, brokers: Brokers) -> bool:
     return not brokers.silent and all(cluster.view.leader(each) in brokers.responding for each in shards)
 
 
-async def _hanging(
-    cluster: Cluster, brokers: Brokers, held: dict[int, tuple[int, list[HeldPartition]]], now_ms: int
+async def _unlisted(
+    cluster: Cluster, brokers: Brokers, held: dict[int, tuple[int, list[HeldPartition]]], state: str
 ) -> list[OpenTransaction]:
-    """Return the transactions of `held` that are still open, although no coordinator knows them."""
+    """Return the transactions of `held` that are still open, although no coordinator lists them."""
     again = await _held_partitions(cluster, brokers)
-    hanging = []
+    unlisted, now_ms = [], wall_ms()
     for producer_id, (last_ms, partitions) in held.items():
         still_open = {
             (each.topic_partition, each.start_offset) for each in again.get(producer_id, (0, []))[1]
@@ -119,8 +129,8 @@ async def _hanging(
         left = tuple(each for each in partitions if (each.topic_partition, each.start_offset) in still_open)
         if left:
             duration_ms = max(0, now_ms - last_ms)
-            hanging.append(OpenTransaction(None, producer_id, "Hanging", duration_ms, None, left))
-    return hanging
+            unlisted.append(OpenTransaction(None, producer_id, state, duration_ms, None, left))
+    return unlisted
 
 
 async def _held_partitions(cluster: Cluster, brokers: Brokers) -> dict[int, tuple[int, list[HeldPartition]]]:

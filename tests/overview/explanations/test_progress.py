@@ -49,3 +49,11 @@ def test_consumers_that_assign_partitions_themselves_advance_while_they_commit()
 def test_one_deleted_offset_may_be_a_marker_and_is_no_risk() -> None:
     assert answer({0: Progress(1, 2, 0, READER, 0, start=2)}).severity is Severity.UNTIDY
     assert answer({0: Progress(1, 3, 0, READER, 0, start=3)}).severity is Severity.RISKY
+
+
+def test_a_share_group_needs_no_reset_after_records_were_deleted() -> None:
+    listing = GroupListing("x-ray", "share", GroupType.SHARE, GroupState.EMPTY)
+    group = GroupProgress(listing, (), {ORDERS: Progress(1, 6, 1, (), start=5)})
+    (found,) = explain_progress(GroupFacts(group, 0, "a:9092", None, frozenset(), (), {}, None))
+    assert found.answer.endswith("It continues with the oldest record.")
+    assert all("--reset-offsets" not in each.command for each in found.suggestions)

@@ -19,3 +19,12 @@ def test_the_end_of_a_warmup_is_the_cause_of_a_rebalance() -> None:
     group = GroupProgress(GroupListing("g", "streams", GroupType.STREAMS, GroupState.STABLE), ("a", "b"), {})
     history = [LastRebalance(0, reason(application.coordinator))]
     assert explain_rebalances(group, history, 0, "a:9092").cause == "warmed-up"
+
+
+def test_a_share_group_gets_no_advice_about_static_members() -> None:
+    group = GroupProgress(GroupListing("g", "share", GroupType.SHARE, GroupState.EMPTY), (), {})
+    found = explain_rebalances(group, [LastRebalance(0, "Member a left the share group.")], 0, "a:9092")
+    assert (found.cause, [each.text for each in found.suggestions]) == (
+        "member-left",
+        ["To see the members:"],
+    )

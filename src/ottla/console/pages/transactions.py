@@ -15,7 +15,9 @@ from ottla.web.messages import Response
 async def list_transactions(visit: Visit) -> Response:
     state = await fetch_transactions(visit.cluster)
     rows = listing(visit.query, state.transactions, str)
-    return visit.render("transactions.html", listing=rows, findings=findings(state))
+    return visit.render(
+        "transactions.html", listing=rows, findings=findings(state), is_complete=state.is_complete
+    )
 
 
 async def abort_transaction(visit: Visit) -> Response:

@@ -29,6 +29,10 @@ class History:
         """Take a sample, unless the last one is recent. Forget topics and groups that are gone."""
         if self._last is not None and self._last.cluster.id != snapshot.cluster.id:
             self._series, self._last = {}, None  # another cluster has taken the address
+        if self._last is not None and not snapshot.groups_gap:  # a new group can take the name soon
+            for name in self._last.groups.keys() - snapshot.groups.keys() - {ALL}:
+                self._series.pop(("lag", name), None)
+                self._series.pop(("behind", name), None)
         if self._last is not None and 0 <= snapshot.at_ms - self._last.at_ms < _STEP_MS:
             return
         self._times_ms = [each for each in self._times_ms if 0 < snapshot.at_ms - each <= SPAN_MS]

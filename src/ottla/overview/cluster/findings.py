@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from ottla.overview.cluster.state import ClusterState, NodeState
+from ottla.overview.explanations.explanation import explain_command
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.phrases import all_of, listed, one_of
 from ottla.overview.text import Text
@@ -145,19 +146,23 @@ def _recovery(state: ClusterState, offline: Iterable[TopicPartition]) -> Suggest
         return Suggestion(
             Text("A replica in sync takes over when an active controller has fenced the leader.")
         )
-    text = Text(
-        "{advice} To elect another replica and lose the newest records:", advice=_recovery_advice(state, lost)
-    )
+    holders = _holders(state, lost)
+    if holders and running.issuperset(holders):
+        return Suggestion(
+            Text("A broker with all records runs, but its disk may have failed. To find out:"),
+            explain_command(state.bootstrap, "partition", lost[0]),
+        )
+    advice = Text("Start the brokers that are down. None is known to have all records.")
+    if holders:
+        advice = Text("Start broker {ids}, which has all records if its disk is intact.", ids=one_of(holders))
+    text = Text("{advice} To elect another replica and lose the newest records:", advice=advice)
     return Suggestion(text, _election_command(state, "unclean"))
 
 
-def _recovery_advice(state: ClusterState, offline: Iterable[TopicPartition]) -> str:
-    """Name the brokers that can lead without a loss: in-sync and eligible leader replicas (KIP-966)."""
+def _holders(state: ClusterState, offline: Iterable[TopicPartition]) -> list[int]:
+    """Return the brokers that can lead without a loss: in-sync and eligible leader replicas (KIP-966)."""
     partitions = [state.partitions[name] for name in offline]
-    holders = sorted({broker for each in partitions for broker in (*each.isr, *(each.elr or ()))})
-    if not holders:
-        return Text("Start the brokers that are down. None is known to have all records.")
-    return Text("Start broker {ids}, which has all records if its disk is intact.", ids=one_of(holders))
+    return sorted({broker for each in partitions for broker in (*each.isr, *(each.elr or ()))})
 
 
 def _election_command(state: ClusterState, kind: str) -> tuple[str, ...]:

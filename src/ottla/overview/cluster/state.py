@@ -64,12 +64,13 @@ class ClusterState:
         ]
 
     def lagging(self) -> list[TopicPartition]:
-        """Return under-replicated partitions whose brokers all run."""
+        """Return under-replicated partitions that have a leader, and a running broker that is behind it."""
         down = {node.id for node in self.nodes if not node.alive}
         return [
             name
             for name in self.under_replicated()
-            if set(self.partitions[name].replicas) - set(self.partitions[name].isr) - down
+            if self.partitions[name].leader is not None
+            and set(self.partitions[name].replicas) - set(self.partitions[name].isr) - down
         ]
 
     def under_min_isr(self) -> list[TopicPartition]:

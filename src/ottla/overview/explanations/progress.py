@@ -224,6 +224,13 @@ def _deleted(facts: GroupFacts, names: Partitions) -> Explanation:
             partitions=listed(names),
         )
     evidence = [*_positions(facts, names), start]
+    if facts.group.listing.type is GroupType.SHARE:
+        answer = Text(
+            "Records of {partitions} were deleted before the group read them. It continues with the oldest "
+            "record.",
+            partitions=listed(names),
+        )
+        return _answer(facts, "records-deleted", severity, answer, evidence, _watch(facts))
     return _answer(facts, "records-deleted", severity, answer, evidence, _to_earliest(facts, names[0]))
 
 

@@ -131,6 +131,8 @@ def explain_rebalances(group: GroupProgress, history: History, now_ms: int, boot
             cause=cause.answer,
         )
     advice = () if cause.advice is None else (Suggestion(cause.advice),)
+    if cause.name == "member-left" and group.listing.type is GroupType.SHARE:
+        advice = ()  # it has no static members
     return Explanation(cause.name, severity, question, answer, evidence, (*advice, members))
 
 
