@@ -1,4 +1,4 @@
-"""The pages of groups stay quick in a large cluster."""
+"""The pages stay quick, and the console small, in a large cluster."""
 
 import asyncio
 import time
@@ -32,12 +32,26 @@ async def fill(bootstrap: str) -> None:
             await admin.alter_group_offsets(f"group-{number}", dict.fromkeys(names, 0))
 
 
+def resident_mb() -> float:
+    """The console runs in this process."""
+    return int(Path("/proc/self/statm").read_text().split()[1]) * 4096 / 1e6
+
+
 def test_pages_appear_within_a_second_with_1000_groups_and_10000_partitions(tmp_path: Path) -> None:
     with ottla_node(tmp_path) as kafka, closing(LoopThread()) as loop:
         loop.run(fill(kafka.bootstrap))
         with console(kafka.bootstrap) as visitor:
             wait_until(lambda: "1,000 rows" in visitor.get("/groups").text, timeout_s=60)
+            before = resident_mb()
             for path in (
+                *(
+                    "/",
+                    "/map",
+                    "/topics?sort=-size",
+                    "/topics/topic-7",
+                    "/topics/topic-7/messages",
+                    "/transactions",
+                ),
                 "/groups?sort=-behind",
                 "/groups/group-7",
                 "/groups/group-7/offsets?to=latest",
@@ -49,4 +63,5 @@ def test_pages_appear_within_a_second_with_1000_groups_and_10000_partitions(tmp_
                     began_s = time.monotonic()
                     assert visitor.get(path).status == 200
                     durations_s.append(time.monotonic() - began_s)
-                assert median(durations_s) < 1, path
+                assert median(durations_s) < 1, (path, durations_s)
+            assert resident_mb() < before + 100

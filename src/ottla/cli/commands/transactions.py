@@ -36,7 +36,7 @@ async def _fetch_state(cluster: Cluster, name: str | None) -> TransactionsState:
 
 def screen(state: TransactionsState, paint: Paint) -> list[str]:
     if not state.transactions:
-        return ["No transaction is open."]
+        return [each.what for each in findings(state)] or ["No transaction is open."]
     rows = [
         (
             each.transactional_id or paint("(unknown)", Colour.RED),

@@ -1,0 +1,61 @@
+"""All pages work with Ottla and with Apache Kafka: empty, with data, and while brokers are down."""
+
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import Page
+
+from ottla.client.blocking import Consumer, Producer
+from tests.support.console import console
+from tests.support.waiting import wait_until
+from tests.system.console.browser import check_page
+from tests.system.e2e.our_cluster import our_cluster
+
+pytestmark = [pytest.mark.proof, pytest.mark.needs("chromium")]
+_REPLICATED = {"offsets.topic.replication.factor": "2"}
+_SECTIONS = ["", "map", "topics", "groups", "connectors", "schemas", "transactions", "access", "access/acls"]
+_DETAILS = [
+    *(
+        f"topics/vitals{tab}"
+        for tab in ("", "/settings", "/why", "/messages", "/messages/0/0", "/messages/new")
+    ),
+    *(f"groups/ward{tab}" for tab in ("", "/members", "/offsets")),
+]
+
+
+@pytest.mark.parametrize("kind", ["ottla", pytest.param("apache", marks=pytest.mark.needs("kafka"))])
+def test_each_page_appears_without_a_fault(page: Page, tmp_path: Path, kind: str) -> None:
+    def check(situation: str, paths: list[str], statuses: set[int]) -> None:
+        for path in paths:
+            response = page.goto(f"{visitor.url}/{path}")
+            assert response is not None
+            assert response.status in statuses, (path, page.inner_text("main"))
+            check_page(page, f"{kind}-{situation}-{path.replace('/', '-')}")
+
+    with (
+        our_cluster(
+            tmp_path,
+            controllers=1,
+            brokers=2,
+            properties=_REPLICATED,
+            apache={101, 1, 2} if kind == "apache" else (),
+        ) as cluster,
+        console(cluster.bootstrap) as visitor,
+    ):
+        check("empty", _SECTIONS, {200})
+        assert visitor.post("/topics", name="vitals", partitions=2, replicas=2).status == 303
+        with Producer(bootstrap_servers=cluster.bootstrap) as producer:
+            producer.send("vitals", '{"pulse": 72}', key="ana", partition=0)
+        with Consumer(
+            "vitals", bootstrap_servers=cluster.bootstrap, group_id="ward", auto_offset_reset="earliest"
+        ) as consumer:
+            next(consumer)
+            consumer.commit()
+        wait_until(lambda: "ward" in visitor.get("/groups").text)
+        check("working", [*_SECTIONS[:4], *_DETAILS], {200})
+        cluster.nodes[2].kill()
+        wait_until(lambda: "Broker 2 (" in visitor.get("/").text, interval_s=0.5)
+        check("degraded", [*_SECTIONS, *_DETAILS[:6]], {200})
+        cluster.nodes[1].kill()
+        wait_until(lambda: "does not respond" in visitor.get("/").text, interval_s=0.5)
+        check("down", _SECTIONS[:4], {200, 503, 504})
