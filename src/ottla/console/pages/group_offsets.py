@@ -10,6 +10,7 @@ from ottla.console.pages.groups import GroupRow, find_group
 from ottla.console.pages.topic_identity import check_identity, identity
 from ottla.console.rendering.listing import listing
 from ottla.console.visit import Page, Visit
+from ottla.overview.groups import fetch_groups
 from ottla.overview.offset_resets import Move, Plan, Target, apply_reset, input_topics, plan_reset
 from ottla.overview.phrases import listed
 from ottla.overview.text import Text
@@ -23,9 +24,9 @@ _SHIFT: Final = re.compile(r"[+-]?\d{1,18}", re.ASCII)
 
 
 async def preview(visit: Visit) -> Response:
-    if "to" in visit.query and not visit.watcher.error:
-        await visit.watcher.refresh()  # the members may have committed and stopped since the last poll
     row = await find_group(visit)
+    if "to" in visit.query and not visit.watcher.error:  # members may have committed and stopped meanwhile
+        row = row._replace(group=(await fetch_groups(visit.cluster, row.name)).groups[0])
     topics = row.group.topics if visit.watcher.error else await input_topics(visit.cluster, row.group)
     plan, refusal = None, None
     if "to" in visit.query and not visit.watcher.error:
