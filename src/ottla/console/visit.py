@@ -73,7 +73,7 @@ class Console:
 
 
 class Visit:
-    """One request of a user who has logged in."""
+    """One request, with its user and the language of the response."""
 
     def __init__(self, console: Console, request: Request) -> None:
         self.console, self.request = console, request

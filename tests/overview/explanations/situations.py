@@ -39,7 +39,7 @@ async def committed(cluster: SmallCluster, *, records: int, offset: int) -> None
 
 @asynccontextmanager
 async def member(cluster: SmallCluster, **settings: Any) -> AsyncIterator[Consumer]:
-    """Run a member of the group `ward` that polls once, and commits only when it is told to."""
+    """Run a member of the group `ward` that polls once, and commits only at the request of the test."""
     async with cluster.consumer(group_id="ward", enable_auto_commit=False, **settings) as consumer:
         await consumer.poll(timeout_ms=2_000)
         yield consumer

@@ -46,7 +46,7 @@ class Ward:
             await asyncio.sleep(1)
 
     async def _admit_next(self) -> None:
-        """Patients whom you admit yourself have other ids, and stay until you discharge them."""
+        """Admit one invented patient, and discharge the earliest. Patients with other ids stay."""
         numbers = await self._invented_stays()
         if len(self._stays) < _BEDS:
             number = self._last_number = max([self._last_number, *numbers]) + 1  # also if one was refused

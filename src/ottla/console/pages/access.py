@@ -110,7 +110,7 @@ async def _unless_refused(
 
 
 def _mistake(acl: Acl) -> Text | None:
-    """Brokers store ACLs that can never apply. Whoever denies something with one believes that it is safe."""
+    """Return why an ACL can never apply. Brokers would store it, and such a DENY protects nothing."""
     kind, _, user = acl.principal.partition(":")
     if not user or (kind != "User" and kind.lower() == "user"):
         return Text("Write the user as ana or User:ana.")

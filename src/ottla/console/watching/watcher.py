@@ -85,7 +85,7 @@ class Watcher:
         self._is_wanted.set()
 
     async def run(self) -> None:
-        """Poll until nobody has used this watcher for the span of the history."""
+        """Poll until this watcher has had no request for the span of the history."""
         while not self._is_ended and _now_s() - self.used_s < SPAN_MS / 1000:
             self._is_wanted.clear()
             ended, self._next_poll, began_s = self._next_poll, asyncio.Event(), _now_s()

@@ -1,4 +1,4 @@
-"""What is left to read of a topic. The caller keeps it between steps, so a server needs no state."""
+"""The unread offsets of a topic. The caller keeps it between steps, so a server needs no state."""
 
 import zlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode
