@@ -1,4 +1,8 @@
-"""Press random buttons of the hospital for an hour. Its check must end green, and its memory stay flat."""
+"""Press random buttons of the hospital for an hour. Its check must end green, and its memory stay flat.
+
+"Kill everything" restarts all programs, and would hide a leak. So it is pressed only in the first quarter of
+the time, and the memory at the end of that quarter is compared with the memory at the end.
+"""
 
 # ruff: noqa: T201
 
@@ -14,44 +18,70 @@ from tempfile import mkdtemp
 from tests.support.http_calls import call
 from tests.system.hospital.running import Hospital, running_hospital
 
+_KILL_EVERYTHING = "kill-everything"
+
+
+def resident_bytes(pid: int, *, with_descendants: bool = True) -> int:
+    """A process that has just ended counts as 0."""
+    total = 0
+    with suppress(OSError):
+        total += int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * 4096
+        for children in Path(f"/proc/{pid}/task").glob("*/children") if with_descendants else ():
+            with suppress(OSError):  # the thread has ended
+                total += sum(resident_bytes(int(child)) for child in children.read_text().split())
+    return total
+
 
 def memory_mb(hospital: Hospital) -> dict[str, int]:
-    """Return the resident memory of each program, with its children."""
-    found = {}
-    for name, pid in (hospital.state()["processes"] | {"demo": hospital.process.pid}).items():
-        with suppress(OSError):
-            children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split() if name != "demo" else []
-            pages = [int(Path(f"/proc/{each}/statm").read_text().split()[1]) for each in (pid, *children)]
-            found[name] = sum(pages) * 4096 // 10**6
-    return found
+    """Return the resident memory of each running program with all its descendants, and of the demo alone."""
+    found = {name: resident_bytes(pid) for name, pid in hospital.state()["processes"].items() if pid}
+    found["demo"] = resident_bytes(hospital.process.pid, with_descendants=False)
+    return {name: size // 10**6 for name, size in found.items()}
+
+
+class Buttons:
+    def __init__(self, hospital: Hospital, seed: int) -> None:
+        self.pressed = Counter[str]()
+        self._hospital, self._dice, self._began_s = hospital, random.Random(seed), time.monotonic()
+
+    def press(self, name: str) -> None:
+        state, total_mb = self._hospital.state()["check"]["state"], sum(memory_mb(self._hospital).values())
+        print(f"{self._elapsed_s():5.0f} s  {total_mb:5} MB  {state:8} {name}", flush=True)
+        self.pressed[name] += call(f"{self._hospital.panel}/faults/{name}", "POST").status == 200
+
+    def press_at_random(self, names: set[str], until_s: float) -> None:
+        """Return when the time is over and the hospital is whole again."""
+        while self._elapsed_s() + (pause_s := self._dice.uniform(5, 85)) < until_s:
+            time.sleep(pause_s)
+            self.press(self._dice.choice(sorted(names)))
+        time.sleep(max(0, until_s - self._elapsed_s()))
+        self._hospital.wait_until_whole()
+
+    def _elapsed_s(self) -> float:
+        return time.monotonic() - self._began_s
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=int, default=3600)
     parser.add_argument("--seed", type=int, default=1)
-    options = parser.parse_args()
-    dice, pressed, directory = random.Random(options.seed), Counter[str](), Path(mkdtemp(prefix="hospital-"))
+    options, directory = parser.parse_args(), Path(mkdtemp(prefix="hospital-"))
     print(f"Data and logs stay in {directory}", flush=True)
     with running_hospital(directory) as hospital:
         hospital.wait_until_whole()
-        first, began_s = memory_mb(hospital), time.monotonic()
-        while (elapsed_s := time.monotonic() - began_s) < options.seconds:
-            state = hospital.state()
-            name = dice.choice(sorted(state["faults"]))
-            pressed[name] += call(f"{hospital.panel}/faults/{name}", "POST").status == 200
-            total_mb = sum(memory_mb(hospital).values())
-            print(f"{elapsed_s:5.0f} s  {total_mb:5} MB  {state['check']['state']:8} {name}", flush=True)
-            time.sleep(dice.uniform(5, 85))
-        hospital.wait_until_whole()
+        buttons, names = Buttons(hospital, options.seed), set(hospital.state()["faults"])
+        buttons.press(_KILL_EVERYTHING)
+        buttons.press_at_random(names, until_s=options.seconds / 4)
+        first = memory_mb(hospital)
+        buttons.press_at_random(names - {_KILL_EVERYTHING}, until_s=options.seconds)
         last = memory_mb(hospital)
-        print(
-            hospital.run("check"),
-            dict(pressed),
-            {name: (first.get(name), mb) for name, mb in last.items()},
-            sep="\n",
-        )
-    return int(any(last[name] > 1.3 * mb + 10 for name, mb in first.items()))
+        print(hospital.run("check"), dict(buttons.pressed), sep="\n")
+    print(
+        "MB after the first quarter, and at the end:", {name: (first.get(name), last[name]) for name in last}
+    )
+    grown = [name for name in last if name in first and last[name] > 1.3 * first[name] + 10]
+    print(f"The memory has grown: {', '.join(grown)}" if grown else "The memory is flat.")
+    return int(bool(grown))
 
 
 sys.exit(main())
