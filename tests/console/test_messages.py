@@ -87,6 +87,30 @@ def test_the_mask_is_not_produced_by_mistake(masked: tuple[Visitor, str]) -> Non
     assert "Replace each •••" in refused.text
 
 
+def test_a_list_of_shown_fields_holds_on_each_page(kafka: Kafka) -> None:
+    topic, letters = kafka.topic(), kafka.topic()
+    value, headers = b'{"pulse": 72, "Quixote": [["name", "Quixote"]]}', [("Quixote", b"Quixote")]
+    for name, origin in ((topic, []), (letters, [("__connect.errors.topic", topic.encode())])):
+        with_cluster(kafka.bootstrap, partial(_write, name, 0, b"Quixote", headers + origin, value=value))
+    with console(kafka.bootstrap, {f"show.{topic}": "pulse"}) as visitor:
+        for path in (f"/topics/{topic}/messages", f"/topics/{letters}/messages"):
+            live = Cursor.from_text(_cursor(visitor.get(path, order="live").html), 1)
+            live.ranges[0].low = 0
+            pages = [visitor.get(path + end) for end in ("", "/0/0", "/0/0/download")]
+            pages += [visitor.post(path.replace("messages", "export"))]
+            pages += [visitor.post(f"{path}?order=live", cursor=live.to_text())]
+            assert all("pulse" in each.html and "Quixote" not in each.html for each in pages)
+            for name in ("q", "key", "value", "header"):
+                assert visitor.get(path, **{name: "Quixote"}).text == visitor.get(path, **{name: "Zu"}).text
+            refused = [visitor.get(f"{path}/0/0/edit"), visitor.get(f"{path}/0/0/download", bytes="")]
+            refused += [visitor.post(f"{path}/0/0/copy", to=topic)]
+            assert all(each.status == 403 and "Quixote" not in each.html for each in refused)
+
+
+def _cursor(page: str) -> str:
+    return str(re.findall('data-cursor="(.*?)"', page)[0])
+
+
 def test_a_wrong_rule_stops_the_start() -> None:
     with pytest.raises(ConfigException, match="'pid-5' is no rule"):
         ConsoleConfig.of({"mask.patients": "pid-5"})
@@ -198,9 +222,11 @@ def test_the_id_of_a_schema_stays_in_its_header_until_a_schema_is_chosen(kafka: 
     assert (same, changed) == (first, (first[0], id_prefix(id_) + b"1", headers[:1]))
 
 
-async def _write(topic: str, partition: int, key: bytes, headers: Sequence[Header], cluster: Cluster) -> None:
+async def _write(
+    topic: str, partition: int, key: bytes, headers: Sequence[Header], cluster: Cluster, value: bytes = b"{}"
+) -> None:
     await write_record(
-        await Leaders.of(cluster, topic), key=key, value=b"{}", headers=headers, partition=partition
+        await Leaders.of(cluster, topic), key=key, value=value, headers=headers, partition=partition
     )
 
 

@@ -34,7 +34,7 @@ DEFAULTS: Final = {
 }
 _OF_CLIENTS: Final = "kafka."
 _PREFIXES: Final = (
-    *("ssl.", "config.providers", "mask."),
+    *("ssl.", "config.providers", "mask.", "show."),
     *(
         f"{service}.{keys}"
         for service in ("connect", "schema.registry")
@@ -111,7 +111,11 @@ def _proxies(text: str) -> list[Network]:
 
 
 def _masks(keys: Mapping[str, str]) -> Masks:
+    hidden, shown = (
+        {key.removeprefix(prefix): keys[key] for key in keys if key.startswith(prefix)}
+        for prefix in ("mask.", "show.")
+    )
     try:
-        return Masks({key.removeprefix("mask."): keys[key] for key in keys if key.startswith("mask.")})
+        return Masks(hidden, shown)
     except ValueError as error:
         raise ConfigException(f"Invalid masking: {error}.") from None

@@ -20,7 +20,8 @@ from ottla.overview.records.decoding import Decoder
 from ottla.overview.records.display import in_full, one_line
 from ottla.overview.records.drafts import Draft, draft_of, encode, faithful
 from ottla.overview.records.export import json_line
-from ottla.overview.records.masking import MASK, Masks
+from ottla.overview.records.mask_rules import MASK
+from ottla.overview.records.masking import Masks
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Matcher, Search
 from ottla.schemas.hl7.json_form import to_json
@@ -131,8 +132,6 @@ def with_secret(secret: str) -> list[RawRecord]:
         json.dumps([secret]),
         "[" * 5000 + nested + "]" * 5000,
         secret,
-        json.dumps({"text": {"div": f"<div><b>{secret}</b></div>"}}),
-        json.dumps({"line": f"PID|1||7||{secret}"}),
         json.dumps({"log": f"{{name: {secret}}}"}),
     ]
     return [
@@ -277,23 +276,10 @@ def test_a_field_is_masked_whatever_marks_surround_its_name(field: str) -> None:
     assert b"Quixote" not in json_line("t", masking().show(stored(json.dumps({field: "Quixote"}).encode())))
 
 
-@pytest.mark.parametrize(
-    "text",
-    [
-        "P(name=Quixote)",
-        "P[a=1, birthDate=Quixote]",
-        "/p?name=Quixote",
-        "name: Quixote",
-        '<p name="Quixote">',
-    ],
-)
-def test_a_text_that_names_a_masked_field_is_hidden(text: str) -> None:
-    record = stored(json.dumps({"a": text}).encode(), text.encode(), note=text.encode())
-    assert b"Quixote" not in json_line("t", masking().show(record))
-
-
-def test_a_text_that_names_other_fields_is_shown() -> None:
-    assert finds(masking(), stored(b'{"a": "hostname=ward, the name is known"}'), text="ward")
+def test_a_rule_with_a_name_also_hides_in_the_text_of_hl7() -> None:
+    record = stored(admission() + b'NTE|1||{"born": "Quixote"}\r')
+    line = json_line("t", masking("PID-3, born, family").show(record))
+    assert [each in line for each in (b"Jane", b"Doe", b"1980", b"Quixote")] == [True, False, False, False]
 
 
 def with_field(type_: object) -> Schema:

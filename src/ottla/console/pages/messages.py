@@ -18,6 +18,7 @@ from ottla.overview.records.cursor import Cursor
 from ottla.overview.records.decoding import Decoder, Shown
 from ottla.overview.records.export import json_line
 from ottla.overview.records.leaders import Leaders
+from ottla.overview.records.masking import Mask
 from ottla.overview.records.opening import LEFT_OUT, Selection, at_end, extend, open_cursor
 from ottla.overview.records.reading import read_step
 from ottla.overview.records.search import Search
@@ -104,7 +105,7 @@ async def show_message(visit: Visit) -> Response:
         topic=topic,
         record=await shown(visit, found.record),
         transaction=found.transaction,
-        mask=_decoder(visit).of(found.record).mask,
+        mask=mask_of(visit, found.record),
         contents=contents,
     )
 
@@ -135,9 +136,13 @@ async def shown(visit: Visit, record: RawRecord) -> Shown:
     return await in_thread(_decoder(visit).show, record)
 
 
+def mask_of(visit: Visit, record: RawRecord) -> Mask | None:
+    return _decoder(visit).of(record).mask
+
+
 def check_not_masked(visit: Visit, record: RawRecord) -> None:
     """Stored bytes never leave a masked topic. Even a copy within it would reveal their size."""
-    if _decoder(visit).of(record).mask:
+    if mask_of(visit, record):
         text = Text("This topic has masked fields, so its stored bytes can't be copied or downloaded.")
         raise HttpError(HTTPStatus.FORBIDDEN, text)
 

@@ -6,7 +6,7 @@ from http import HTTPStatus
 from typing import Final
 
 from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER
-from ottla.console.pages.messages import audited_record, check_not_masked, shown
+from ottla.console.pages.messages import audited_record, check_not_masked, mask_of, shown
 from ottla.console.visit import Page, Visit
 from ottla.overview.records.drafts import (
     Draft,
@@ -18,7 +18,7 @@ from ottla.overview.records.drafts import (
     parse_headers,
 )
 from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.masking import MASK
+from ottla.overview.records.mask_rules import MASK
 from ottla.overview.records.single import has_usual_partition, write_record
 from ottla.overview.records.threads import in_thread
 from ottla.overview.text import Text
@@ -37,6 +37,9 @@ async def new_message(visit: Visit) -> Response:
 async def edit_message(visit: Visit) -> Response:
     """The form has only what the page of the message shows."""
     stored = (await audited_record(visit, "messages.read")).record
+    if (mask := mask_of(visit, stored)) and mask.shown:
+        text = Text("The form would lose the fields that this topic does not show. Produce a new message.")
+        raise HttpError(HTTPStatus.FORBIDDEN, text)
     record, leaders = await shown(visit, stored), await Leaders.of(visit.cluster, stored.topic)
     schemas, names = visit.watcher.services.record_schemas, dict(stored.headers)
     key = await in_thread(

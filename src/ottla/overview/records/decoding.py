@@ -6,6 +6,7 @@ no sizes, and no errors that depend on the content.
 
 import json as standard_json
 import re
+from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any, Final, Literal, NamedTuple
 
@@ -14,9 +15,12 @@ from msgspec import MsgspecError, Raw, json
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, split_id
 from ottla.client.serde import RegistryError
-from ottla.overview.records.masking import MASK, ORIGIN_HEADERS, Mask, Masks, Unmaskable
+from ottla.overview.records.mask_rules import MASK, Unmaskable, decode_json, parsed
+from ottla.overview.records.masking import ORIGIN_HEADERS, FieldMask, Mask, Masks
 from ottla.overview.records.registered import NoSchema, Schemas, digits_of, tree_of, trees_of, type_name
 from ottla.overview.text import Text
+from ottla.protocol.records.records import Header
+from ottla.schemas.hl7.charsets import declared_encoding, decode
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import Message
 
@@ -85,7 +89,7 @@ class Decoder:
     def __init__(self, schemas: Schemas, mask: Mask | None = None, masks: Masks | None = None) -> None:
         """`mask` has the rules of the topic. `masks` has those for dead letters from other topics."""
         self._schemas, self.mask, self._masks = schemas, mask, masks
-        self._fields = mask if mask is not None and mask.has_fields else None
+        self._of_keys, self._of_values = (mask.of_keys, mask.of_values) if mask else (None, None)
         self._with_origins = lru_cache(100)(self._new_with_origins)
 
     def of(self, record: RawRecord) -> "Decoder":
@@ -109,19 +113,24 @@ class Decoder:
             return None
         if self.mask and self.mask.hides_key:
             return _MASKED
-        return self._decode(record.key, _id_in(record, KEY_HEADER), needs_fields=False)
+        return self._decode(record.key, _id_in(record, KEY_HEADER), self._of_keys, needs_fields=False)
 
     def value(self, record: RawRecord) -> Content | None:
         if record.value is None:
             return None
         if self.mask and self.mask.hides_value:
             return _MASKED
-        return self._decode(
-            record.value, _id_in(record, VALUE_HEADER) if record.headers else None, needs_fields=True
-        )
+        id_ = _id_in(record, VALUE_HEADER) if record.headers else None
+        return self._decode(record.value, id_, self._of_values, needs_fields=True)
 
     def headers(self, record: RawRecord) -> tuple[tuple[str, Content | None], ...]:
-        return tuple((name, self.header(name, data)) for name, data in record.headers)
+        return tuple((name, self.header(name, data)) for name, data in self.listed(record.headers))
+
+    def listed(self, headers: Iterable[Header]) -> Iterable[Header]:
+        """Return the headers whose names may be seen."""
+        if self.mask is None or (shown := self.mask.shown) is None:
+            return headers
+        return [each for each in headers if shown.shows_header(each[0])]
 
     def joined_keys(self, records: list[RawRecord]) -> str | None:
         """Return a text with all that the keys show, or None if they must be decoded one by one."""
@@ -129,13 +138,11 @@ class Decoder:
             return ""
         data = b"\n".join([each.key for each in records if each.key])
         is_plain = _PLAIN_KEYS(data) and b"MSH" not in data and not _has_header(records, KEY_HEADER)
-        if not is_plain or (self._fields and self._fields.in_text(data.decode()) == MASK):
-            return None
-        return data.decode()
+        return data.decode() if is_plain else None
 
     def joined_values(self, records: list[RawRecord], *, needs_only_digits: bool) -> str | None:
         """Like `joined_keys`. Decoding values of one format together takes less than half of the time."""
-        mask, values = self._fields, [each.value for each in records if each.value is not None]
+        mask, values = self._of_values, [each.value for each in records if each.value is not None]
         if not values or (self.mask and self.mask.hides_value):
             return ""
         if sum(map(len, values)) > _JOINED_BYTES_MAX or _has_header(records, VALUE_HEADER):
@@ -143,17 +150,19 @@ class Decoder:
         id_, start = split_id(values[0])
         try:
             if not isinstance(id_, int) or _plausible(id_) is None:
-                return mask.in_objects(values) if mask else None
+                if mask and _HL7_START(values[0]):
+                    return mask.in_hl7(list(map(_hl7_text, values)))
+                return mask.in_trees(list(map(decode_json, values))) if mask else None
             if len({each[:start] for each in values}) > 1:
                 return None
             schema, contents = self._schemas.find(id_), [each[start:] for each in values]
             if schema.kind == "JSON":
-                return mask.in_objects(contents) if mask else None
+                return mask.in_trees(list(map(decode_json, contents))) if mask else None
             if schema.kind == "PROTOBUF":
                 return digits_of(schema, contents) if needs_only_digits and not mask else None
             trees = trees_of(schema, contents)
-            return mask.in_tree(trees, _to_json) if mask else _to_json(trees)
-        except (Unmaskable, NoSchema, ValueError, RecursionError, RegistryError):
+            return mask.in_trees(trees, _to_json) if mask else _to_json(trees)
+        except (Unmaskable, NoSchema, MsgspecError, ValueError, RecursionError, RegistryError):
             return None  # decoding each value gives the reason
 
     def schema_text(self, prefix: bytes) -> str | None:
@@ -169,60 +178,73 @@ class Decoder:
         return None if has_base64 else "" if schema.kind == "JSON" else text
 
     def header(self, name: str, data: bytes | None) -> Content | None:
-        if self.mask and self.mask.hides_header(name):
+        if self.mask and self.mask.hidden.hides_header(name):
             return _MASKED
-        return None if data is None else self._plain(data, needs_fields=False)
+        return None if data is None else self._plain(data, self._of_keys, needs_fields=False)
 
-    def _decode(self, data: bytes, id_: int | str | None, *, needs_fields: bool) -> Content:
+    def _decode(
+        self, data: bytes, id_: int | str | None, mask: FieldMask | None, *, needs_fields: bool
+    ) -> Content:
         """`needs_fields`: in a masked topic, plain text is hidden."""
         start = 0
         if id_ is None and data[:1] == b"\0":
             id_, start = split_id(data)
             id_ = _plausible(id_)
         if id_ is None:
-            return self._plain(data, needs_fields=needs_fields)
+            return self._plain(data, mask, needs_fields=needs_fields)
         try:
-            return self._registered(id_, data, start)
+            return self._registered(id_, data, start, mask)
         except Unmaskable:
             return _UNMASKABLE
         except NoSchema as error:
-            if self._fields and not error.is_about_id:
+            if mask and not error.is_about_id:
                 return _MASKED._replace(problem=error.text)
             problem = error.text
         except (ValueError, MsgspecError, RecursionError, RegistryError):
             problem = Text("It does not match its schema.")
-        return _UNMASKABLE if self._fields else Content("binary", "", data, problem=problem)
+        return _UNMASKABLE if mask else Content("binary", "", data, problem=problem)
 
-    def _registered(self, id_: int | str, data: bytes, start: int) -> Content:
-        schema, content, mask = self._schemas.find(id_), data[start:], self._fields
+    def _registered(self, id_: int | str, data: bytes, start: int, mask: FieldMask | None) -> Content:
+        schema, content = self._schemas.find(id_), data[start:]
         if schema.kind != "JSON":
             tree = tree_of(schema, content)
-            text = mask.in_tree(tree, _to_json) if mask else _to_json(tree)
+            text = mask.in_trees([tree], _to_json) if mask else _to_json(tree)
         elif mask:
-            text = mask.in_json(content)
+            text = mask.in_trees([parsed(content)])
         else:
             _check_json(content)
             text = content.decode()
         stored = None if self.mask else data
         return Content(_FORMATS[schema.kind], text, stored, id_, type_name=type_name(schema, content))
 
-    def _plain(self, data: bytes, *, needs_fields: bool) -> Content:
-        mask = self._fields
+    def _plain(self, data: bytes, mask: FieldMask | None, *, needs_fields: bool) -> Content:
         if mask is None:
             format_, text = _recognize(data)
             return Content(format_, text, data if format_ == "binary" or not self.mask else None)
         try:
             if needs_fields and _JSON_START(data):
-                return Content("JSON", mask.in_json(data))
-            format_, text = _recognize(data)
-            if format_ == "HL7":
-                return Content("HL7", mask.in_hl7(text))
+                return Content("JSON", mask.in_trees([parsed(data)]))
+            if _HL7_START(data):
+                return Content("HL7", mask.in_hl7([_hl7_text(data)]))
         except Unmaskable:
             return _UNMASKABLE
-        if needs_fields or format_ == "binary":
+        format_, text = _recognize(data)
+        if needs_fields or format_ == "binary" or mask.hidden is None:
             return _UNMASKABLE
-        text = mask.in_text(text)
+        text = mask.hidden.in_text(text)
         return _UNMASKABLE if text == MASK else Content(format_, text)
+
+
+def _hl7_text(data: bytes) -> str:
+    """In a wrong character set, a part of a character could look like a delimiter. Raises Unmaskable."""
+    if data.isascii():
+        return data.decode()
+    header = data.lstrip().partition(b"\r")[0].partition(b"\n")[0].decode("latin-1")
+    try:
+        declared = declared_encoding(header) if header.startswith("MSH") else "utf-8"  # or a byte order mark
+        return decode(data, declared, "utf-8")[0]
+    except Hl7Error:
+        raise Unmaskable from None
 
 
 def _recognize(data: bytes) -> tuple[Format, str]:

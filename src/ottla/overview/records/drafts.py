@@ -14,7 +14,7 @@ from ottla.client.serde import RegistryError
 from ottla.overview.records.cursor import Refused
 from ottla.overview.records.decoding import Content, Shown
 from ottla.overview.records.display import in_full, visible
-from ottla.overview.records.masking import MASK
+from ottla.overview.records.mask_rules import MASK
 from ottla.overview.records.registered import NoSchema, Schemas, avro_tree
 from ottla.overview.text import Text
 from ottla.protocol.records.records import Header

@@ -151,7 +151,8 @@ class Matcher:
                 return records
         headers = {header for each in records for header in each.headers} if keys and values else ()
         is_found = any(
-            needle.is_in(each[0]) or self._is_in(needle, decoder.header(*each)) for each in headers
+            needle.is_in(each[0]) or self._is_in(needle, decoder.header(*each))
+            for each in decoder.listed(headers)
         )
         return records if is_found else []
 
@@ -173,7 +174,11 @@ class Matcher:
         return any(needle.is_in(name) or self._is_in(needle, each) for name, each in decoder.headers(record))
 
     def _has_header(self, record: RawRecord) -> bool:
-        named = tuple(each for each in record.headers if self._header_name in ("", each[0].casefold()))
+        named = tuple(
+            each
+            for each in self._decoder.listed(record.headers)
+            if self._header_name in ("", each[0].casefold())
+        )
         if not named or self._header.texts == {""}:
             return bool(named)
         headers = self._decoder.headers(record._replace(headers=named))

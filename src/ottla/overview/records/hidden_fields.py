@@ -1,0 +1,176 @@
+"""A list of the fields to hide. It knows them only by their names, and shows all else.
+
+| Rule | Hides |
+|---|---|
+| `name` | each field with this name, at any depth |
+| `patient.born` | each field `born` anywhere below a field `patient` |
+| `PID-5`, `PID-5.1`, `NK1` | a field, a component or a segment of HL7, also in its JSON |
+| `header:ssn`, `header:*` | the values of headers |
+| `key`, `value` | the whole key or value |
+"""
+
+import re
+from collections.abc import Iterable
+from fnmatch import fnmatchcase
+from typing import Any, Final
+
+from msgspec import json
+
+from ottla.overview.records.mask_rules import (
+    HEADER,
+    HL7_RULE,
+    MASK,
+    Places,
+    Unmaskable,
+    hl7_places,
+    is_path,
+    parsed,
+)
+from ottla.overview.records.masked_hl7 import Hl7Mask
+from ottla.overview.records.shown_fields import is_hl7, is_segment
+from ottla.schemas.hl7.names import NO_NAMES, SEGMENT_NAMES, Names
+
+_QUOTING_HEADERS: Final = ("__*.errors*.message", "kafka_*exception-message", "*stacktrace")
+"""The errors in dead letters of Connect, Streams and Spring."""
+_HL7_START: Final = re.compile(r"MSH[^\w\s]{3}").search
+_CONTAINERS: Final = frozenset({dict, list, bytes})
+_CACHED_MAX: Final = 1_000
+
+
+class _Paths(dict[str, "_Paths | None"]):
+    """The rules for fields, and the rests of those whose beginning has matched.
+
+    `paths[field]` has the rules for the content of a field, or is None if the field is hidden.
+    """
+
+    def __init__(self, rules: frozenset[tuple[str, ...]]) -> None:
+        self.rules = rules
+
+    def __missing__(self, field: str) -> "_Paths | None":
+        rules = self.rules
+        for name in _names(field):
+            rules |= {each[1:] for each in rules if each[:1] == (name,)}
+        below = None if () in rules else self if rules == self.rules else _Paths(rules)
+        if len(self) < _CACHED_MAX and len(field) < _CACHED_MAX:
+            self[field] = below
+        return below
+
+
+class HiddenFields:
+    """The rules of all lists of a topic."""
+
+    def __init__(self, rules: Iterable[str]) -> None:
+        """Raises ValueError."""
+        self.rules = tuple(dict.fromkeys(rules))
+        self._headers, paths = list(_QUOTING_HEADERS), []
+        for rule in self.rules:
+            if rule.startswith(HEADER) and (name := rule.removeprefix(HEADER).strip()):
+                self._headers.append(name.lower())
+            elif is_path(rule):
+                paths += [] if rule in ("key", "value") else [_names(rule)]
+            elif not HL7_RULE.fullmatch(rule):
+                raise ValueError(
+                    f"'{rule}' is no rule. Rules look like name, patient.born, PID-5, PID-5.1, header:ssn, "
+                    "key or value"
+                )
+        self._paths, self._segments = _Paths(frozenset(paths)), hl7_places(self.rules)
+        self._hl7 = Hl7Mask(self._with_named_places(), keeps=False) if self._segments else None
+        self.has_fields = bool(paths or self._segments)
+
+    def hides_header(self, name: str) -> bool:
+        is_field = self._paths[name] is None
+        return is_field or any(fnmatchcase(name.lower(), each) for each in self._headers)
+
+    def in_trees(self, trees: list[Any]) -> list[Any]:
+        """Mask parsed values in place. Raises Unmaskable, RecursionError."""
+        for tree in trees:
+            for each in tree if type(tree) is list else (tree,):
+                if type(each) is not dict or not (self._paths.rules or is_hl7(each)):
+                    raise Unmaskable  # the rules were written for something else
+        return [self._walk(each, self._paths) for each in trees]
+
+    def in_hl7(self, messages: list[str]) -> str:
+        """Return masked messages as one text. Raises Unmaskable."""
+        if self._hl7 is None:
+            raise Unmaskable
+        text = self._hl7.apply(messages)
+        if "{" not in text:
+            return text
+        lines = [each.split(text[3]) for each in text.split("\r")]
+        return "\r".join(text[3].join(MASK if "{" in each else each for each in line) for line in lines)
+
+    def in_text(self, text: str, paths: _Paths | None = None) -> str:
+        """Mask a text that is JSON or HL7. Hide another text if it has a brace or the start of HL7."""
+        if "{" not in text and not _HL7_START(text):
+            return text
+        try:
+            if text.lstrip().startswith("MSH"):
+                return self.in_hl7([text])
+            masked = json.encode(self._walk(parsed(text), self._paths if paths is None else paths)).decode()
+            is_same = MASK not in masked and masked == json.format(text, indent=-1)
+            return text if is_same else masked  # the spaces in a key matter
+        except (Unmaskable, RecursionError, UnicodeError):
+            return MASK
+
+    def _with_named_places(self) -> Places:
+        """A rule such as `born` hides the same in the text of a message as in its JSON."""
+        places = {name: set(each) for name, each in self._segments.items()}
+        for segment, names in SEGMENT_NAMES.items():
+            for number, field in names.by_number.items():
+                below, parts = self._paths[field.key], (field.parts or NO_NAMES).numbers
+                hidden = [0] if below is None else [parts[each] for each in parts if below[each] is None]
+                places.setdefault(segment, set()).update((number, each) for each in hidden)
+        return places
+
+    def _walk(self, tree: Any, paths: _Paths) -> Any:
+        """Mask a tree in place. A search calls this for each record, so plain values cost no call."""
+        kind = type(tree)
+        if kind is dict:
+            if "segment" in tree and is_segment(tree):
+                tree = self._in_segment(tree)
+            for name, value in tree.items():
+                if (below := paths[name]) is None:
+                    tree[name] = MASK
+                elif (kind := type(value)) in _CONTAINERS or (
+                    kind is str and ("{" in value or "MSH" in value)
+                ):
+                    tree[name] = self._walk(value, below)
+            return tree
+        if kind is list:
+            return [self._walk(each, paths) for each in tree]
+        if kind is bytes:
+            return self.in_text(tree.decode("latin-1"), paths)
+        return self.in_text(tree, paths) if kind is str else tree
+
+    def _in_segment(self, segment: dict[str, Any]) -> dict[str, Any]:
+        name = segment["segment"]
+        if not self._segments and name == "MSH":
+            raise Unmaskable
+        names, rules = SEGMENT_NAMES.get(name, NO_NAMES), self._segments.get(name, ())
+        masked = {key: value for key, value in segment.items() if key != "spelling"}  # it repeats fields
+        for key in masked.keys() - {"segment", "end"} if rules else ():
+            number = _number(key, names)
+            for field, component in rules:
+                if field in (0, number) or not number:
+                    known = names.by_number.get(number)
+                    parts = (known and known.parts) or NO_NAMES
+                    masked[key] = _without_component(masked[key], component if number else 0, parts)
+        return masked
+
+
+def _names(path: str) -> tuple[str, ...]:
+    """`birth_date`, `birthDate` and `BIRTH-DATE` are the same name. `a.b`, `a:b` and `a[0]/@b` are paths."""
+    return tuple(re.findall(r"\w+", re.sub(r"[\s_-]", "", path).casefold()))
+
+
+def _number(key: str, names: Names) -> int:
+    """Return 0 for an unknown name."""
+    return names.numbers.get(key) or (int(key) if key.isdecimal() and len(key) < 9 else 0)
+
+
+def _without_component(value: Any, component: int, names: Names) -> Any:
+    if component and type(value) is list:
+        return [_without_component(each, component, names) for each in value]
+    if component and type(value) is dict:
+        return {key: MASK if _number(key, names) in (0, component) else each for key, each in value.items()}
+    return value if component > 1 else MASK

@@ -1,0 +1,46 @@
+"""What lists of hidden fields and lists of shown fields have in common."""
+
+import re
+from collections.abc import Iterable
+from typing import Any, Final
+
+from msgspec import MsgspecError, Raw, json
+
+MASK: Final = "•••"
+HEADER: Final = "header:"
+HL7_RULE: Final = re.compile(r"([A-Z][A-Z0-9]{2})(?:-([1-9]\d{0,3})(?:\.([1-9]\d{0,3}))?)?")
+_LIKE_HL7_RULE: Final = re.compile(r"[A-Za-z][A-Za-z0-9]{2}(\[\d*\])?[-.]\d")
+_FIELD_RULE: Final = re.compile(r"[\w@$-]+(\.[\w@$-]+)*")
+PARTS_MAX: Final = 500_000
+"""Each part of a parsed value takes about 100 bytes."""
+decode_json: Final = json.Decoder(float_hook=Raw).decode
+
+Places = dict[str, set[tuple[int, int]]]
+"""Numbers of field and component, by the name of an HL7 segment. 0 is all."""
+
+
+class Unmaskable(Exception):
+    """The rules can't be applied to the data, so all of it must be hidden."""
+
+
+def parsed(data: str | bytes) -> Any:
+    """Parse JSON, and keep the digits of its numbers. Raises Unmaskable."""
+    encoded = data.encode(errors="replace") if isinstance(data, str) else data
+    if len(encoded) > PARTS_MAX and sum(map(encoded.count, b",[{")) > PARTS_MAX:
+        raise Unmaskable
+    try:
+        return decode_json(encoded)
+    except (MsgspecError, ValueError, RecursionError):
+        raise Unmaskable from None
+
+
+def is_path(rule: str) -> bool:
+    """Return whether a rule names a field. `BMI` names both a field and a segment."""
+    return bool(_FIELD_RULE.fullmatch(rule)) and not _LIKE_HL7_RULE.match(rule)
+
+
+def hl7_places(rules: Iterable[str]) -> Places:
+    places: Places = {}
+    for found in filter(None, map(HL7_RULE.fullmatch, rules)):
+        places.setdefault(found[1], set()).add((int(found[2] or 0), int(found[3] or 0)))
+    return places

@@ -1,0 +1,140 @@
+"""Hides or keeps fields in the text of HL7 messages. A search passes many messages at once."""
+
+import re
+from collections.abc import Callable, Iterable
+from functools import lru_cache
+from operator import itemgetter
+from typing import Final
+
+from ottla.overview.records.mask_rules import MASK, PARTS_MAX, Places, Unmaskable
+from ottla.schemas.hl7.message import BLANKS
+
+_START: Final = re.compile(r"MSH([!-/:-@\[-`{-~])(?:(?!\1)[!-/:-@\[-`{-~]){2,5}\1").match
+_SWALLOWED_SEGMENT: Final = re.compile(r"[\n\x0b\x1c][ \t]*[A-Z][A-Z0-9]{2}[^\w\s]").findall
+"""Its fields would count as those of the segment before it."""
+_LINE_END: Final = re.compile(f"\r[{BLANKS}]*").sub
+
+_Edit = Callable[[str], str]
+
+
+class Hl7Mask:
+    """Replaces fields with `•••`, or with `keeps` removes all other fields and segments."""
+
+    def __init__(self, places: Places, *, keeps: bool) -> None:
+        self._places, self._keeps = places, keeps
+        self._edits = lru_cache(10)(self._new_edits)
+
+    def apply(self, messages: list[str]) -> str:
+        """Return messages with the same delimiters as one text. Raises Unmaskable."""
+        start, text = _checked(messages)
+        edits, lines = self._edits(start[3:6]), text.split("\r")
+        if self._keeps:
+            lines = [edit(each) for each in lines if (edit := edits.get(each[:3]))]
+        else:
+            lines = [edit(each) if (edit := edits.get(each[:3])) else each for each in lines]
+        return "\r".join(lines) + "\r"
+
+    def _new_edits(self, delimiters: str) -> dict[str, _Edit]:
+        edits = {}
+        for name, places in ({"MSH": set[tuple[int, int]]()} | self._places).items():
+            if name == "MSH":  # MSH-1 is the separator itself, and MSH-2 has the other delimiters
+                numbers = {(field and field - 1, part) for field, part in places if field not in (1, 2)}
+                first = 2
+            else:
+                numbers, first = places, 1
+            if numbers or self._keeps:
+                edits[name] = (_keeping if self._keeps else _hiding)(numbers, first, delimiters)
+        return edits
+
+
+def _checked(messages: list[str]) -> tuple[str, str]:
+    """Return the beginning of each message, and all segments with CR between them. Raises Unmaskable."""
+    texts = [each.lstrip(f"\ufeff{BLANKS}").rstrip(BLANKS) for each in messages]
+    if (found := _START(texts[0])) is None:
+        raise Unmaskable
+    start, separator, text = found[0], found[1], "\r".join(texts)
+    if "\n" in text or "\r\r" in text:
+        text = _LINE_END(
+            "\r", "\r".join(each if "\r" in each else each.replace("\n", "\r") for each in texts)
+        )
+    has_controls = "\n" in text or "\x0b" in text or "\x1c" in text
+    if (
+        not all([each.startswith(start) for each in texts])  # noqa: C419  # a list is faster
+        or text.count(start[:5]) != len(texts)
+        or "\x1b" in text  # after an escape of ISO 2022, delimiters can be parts of characters
+        or re.search(rf"\r(?![A-Z][A-Z0-9]{{2}}(?:[{re.escape(separator)}\r]|\Z))", text)
+        or (has_controls and any(each[-1] == separator for each in _SWALLOWED_SEGMENT(text)))
+        or (len(text) > PARTS_MAX and sum(map(text.count, start[3:6] + "\r")) > PARTS_MAX)
+    ):
+        raise Unmaskable
+    return start, text
+
+
+def _components(places: set[tuple[int, int]]) -> dict[int, set[int]]:
+    """Return the components of the fields that are not listed as a whole."""
+    fields = {field for field, _ in places if (field, 0) not in places}
+    return {each: {part for field, part in places if field == each} for each in fields}
+
+
+def _hiding(places: set[tuple[int, int]], first: int, delimiters: str) -> _Edit:
+    separator, component, repetition = list(delimiters)
+    whole, partly = [field for field, part in places if not part], _components(places).items()
+
+    def hide(parts: list[str], indexes: Iterable[int]) -> list[str]:
+        for index in indexes:
+            if index < len(parts) and parts[index]:
+                parts[index] = MASK
+        return parts
+
+    indexes = [(field, [each - 1 for each in parts]) for field, parts in partly]
+
+    def edit(line: str) -> str:
+        fields = line.split(separator)
+        for field, hidden in indexes:
+            if field < len(fields):
+                values = fields[field].split(repetition)
+                fields[field] = repetition.join(
+                    [component.join(hide(each.split(component), hidden)) for each in values]
+                )
+        return separator.join(hide(fields, range(first, len(fields)) if 0 in whole else whole))
+
+    return edit
+
+
+def _keeping(places: set[tuple[int, int]], first: int, delimiters: str) -> _Edit:
+    if (0, 0) in places:
+        return str
+    separator, component, repetition = list(delimiters)
+    partly = [
+        (field, _picker({each - 1 for each in parts}, component))
+        for field, parts in _components(places).items()
+    ]
+    pick = _picker({*range(first), *(field for field, _ in places)}, separator)
+
+    def edit(line: str) -> str:
+        fields = pick(line).split(separator)
+        for field, pick_parts in partly:
+            if field < len(fields):
+                fields[field] = repetition.join(map(pick_parts, fields[field].split(repetition)))
+        return separator.join(fields).rstrip(separator)
+
+    kept = edit if partly else pick
+    if first == 1:
+        return kept
+    return lambda line: each + separator if (each := kept(line)).count(separator) == 1 else each
+
+
+def _picker(indexes: set[int], separator: str) -> _Edit:
+    """Return a function that empties all other parts of a text. It does not reveal how many follow."""
+    count = max(indexes) + 1
+    padding, get = (
+        separator * count,
+        itemgetter(*(each if each in indexes else -1 for each in range(count + 1))),
+    )
+
+    def pick(text: str) -> str:
+        parts = (text + padding).split(separator, count)
+        parts[-1] = ""
+        return separator.join(get(parts)).rstrip(separator)
+
+    return pick

@@ -1,0 +1,127 @@
+"""A list of the only parts of records to show. All else is left out, with its name.
+
+| Rule | Shows |
+|---|---|
+| `ward`, `patient.id` | the text, number or boolean at exactly this path. Arrays on the way do not count |
+| `vitals.*`, `*` | all below a field, or the whole value in any format |
+| `PID-8`, `PID-3.1`, `OBX` | a field, a component or a segment of HL7, also in its JSON |
+| `header:trace`, `header:x-*` | headers |
+| `key` | the whole key. A field with this name is `.key` |
+"""
+
+from collections.abc import Iterable
+from typing import Any, Final
+
+from ottla.overview.records.mask_rules import HEADER, HL7_RULE, MASK, Unmaskable, hl7_places, is_path
+from ottla.overview.records.masked_hl7 import Hl7Mask
+from ottla.schemas.hl7.errors import Hl7Error
+from ottla.schemas.hl7.json_form import from_json, to_json
+from ottla.schemas.hl7.message import Message
+
+_CONTAINERS: Final = frozenset({dict, list})
+
+
+class _Field:
+    """A field on the way to listed paths."""
+
+    def __init__(self) -> None:
+        self.below: dict[str, _Field] = {}
+        self.is_listed = False
+        self.shows_all = False
+
+    def kept(self, tree: Any) -> Any:
+        """Return a copy with only the listed paths. A search calls this for each record."""
+        if self.shows_all:
+            return tree
+        if type(tree) is dict:
+            if not self.below:
+                return MASK
+            return {
+                name: value if field.is_listed and type(value) not in _CONTAINERS else field.kept(value)
+                for name, value in tree.items()
+                if (field := self.below.get(name))
+            }
+        if type(tree) is list:
+            return list(map(self.kept, tree))
+        return tree if self.is_listed or tree is None else MASK
+
+
+class ShownFields:
+    """What each of several lists allows."""
+
+    def __init__(self, first: Iterable[str], *others: Iterable[str]) -> None:
+        """Raises ValueError."""
+        rules = list(map(_checked, first))
+        for other in others:
+            pairs = [(one, two) for two in map(_checked, other) for one in rules]
+            rules = [one for one, two in pairs if _covers(two, one)]
+            rules += [two for one, two in pairs if _covers(one, two)]
+        self.rules = tuple(dict.fromkeys(rules))
+        self.shows_key, self.shows_value = "key" in rules, "*" in rules
+        self._headers = [each for each in self.rules if each.startswith(HEADER)]
+        self._hl7 = Hl7Mask(places, keeps=True) if (places := hl7_places(rules)) else None
+        self._root = _Field()
+        for rule in self.rules:
+            if rule != "key" and is_path(path := rule.removeprefix(".").removesuffix(".*")):
+                field = self._root
+                for name in path.split("."):
+                    field = field.below.setdefault(name, _Field())
+                field.is_listed = True
+                field.shows_all |= rule.endswith("*")
+
+    def shows_header(self, name: str) -> bool:
+        return any(_covers(each, HEADER + name) for each in self._headers)
+
+    def in_trees(self, trees: list[Any]) -> list[Any]:
+        """Return the listed parts of parsed values. Raises Unmaskable, RecursionError."""
+        if not _CONTAINERS.issuperset(map(type, trees)):
+            raise Unmaskable
+        if self._hl7 is None:
+            return list(map(self._root.kept, trees))
+        return [self._in_hl7_json(each) if is_hl7(each) else self._root.kept(each) for each in trees]
+
+    def in_hl7(self, messages: list[str]) -> str:
+        """Return the listed parts of messages as one text. Raises Unmaskable."""
+        if self._hl7 is None:
+            raise Unmaskable
+        return self._hl7.apply(messages)
+
+    def _in_hl7_json(self, tree: dict[str, Any]) -> dict[str, Any]:
+        try:
+            text = self.in_hl7([from_json({"segments": tree["segments"]}).to_text()])
+            return to_json(Message.from_text(text))
+        except Hl7Error:
+            raise Unmaskable from None
+
+
+def is_hl7(tree: Any) -> bool:
+    """Return whether a parsed value is the JSON of an HL7 message."""
+    segments = tree.get("segments") if type(tree) is dict else None
+    return type(segments) is list and all(type(each) is dict and is_segment(each) for each in segments)
+
+
+def is_segment(tree: dict[str, Any]) -> bool:
+    return type(name := tree.get("segment")) is str and len(name) == 3 and name.isupper()
+
+
+def _checked(rule: str) -> str:
+    """Return a rule in its only spelling. Raises ValueError."""
+    name = rule.removeprefix(HEADER).strip()
+    if rule.startswith(HEADER) and name and "*" not in name[:-1]:
+        return HEADER + name
+    if rule in ("*", ".key") or HL7_RULE.fullmatch(rule) or is_path(rule.removesuffix(".*")):
+        return rule
+    raise ValueError(
+        f"'{rule}' is no rule. Rules look like ward, patient.id, vitals.*, PID-3.1, header:trace or key"
+    )
+
+
+def _covers(wide: str, narrow: str) -> bool:
+    """Return whether one rule shows all that another shows."""
+    if wide == narrow:
+        return True
+    if wide.startswith(HEADER) or narrow.startswith(HEADER):
+        return wide.startswith(HEADER) and wide.endswith("*") and narrow.startswith(wide[:-1])
+    if HL7_RULE.fullmatch(narrow):
+        return wide == "*" or (bool(HL7_RULE.fullmatch(wide)) and narrow.startswith((f"{wide}-", f"{wide}.")))
+    return narrow != "key" and wide.endswith("*") and f"{narrow.removeprefix('.')}.".startswith(wide[:-1])

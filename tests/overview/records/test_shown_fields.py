@@ -1,0 +1,221 @@
+"""Lists of the only fields to show."""
+
+import json
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.schemas.as_json import from_json
+from ottla.client.schemas.schema import Schema
+from ottla.overview.records.decoding import Decoder
+from ottla.overview.records.export import json_line
+from ottla.overview.records.mask_rules import MASK
+from ottla.overview.records.masking import Masks
+from ottla.overview.records.registered import Schemas
+from ottla.overview.records.search import Matcher, Search
+from ottla.schemas.hl7.json_form import to_json
+from ottla.schemas.hl7.message import Message
+from tests.overview.records.test_decoding import JSON_SCHEMA, REGISTRY, value_of
+from tests.overview.records.topics import stored
+from tests.schemas.hl7_samples import ANY_BYTES, ODD, admission
+
+RULES = "ward, patient.id, MSH-9, PID-3.1, PID-8, PV1, header:trace"
+_HOLE = "QQQ"
+"""Stands for the secret in generated records."""
+_FIELDS = [
+    {"name": "ward", "type": "string"},
+    {"name": "patient", "type": {"type": "map", "values": "string"}},
+]
+AVRO = Schema("AVRO", json.dumps({"type": "record", "name": "V", "fields": _FIELDS}))
+PROTOBUF = Schema(
+    "PROTOBUF", 'syntax = "proto3"; message V { string ward = 1; map<string, string> patient = 2; }'
+)
+
+
+def showing(*lists: str, hidden: str = "") -> Decoder:
+    masks = Masks({"t": hidden} if hidden else {}, {"t" + "*" * at: each for at, each in enumerate(lists)})
+    return Decoder(Schemas(REGISTRY), masks.of("t"), masks)
+
+
+def exported(decoder: Decoder, record: RawRecord) -> Any:
+    return json.loads(json_line("t", decoder.show(record)))
+
+
+_SPELLINGS = [_HOLE, f"ward={_HOLE}", json.dumps({"ward": _HOLE}), admission(_HOLE).decode()]
+_OTHER_NAMES = st.sampled_from(
+    [_HOLE, "Ward", "ward ", "\uff57ard", "patient.id", "*", "", "key", "segments"]
+)
+_ANY_NAMES = _OTHER_NAMES | st.sampled_from(["ward", "patient", "id"])
+_ANYTHING = st.recursive(
+    st.sampled_from(_SPELLINGS) | st.none(),
+    lambda inner: st.lists(inner, max_size=3) | st.dictionaries(_ANY_NAMES, inner, max_size=3),
+    max_leaves=6,
+)
+_OTHERS = st.dictionaries(_OTHER_NAMES, _ANYTHING, max_size=3)
+_LISTED = st.just("icu") | st.dictionaries(_ANY_NAMES, _ANYTHING, max_size=2)
+_PATIENT = st.builds(lambda id_, rest: {"id": id_, "ward": _HOLE} | rest, _LISTED, _OTHERS) | st.just(_HOLE)
+_TREES = st.builds(
+    lambda ward, patient, rest: {"ward": ward, "patient": patient, "id": _HOLE} | rest,
+    _LISTED,
+    _PATIENT | st.lists(_PATIENT | st.just(["id", _HOLE]), max_size=2),
+    _OTHERS,
+)
+_PARTS = st.lists(st.sampled_from([_HOLE, "^", "~", "&", "\\F\\", "{"]), max_size=4).map("".join)
+_HL7 = st.builds(
+    lambda parts, end: end.join(
+        [
+            "MSH|^~\\&|{0}||||||ADT^A01|{1}",
+            f"PID|{{2}}||7^{_HOLE}~8^^{_HOLE}&{_HOLE}||{{3}}|||F|{{4}}",
+            "ZPI|{5}|PV1",
+            "PV1|1|icu",
+        ]
+    ).format(*parts),
+    st.lists(_PARTS, min_size=6, max_size=6),
+    st.sampled_from(["\r", "\n", "\r\n"]),
+)
+Filled = Callable[[str], bytes]
+
+
+def _filled(text: str, encoding: str = "utf-8") -> Filled:
+    return lambda secret: text.replace(_HOLE, secret).encode(encoding)
+
+
+def _registered(schema: Schema, tree: object) -> Filled:
+    return lambda secret: value_of(schema, from_json(schema, _filled(json.dumps(tree))(secret)))
+
+
+_MAPS = st.dictionaries(_OTHER_NAMES, st.sampled_from(_SPELLINGS), max_size=3)
+_VALUES = st.one_of(
+    (_TREES | st.lists(_TREES | st.just(_HOLE), max_size=2)).map(json.dumps).map(_filled),
+    _TREES.map(lambda each: _registered(JSON_SCHEMA, each)),
+    st.builds(
+        lambda schema, rest: _registered(schema, {"ward": "icu", "patient": {"id": "7"} | rest}),
+        st.sampled_from([AVRO, PROTOBUF]),
+        _MAPS,
+    ),
+    _HL7.map(_filled),
+    _HL7.map(lambda each: _filled(json.dumps(to_json(Message.from_text(each)) | {_HOLE: _HOLE}))),
+    st.builds(
+        _filled,
+        st.sampled_from(
+            [_HOLE, f'"{_HOLE}"', f'{{"ward": "{_HOLE}"', f"\0\0{_HOLE}", f"MSH|^~\\&|\r{_HOLE}"]
+        ),
+        st.sampled_from(["utf-8", "utf-16"]),
+    ),
+)
+_SECRETS = st.text("xyzñ5", min_size=4, max_size=9).map(lambda each: f"x{each}")
+
+
+@given(_VALUES, _SECRETS, _SECRETS)
+@settings(max_examples=60, deadline=None)
+def test_a_secret_outside_the_listed_paths_is_never_shown_and_changes_no_search(
+    value: Filled, secret: str, other: str
+) -> None:
+    def observed(text: str) -> list[object]:
+        data, decoder = text.encode(), showing(RULES)
+        record = stored(value(text), data, **{text: data, "Trace": data, "trace": b"t1"})
+        seen: list[object] = [decoder.show(record)]
+        for needle in (secret, other[1:], "icu"):
+            searches = Search(needle), Search(key=needle), Search(value=needle), Search(header=needle)
+            for search in (*searches, Search(header=f"={needle}")):
+                for count in (1, 6):  # many records are decoded together
+                    matcher = Matcher(search, decoder)
+                    seen.append((len(matcher.matching([record] * count)), matcher.notices))
+        assert text not in repr(seen[0])
+        return seen
+
+    assert observed(secret) == observed(other)
+
+
+@pytest.mark.parametrize(
+    ("rules", "expected"),
+    [
+        ("ward, beds.n", {"ward": "icu", "beds": [{"n": 1}, MASK]}),
+        ("beds", {"beds": [MASK, "x"]}),
+        ("beds.*, .key", {"beds": [{"n": 1, "name": "Ana"}, "x"], "key": 5}),
+        ("key, PID-8", MASK),
+        ("Ward", {}),
+    ],
+)
+def test_the_listed_fields_are_shown(rules: str, expected: object) -> None:
+    record = stored(b'{"ward": "icu", "beds": [{"n": 1, "name": "Ana"}, "x"], "key": 5}')
+    assert exported(showing(rules), record)["value"] == expected
+
+
+def test_the_key_headers_and_a_whole_value_can_be_listed_and_found() -> None:
+    record = stored(b"text", b"bed-7", **{"x-a": b"1", "y": b"2", "x-stacktrace": b"3"})
+    line = exported(decoder := showing("*, key, header:x-*"), record)
+    assert (line["key"], line["value"]) == ("bed-7", "text")
+    assert [(each["name"], each["value"]) for each in line["headers"]] == [
+        ("x-a", "1"),
+        ("x-stacktrace", MASK),
+    ]
+    assert Matcher(Search("text", key="bed", header="x-a=1"), decoder).matching([record] * 6)
+
+
+def test_hl7_has_the_listed_fields_at_their_places_also_in_its_json() -> None:
+    expected = "MSH|^~\\&|||||||ADT^A01^ADT_A01\rPID|||77~p1|||||F\rPV1|1|I|ICU^2^7||||4^House^Greg\r"
+    assert exported(showing(RULES), stored(admission()))["value"] == expected
+    as_json = stored(json.dumps(to_json(Message.parse(admission()))).encode())
+    assert exported(showing(RULES), as_json)["value"] == to_json(Message.from_text(expected))
+
+
+@pytest.mark.parametrize("data", ODD)
+def test_the_fields_of_hl7_are_those_that_the_parser_finds(data: bytes) -> None:
+    shown = Message.from_text(exported(showing("MSH-18, PID-5.2, PID-7"), stored(data))["value"])
+    expected = [Message.parse(data).get("PID-5.2"), "19800203", ""]
+    assert [shown.get(each) for each in ("PID-5.2", "PID-7", "PID-5.1")] == expected
+
+
+@pytest.mark.parametrize("between", [b"", b"\n", b"\x1c\x0b", b"\r"])
+def test_a_message_that_swallowed_another_is_hidden(between: bytes) -> None:
+    assert exported(showing(RULES), stored(admission()[:-1] + between + admission()))["value"] == MASK
+
+
+@given(st.lists(ANY_BYTES | st.sampled_from(ODD), min_size=1, max_size=2), st.sampled_from(["a", "|", "f"]))
+@settings(max_examples=50, deadline=None)
+def test_a_search_in_many_hl7_messages_finds_the_same_as_in_each(values: list[bytes], text: str) -> None:
+    records = [stored(each) for each in values * 5]
+    for decoder in (showing("PID-1, PID-2.2, OBX"), showing("*", hidden="PID-1, MSH-3.2, OBX")):
+        together, singly = Matcher(Search(text), decoder), Matcher(Search(text), decoder)
+        assert together.matching(records) == [each for each in records if singly.matching([each])]
+        assert together.notices == singly.notices
+
+
+@pytest.mark.parametrize(
+    ("one", "other", "both"),
+    [
+        ("a, b, key", "b, c", "b"),
+        ("a.*", "a, a.b.*, ab, b", "a, a.b.*"),
+        ("*", "a, .key, key, PID-8, header:a", "a, .key, PID-8"),
+        ("key.*, PID.*", "key, PID", ""),
+        ("PID, OBX-5", "PID-3.1, OBX-5.1, OBX-51", "PID-3.1, OBX-5.1"),
+        ("header:x-*", "header:x-a, header:y, x-a", "header:x-a"),
+    ],
+)
+def test_several_lists_show_what_all_of_them_allow(one: str, other: str, both: str) -> None:
+    for mask in (showing(one, other).mask, showing(other, one).mask):
+        assert mask is not None
+        assert mask.shown is not None
+        assert ", ".join(mask.shown.rules) == both
+
+
+def test_a_dead_letter_shows_what_its_own_list_and_that_of_its_origin_allow() -> None:
+    masks = Masks({}, {"t": "a, b", "origin": "b, c"})
+    record = stored(b'{"a": 1, "b": 2, "c": 3}', **{"__streams.errors.topic": b"origin"})
+    assert exported(Decoder(Schemas(None), masks.of("t"), masks), record)["value"] == {"b": 2}
+
+
+def test_a_listed_field_can_still_be_hidden() -> None:
+    record = stored(b'{"p": {"name": "Ana", "n": 1}, "q": 2}')
+    assert exported(showing("p.*", hidden="name"), record)["value"] == {"p": {"name": MASK, "n": 1}}
+
+
+@pytest.mark.parametrize("rules", ["", "pid-5", "a.*.b", "a*", "header:", "header:*a", "PID-5.*"])
+def test_a_wrong_rule_is_refused(rules: str) -> None:
+    with pytest.raises(ValueError, match="is no rule"):
+        Masks({}, {"a": "x", "b": "y", "c": rules})
