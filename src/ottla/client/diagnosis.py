@@ -10,7 +10,7 @@ from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.permissions import check_group_permission, topic_permissions
 from ottla.client.core.admin.quorum import describe_quorum
-from ottla.client.core.cluster_view import ClusterView, NodeAddress
+from ottla.client.core.cluster_view import ClusterView
 from ottla.client.protocol_check import LISTENERS, find_problem
 from ottla.net.client_security import user_of
 from ottla.net.client_settings import ClientSettings
@@ -26,6 +26,7 @@ _ADVERTISED = (
     "Clients connect to the advertised address, whichever address they start with. Set advertised.listeners "
     "of broker {} to an address that this machine can reach."
 )
+_DOWN = "Other brokers can be reached. Is broker {} running, and is this its address?"
 _NO_METADATA = "It is probably a controller. Clients connect to brokers."
 
 
@@ -54,8 +55,8 @@ async def examine(host: str, port: int, settings: ClientSettings = _DEFAULTS) ->
         yield StepResult(False, "it does not answer metadata requests", _NO_METADATA)
         return
     yield StepResult(True, f"it belongs to cluster {view.cluster_id} with {len(view.nodes)} broker(s)")
-    for node in sorted(view.nodes.values(), key=lambda each: each.id):
-        yield await _check_broker(node, view.cluster_id, settings)
+    for result in await _check_brokers(view, settings):
+        yield result
     yield await _check_controller(host, port, settings)
 
 
@@ -120,19 +121,26 @@ async def explain(settings: ClientSettings) -> str:
     return " ".join(found)
 
 
-async def _check_broker(node: NodeAddress, cluster_id: str | None, settings: ClientSettings) -> StepResult:
-    """Check the connection to a broker's advertised address."""
-    broker, host, port, _ = node
-    last = (await _check_address(host, port, settings))[-1]
-    location = f"broker {broker} is at {host}:{port}"
-    if not last.well:
-        return StepResult(False, f"{location}, but {last.what}", _ADVERTISED.format(broker))
-    view = await _fetch_metadata(host, port, settings)
-    if view is not None and view.cluster_id != cluster_id:
-        return StepResult(
-            False, f"{location}, but this address belongs to another cluster", _ADVERTISED.format(broker)
-        )
-    return StepResult(True, location)
+async def _check_brokers(view: ClusterView, settings: ClientSettings) -> list[StepResult]:
+    """Check the connection to each broker's advertised address.
+
+    The metadata lists a dead broker until its session ends. If no address works, not even that of the broker
+    that sent the metadata, the addresses are wrong. Otherwise, a broker is more likely down.
+    """
+    nodes = sorted(view.nodes.values(), key=lambda each: each.id)
+    checks = await asyncio.gather(*(_check_address(node.host, node.port, settings) for node in nodes))
+    advice = _DOWN if any(steps[-1].well for steps in checks) else _ADVERTISED
+    results = []
+    for (broker, host, port, _), (*_, last) in zip(nodes, checks, strict=True):
+        location = f"broker {broker} is at {host}:{port}"
+        if not last.well:
+            results.append(StepResult(False, f"{location}, but {last.what}", advice.format(broker)))
+        elif (other := await _fetch_metadata(host, port, settings)) and other.cluster_id != view.cluster_id:
+            finding = f"{location}, but this address belongs to another cluster"
+            results.append(StepResult(False, finding, _ADVERTISED.format(broker)))
+        else:
+            results.append(StepResult(True, location))
+    return results
 
 
 async def _check_controller(host: str, port: int, settings: ClientSettings) -> StepResult:

@@ -10,7 +10,9 @@ import pytest
 from ottla.cli.main import run
 from ottla.testing import broker
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import both_listeners, ottla_node
+from tests.system.e2e.our_cluster import our_cluster
 
 
 def findings(capsys: pytest.CaptureFixture[str], address: str) -> tuple[int, list[dict[str, object]]]:
@@ -67,3 +69,18 @@ def test_a_server_with_another_protocol_is_reported(capsys: pytest.CaptureFixtur
         code, found = findings(capsys, f"127.0.0.1:{server.getsockname()[1]}")
     assert code == 1
     assert found[-1]["what"] == "it does not use Kafka's protocol"
+
+
+@pytest.mark.proof
+def test_a_dead_broker_is_not_taken_for_a_wrong_address(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    long_session = {"broker.session.timeout.ms": "600000"}
+    with our_cluster(tmp_path, controllers=1, brokers=2, properties=long_session) as cluster:
+        first = f"localhost:{cluster.nodes[1].port}"
+        wait_until(lambda: "2 broker(s)" in str(findings(capsys, first)))
+        cluster.nodes[2].kill()
+        _, found = findings(capsys, first)
+    assert [each["advice"] for each in found if not each["well"]] == [
+        "Other brokers can be reached. Is broker 2 running, and is this its address?"
+    ]

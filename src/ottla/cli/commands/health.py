@@ -66,17 +66,23 @@ def running_workers() -> dict[int, tuple[list[str], Path]]:
     for process in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):  # it has ended, or belongs to another user
             words = [os.fsdecode(each) for each in (process / "cmdline").read_bytes().split(b"\0")[:-1]]
-            match words:
-                case [_, "-m", "ottla", "connect-distributed" | "connect-standalone", _, *_] | [
-                    _,
-                    "-m",
-                    "ottla",
-                    "connect",
-                    "start",
-                    *_,
-                ]:
-                    workers[int(process.name)] = words[3:], (process / "cwd").readlink()
+            if arguments := worker_arguments(words):
+                workers[int(process.name)] = arguments, (process / "cwd").readlink()
     return workers
+
+
+def worker_arguments(words: list[str]) -> list[str]:
+    """Return the arguments of `ottla` in a worker's command line, and none for any other process.
+
+    A worker runs as `python -m ottla`, or as `python PATH/ottla` if it was started by the installed command.
+    """
+    names = [Path(word).name for word in words]
+    if "ottla" not in names or not names[0].lower().startswith(("python", "pypy")):
+        return []
+    match arguments := words[names.index("ottla") + 1 :]:
+        case ["connect-distributed" | "connect-standalone", _, *_] | ["connect", "start", *_]:
+            return arguments
+    return []
 
 
 def check_worker(arguments: list[str], folder: Path) -> int:
