@@ -14,7 +14,8 @@ from ottla.schemas.hl7.names import SEGMENT_NAMES
 BLANKS: Final = "\r\n \t\0\x1a"
 _HEADER: Final = re.compile(rb"(\xef\xbb\xbf)?([\r\n \t]*)(MSH[!-~][^\r\n]*)")
 _PATH: Final = re.compile(
-    r"([A-Z][A-Z0-9]{2})(?:\[([1-9]\d*)\])?-([1-9]\d*)(?:\[([1-9]\d*)\])?(?:\.([1-9]\d*))?(?:\.([1-9]\d*))?"
+    r"([A-Z][A-Z0-9]{2})(?:\[([1-9]\d*)\])?-([1-9]\d*)"
+    r"(?:(?:\[([1-9]\d*)\])?(?:\.([1-9]\d*))?(?:\.([1-9]\d*))?|(\.\*))"
 )
 _NAME: Final = re.compile("[A-Z][A-Z0-9]{2}")
 _LINE_END: Final = re.compile(f"([\r\n][{BLANKS}]*)")
@@ -29,6 +30,8 @@ class FieldPath(NamedTuple):
     repetition: int
     component: int
     subcomponent: int
+    is_whole: bool
+    """Whether it means the field with all its repetitions and components, as `OBX-5.*` does."""
 
 
 @lru_cache(maxsize=1024)
@@ -36,7 +39,8 @@ def parse_path(text: str) -> FieldPath:
     """Raises ValueError."""
     if (found := _PATH.fullmatch(text)) is None:
         raise ValueError("A field has a name such as PID-7, PID-5.1, PID-3[2].4.1 or OBX[2]-5")
-    return FieldPath(found[1], *(int(each or 1) for each in found.groups()[1:]))
+    occurrence, field, repetition, component, subcomponent = (int(each or 1) for each in found.groups()[1:6])
+    return FieldPath(found[1], occurrence, field, repetition, component, subcomponent, bool(found[7]))
 
 
 class Segment(NamedTuple):
@@ -99,11 +103,13 @@ class Message:
 
     def get(self, path: str) -> str:
         """Return the text at a `FieldPath`, or "". A number that the path omits is 1, as in HAPI."""
-        name, occurrence, number, repetition, component, subcomponent = parse_path(path)
+        name, occurrence, number, repetition, component, subcomponent, is_whole = parse_path(path)
         segments = self.all(name)
         field = segments[occurrence - 1].field(number) if occurrence <= len(segments) else ""
         if name == "MSH" and number <= 2:
             return field
+        if is_whole:
+            return self.delimiters.unescape(field, self.encoding)
         return self.value(_part(field, self.delimiters.repetition, repetition), component, subcomponent)
 
     def value(self, repetition: str, component: int = 1, subcomponent: int = 1) -> str:

@@ -65,3 +65,8 @@ def test_the_converter_writes_a_message_back_byte_for_byte(data: bytes) -> None:
 def test_a_wrong_message_is_a_data_error_of_the_converter() -> None:
     with pytest.raises(DataError, match="MSH"):
         Hl7Converter().deserialize("t", b"private")
+
+
+def test_a_star_takes_all_repetitions_and_components_of_a_field() -> None:
+    message = Message.parse(b"MSH|^~\\&\rOBX|1|SN|||>^100~a\\F\\b|ng/L\r")
+    assert [message.get(path) for path in ("OBX-5", "OBX-5.*", "OBX[2]-5.*")] == [">", ">^100~a|b", ""]
