@@ -2,6 +2,8 @@
 
 x-variables: &variables
   KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false"
+  # By default, Kafka forgets a group after a week without members. Billing would then bill everyone again.
+  KAFKA_OFFSETS_RETENTION_MINUTES: "2147483647"
   # Lets the console draw the steps of monitoring.
   KAFKA_GROUP_STREAMS_TOPOLOGY_DESCRIPTION_PLUGIN_CLASS: org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin
 

@@ -37,6 +37,8 @@ def main() -> None:
             print(asyncio.run(call("POST", f"{ports.url('panel')}/faults/{options.command}")))
     except (StartFailed, OSError) as error:
         sys.exit(str(error))
+    except KeyboardInterrupt:
+        sys.exit(130)
 
 
 def _parser() -> argparse.ArgumentParser:

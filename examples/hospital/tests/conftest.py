@@ -3,13 +3,19 @@
 import asyncio
 import os
 from collections.abc import Iterator
+from tempfile import TemporaryDirectory
 
 import pytest
 
 from ottla.testing import Kafka, broker
 
 os.environ["SCHEMA_REGISTRY_URL"] = "mock://hospital"
-os.environ["DATABASE_URL"] = "sqlite://"
+_FOLDER = TemporaryDirectory()
+os.environ["DATABASE_URL"] = f"sqlite:///{_FOLDER.name}/admissions.db"
+
+
+def pytest_unconfigure() -> None:
+    _FOLDER.cleanup()
 
 
 @pytest.fixture

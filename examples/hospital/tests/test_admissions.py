@@ -1,6 +1,9 @@
+import asyncio
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from datetime import date
+from typing import Any
 
 import pytest
 from fastapi import HTTPException
@@ -12,6 +15,7 @@ from hospital.services.admissions import (
     BEDS,
     Arrival,
     admit,
+    app,
     database,
     discharge,
     erase,
@@ -30,6 +34,7 @@ def empty_database() -> Iterator[None]:
     events.admissions.register_blocking()
     events.prescriptions.register_blocking()
     yield
+    tables.drop_all(database)
     database.dispose()
 
 
@@ -79,3 +84,39 @@ def test_nothing_is_prescribed_for_an_unknown_admission() -> None:
 def test_odd_input_never_reaches_the_outbox(field: str, text: str) -> None:
     with pytest.raises(ValidationError):
         TypeAdapter(Arrival).validate_python({**vars(ANA), field: text})
+
+
+def test_patients_who_arrive_at_the_same_time_all_get_a_bed() -> None:
+    with ThreadPoolExecutor(len(BEDS)) as threads:
+        assert sorted(threads.map(lambda id_: admit(id_, replace(ANA, patient=id_)), BEDS)) == BEDS
+
+
+def test_nothing_new_is_prescribed_after_the_discharge() -> None:
+    admit("A-1", ANA)
+    prescribe("A-1", "insulin")
+    discharge("A-1")
+    prescribe("A-1", "insulin")  # a repeat
+    with pytest.raises(HTTPException, match="409"):
+        prescribe("A-1", "heparin")
+
+
+@pytest.mark.parametrize("name", [rb'"\ud800"', b"NaN", b"1e999"])
+def test_input_that_json_cannot_repeat_is_refused_too(name: bytes) -> None:
+    headers = [(b"host", b"localhost"), (b"content-type", b"application/json")]
+    request = {
+        "type": "http",
+        "method": "PUT",
+        "path": "/admissions/1",
+        "query_string": b"",
+        "headers": headers,
+    }
+    sent: list[Any] = []
+
+    async def receive() -> dict[str, Any]:
+        return {"type": "http.request", "body": b'{"patient": "1", "born": "2000-01-01", "name": %b}' % name}
+
+    async def send(message: Any) -> None:
+        sent.append(message)
+
+    asyncio.run(app(request, receive, send))
+    assert sent[0]["status"] == 422

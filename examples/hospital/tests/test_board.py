@@ -15,9 +15,11 @@ ADMITTED = Admitted("A-1", "P-1", "A1")
 ANA = Patient("Ana", date(1980, 2, 3))
 
 
-def beds_after(*values: object) -> list[dict[str, Any]]:
-    fields = {"key": "P-1", "timestamp": 0, "topic": "any", "partition": 0, "offset": 0}
-    records: list[Any] = [SimpleNamespace(value=each, **fields) for each in values]
+def beds_after(*values: object, step_ms: int = 0) -> list[dict[str, Any]]:
+    fields = {"key": "P-1", "topic": "any", "partition": 0, "offset": 0}
+    records: list[Any] = [
+        SimpleNamespace(value=each, timestamp=at * step_ms, **fields) for at, each in enumerate(values)
+    ]
     with closing(View(":memory:")) as view:
         view.apply(records)
         return view.beds()
@@ -45,6 +47,11 @@ def test_a_tombstone_erases_the_name() -> None:
 def test_a_corrected_result_is_shown_too() -> None:
     results = [LabResult("A-1", "Sodium", value, is_abnormal=False) for value in ("140", "110")]
     assert len(beds_after(ADMITTED, *results)[0]["timeline"]) == 3
+
+
+def test_a_result_that_is_corrected_back_is_the_latest() -> None:
+    results = [LabResult("A-1", "Sodium", value, is_abnormal=False) for value in ("140", "110", "140")]
+    assert beds_after(ADMITTED, *results, step_ms=1)[0]["timeline"][-1]["text"] == "Sodium: 140"
 
 
 def test_the_board_skips_a_broken_record(cluster: Kafka) -> None:

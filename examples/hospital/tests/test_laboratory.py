@@ -28,3 +28,7 @@ def test_a_result_needs_no_unit_and_no_flag() -> None:
 def test_a_message_with_two_tests_is_not_cut_to_one() -> None:
     with pytest.raises(ValueError, match="second_test"):
         hl7_results.value.deserialize(b'{"order":"A-1","test":"pH","value":"7.4","second_test":"2823-3"}')
+
+
+def test_a_withdrawn_result_says_so() -> None:
+    assert result_of(Observation("A-1", "pH", "7.4", status="W")).value == "7.4 is withdrawn"

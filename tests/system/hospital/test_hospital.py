@@ -54,12 +54,21 @@ def test_old_data_are_refused_for_another_kind_of_cluster(tmp_path: Path) -> Non
     assert "has data of a start with --secure" in refused.value.output
 
 
+def test_a_mistyped_cluster_is_named_and_leaves_no_data(tmp_path: Path) -> None:
+    hospital = Hospital(tmp_path)
+    with pytest.raises(subprocess.CalledProcessError) as refused:
+        hospital.run("--bootstrap-server=kafka")
+    assert refused.value.output.startswith("bootstrap_servers has 'kafka', which is not an address")
+    assert not hospital.directory.exists()
+
+
 @pytest.mark.proof
 @pytest.mark.parametrize("options", [(), ("--secure",)])
 def test_the_check_is_green_after_each_button_and_after_a_restart(
     tmp_path: Path, options: tuple[str, ...]
 ) -> None:
-    with running_hospital(tmp_path, *options) as hospital:
+    (folder := tmp_path / "José, 100%?").mkdir()
+    with running_hospital(folder, *options) as hospital:
         for name in hospital.state()["faults"]:
             hospital.run(name)
             hospital.wait_until_whole()

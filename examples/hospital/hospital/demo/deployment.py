@@ -1,6 +1,7 @@
 """Which programs make up the hospital, and the order in which they start and stop."""
 
 import asyncio
+import json
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import partial
@@ -139,7 +140,7 @@ class Deployment:
             "--override=config.providers.env.param.allowlist.pattern=(ADMISSIONS|MQTT|ANALYSER|RESULTS)_.*",
         ]
         for_connectors = {
-            "ADMISSIONS_DATABASE": f"jdbc:sqlite:{self.directory}/admissions/admissions.db",
+            "ADMISSIONS_DATABASE": "jdbc:sqlite:../admissions/admissions.db",
             "MQTT_ADDRESS": self.ports.address("mqtt"),
             **{f"{name}_HOST": "localhost" for name in ("ANALYSER", "RESULTS")},
             **{f"{name}_PORT": str(self.ports[name.lower()]) for name in ("ANALYSER", "RESULTS")},
@@ -151,7 +152,7 @@ class Deployment:
                 [
                     *ottla("connect", "start", user="connect"),
                     *worker,
-                    f"--override=allowed.paths={self.directory}/admissions",
+                    "--override=allowed.paths=../admissions",
                 ],
                 for_connectors,
             ),
@@ -176,5 +177,6 @@ class Deployment:
     def _write(self, name: str, properties: Mapping[str, str]) -> str:
         path = self.directory / f"{name}.properties"
         path.touch(mode=0o600)  # it can have a password
-        path.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
+        # Kafka reads these files as Latin-1, with the escapes that JSON has too.
+        path.write_text("".join(f"{key}={json.dumps(value)[1:-1]}\n" for key, value in properties.items()))
         return str(path)

@@ -2,7 +2,6 @@
 
 import asyncio
 import random
-import shutil
 import signal
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -109,7 +108,8 @@ async def replay_board(hospital: Deployment) -> None:
     The board reads all topics again from their start, and shows the same ward.
     """
     await hospital.processes.stop("board")
-    shutil.rmtree(hospital.directory / "board")
+    for file in (hospital.directory / "board").glob("board.db*"):
+        file.unlink()
     hospital.processes.start("board")
 
 

@@ -13,6 +13,8 @@ _SHARED: Final = {
     "auto.create.topics.enable": "false",
     "default.replication.factor": "3",
     "min.insync.replicas": "2",
+    # By default, Kafka forgets a group after a week without members. Billing would then bill everyone again.
+    "offsets.retention.minutes": str(2**31 - 1),
     # A ward needs fewer partitions and shorter waits than Kafka's defaults.
     "offsets.topic.num.partitions": "3",
     "transaction.state.log.num.partitions": "3",

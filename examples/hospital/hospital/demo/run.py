@@ -14,6 +14,8 @@ from hospital.calls import call
 from hospital.demo.check import Check
 from hospital.demo.deployment import Deployment, StartFailed
 from hospital.demo.panel import panel
+from hospital.topics import create_topics
+from ottla.client import Admin, KafkaError
 
 
 async def run(hospital: Deployment) -> None:
@@ -23,10 +25,21 @@ async def run(hospital: Deployment) -> None:
         raise StartFailed(
             f"Port {taken[0]} is taken. Does the hospital run already? --port chooses other ports."
         )
+    if not hospital.nodes:
+        await _check_other_cluster(hospital)
     hospital.processes.log("demo").parent.mkdir(parents=True, exist_ok=True)
     with _own_directory(hospital):
         logging.basicConfig(filename=hospital.processes.log("demo"))
         await _run_until_signal(hospital)
+
+
+async def _check_other_cluster(hospital: Deployment) -> None:
+    """Fail before the directory is bound to a mistyped address."""
+    try:
+        async with Admin(properties=hospital.client("admin")) as admin:
+            await create_topics(admin)
+    except (KafkaError, ValueError) as error:
+        raise StartFailed(str(error)) from None
 
 
 @contextmanager

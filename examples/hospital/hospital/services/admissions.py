@@ -7,15 +7,17 @@ apart, and patients can be admitted while Kafka is down.
 
 import os
 import time
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass
 from datetime import date
 from typing import Annotated, Any, Final, TypeVar
 
 import sqlalchemy as sql
-from fastapi import FastAPI, HTTPException
+from fastapi import FastAPI, HTTPException, Request
+from fastapi.exceptions import RequestValidationError
 from fastapi.middleware.trustedhost import TrustedHostMiddleware
+from fastapi.responses import JSONResponse
 from pydantic import StringConstraints
 
 from hospital import events
@@ -67,6 +69,15 @@ def configure(connection: Any, _: object) -> None:
         connection.executescript("PRAGMA journal_mode = WAL; PRAGMA secure_delete = ON")
 
 
+@contextmanager
+def transaction() -> Iterator[sql.Connection]:
+    """Let one request write at a time, so that what it has read is still true when it commits."""
+    with database.begin() as connection:
+        is_sqlite = database.name == "sqlite"
+        connection.exec_driver_sql("BEGIN IMMEDIATE" if is_sqlite else "LOCK stays IN EXCLUSIVE MODE")
+        yield connection
+
+
 @dataclass
 class Arrival:
     patient: Id
@@ -87,10 +98,17 @@ app = FastAPI(title="Admissions", lifespan=lifespan)
 app.add_middleware(TrustedHostMiddleware, allowed_hosts=HOST_NAMES)
 
 
+@app.exception_handler(RequestValidationError)
+def refuse(_: Request, error: RequestValidationError) -> JSONResponse:
+    """FastAPI's own response repeats the input, and fails if JSON can't hold it, such as NaN."""
+    problems = [{key: each[key] for key in ("type", "loc", "msg")} for each in error.errors()]
+    return JSONResponse({"detail": problems}, 422)
+
+
 @app.put("/admissions/{admission}")
 def admit(admission: Id, arrival: Arrival) -> str:
     """Give a patient a bed, and return it. The caller chooses the id, so a repeat changes nothing."""
-    with database.begin() as connection:
+    with transaction() as connection:
         if known := find_stay(connection, admission):
             if known.patient != arrival.patient:
                 raise HTTPException(409, "This id belongs to the admission of another patient.")
@@ -107,10 +125,7 @@ def admit(admission: Id, arrival: Arrival) -> str:
             "taken_bed": bed,
             "admitted_s": time.time(),
         }
-        try:
-            connection.execute(stays.insert().values(stay))
-        except sql.exc.IntegrityError:
-            raise HTTPException(409, "Another request was faster. Try again.") from None
+        connection.execute(stays.insert().values(stay))
         connection.execute(patients.delete().where(patients.c.id == arrival.patient))
         connection.execute(patients.insert().values(id=arrival.patient, name=arrival.name, born=arrival.born))
         publish(connection, events.patients, arrival.patient, Patient(arrival.name, arrival.born))
@@ -120,7 +135,7 @@ def admit(admission: Id, arrival: Arrival) -> str:
 
 @app.put("/admissions/{admission}/discharge")
 def discharge(admission: Id) -> None:
-    with database.begin() as connection:
+    with transaction() as connection:
         require_stay(connection, admission)
         freeing = stays.update().where(stays.c.id == admission, IS_CURRENT).values(taken_bed=None)
         if bed := connection.scalar(freeing.returning(stays.c.bed)):
@@ -131,8 +146,11 @@ def discharge(admission: Id) -> None:
 def prescribe(admission: Id, drug: Id) -> None:
     """Prescribe a drug. A repeat finds the row of the first request, and changes nothing."""
     event = Prescribed(f"{admission}/{drug}", admission, drug)
-    with suppress(sql.exc.IntegrityError), database.begin() as connection:
-        require_stay(connection, admission)
+    with transaction() as connection:
+        if connection.scalar(prescriptions.select().where(prescriptions.c.id == event.prescription)):
+            return
+        if not require_stay(connection, admission).taken_bed:
+            raise HTTPException(409, "This patient was discharged.")
         connection.execute(prescriptions.insert().values(id=event.prescription))
         publish(connection, events.prescriptions, admission, event)
 
@@ -147,7 +165,7 @@ def list_admissions(current: bool = False) -> list[dict[str, Any]]:
 @app.delete("/patients/{patient}")
 def erase(patient: Id) -> None:
     """Delete a patient's name here, and tell all services to do the same."""
-    with database.begin() as connection:
+    with transaction() as connection:
         connection.execute(patients.delete().where(patients.c.id == patient))
         connection.execute(
             outbox.delete().where(outbox.c.topic == events.patients.name, outbox.c.key == patient)
@@ -162,9 +180,10 @@ def find_stay(connection: sql.Connection, admission: str) -> sql.Row[Any] | None
     return connection.execute(stays.select().where(stays.c.id == admission)).first()
 
 
-def require_stay(connection: sql.Connection, admission: str) -> None:
-    if not find_stay(connection, admission):
+def require_stay(connection: sql.Connection, admission: str) -> sql.Row[Any]:
+    if not (stay := find_stay(connection, admission)):
         raise HTTPException(404, "There is no such admission.")
+    return stay
 
 
 def publish(connection: sql.Connection, topic: Topic[str, Event], key: str, event: Event) -> None:

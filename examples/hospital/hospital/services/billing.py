@@ -1,6 +1,7 @@
 """Billing: exactly one bill for each admission, whatever crashes.
 
 The bill and the position in `admissions` are written in one transaction, so neither exists without the other.
+The brokers must keep that position for as long as billing may be down: see `offsets.retention.minutes`.
 """
 
 import asyncio

@@ -23,6 +23,7 @@ class Observation:
     value: str
     unit: str | None = None
     flag: str | None = None
+    status: str | None = None
     second_test: None = None
     """Our analyser sends one test in each message. With more, it is a dead letter, and not half a result."""
 
@@ -56,6 +57,8 @@ def order_for(admitted: Admitted) -> dict[str, Any]:
 
 def result_of(seen: Observation) -> LabResult:
     value = f"{seen.value} {seen.unit}" if seen.unit else seen.value
+    if seen.status in ("D", "W"):  # deleted, or wrong: it may be that of another patient
+        value = f"{value} is withdrawn"
     return LabResult(seen.order, seen.test, value, is_abnormal=seen.flag not in ("N", None))
 
 

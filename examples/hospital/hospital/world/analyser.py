@@ -1,6 +1,7 @@
 """A blood analyser. Like a real one, it knows HL7 over MLLP and nothing of Kafka."""
 
 import asyncio
+import sqlite3
 from contextlib import closing, suppress
 from random import Random
 from typing import Final
@@ -9,26 +10,35 @@ _START, _END = b"\x0b", b"\x1c\r"
 _HEADER: Final = "MSH|^~\\&|ANALYSER|HOSPITAL|||20260101000000||{type}|{id}|P|2.5.1\r"
 
 
-async def run_analyser(listen: tuple[str, int], results: tuple[str, int]) -> None:
-    """Take orders at one address, and send their results to the other."""
-    samples = asyncio.Queue[tuple[str, str]]()
+async def run_analyser(listen: tuple[str, int], results: tuple[str, int], file: str = "samples.db") -> None:
+    """Take orders at one address, and send their results to the other.
+
+    Connect never repeats an order that was acknowledged, so the orders wait in a file.
+    """
+    samples = sqlite3.connect(file, isolation_level=None)
+    samples.execute("CREATE TABLE IF NOT EXISTS samples (patient, id PRIMARY KEY)")
 
     async def take_orders(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer), suppress(OSError, asyncio.IncompleteReadError):
             while message := (await reader.readuntil(_END)).strip(_START + _END).decode():
                 fields = {line[:3]: line.split("|") for line in message.split("\r")}
-                samples.put_nowait((fields["PID"][3], fields["OBR"][2]))
+                samples.execute("REPLACE INTO samples VALUES (?, ?)", (fields["PID"][3], fields["OBR"][2]))
                 writer.write(_frame("ACK", fields["MSH"][9], f"MSA|AA|{fields['MSH'][9]}\r"))
 
-    async with await asyncio.start_server(take_orders, *listen):
-        while True:
-            patient, order = await samples.get()
-            await asyncio.sleep(0.5)
-            glucose = Random(order).randint(70, 160)
-            flag = "H" if glucose > 140 else "N"
-            result = f"PID|1||{patient}\rOBR|1|{order}\rOBX|1|NM|2345-7^Glucose^LN||{glucose}|mg/dL||{flag}\r"
-            while not await _is_accepted(results, _frame("ORU^R01", order, result)):
-                await asyncio.sleep(1)
+    with closing(samples):
+        async with await asyncio.start_server(take_orders, *listen):
+            while True:
+                await asyncio.sleep(0.5)
+                for patient, order in samples.execute("SELECT * FROM samples LIMIT 1").fetchall():
+                    if await _is_accepted(results, _result(patient, order)):
+                        samples.execute("DELETE FROM samples WHERE id = ?", [order])
+
+
+def _result(patient: str, order: str) -> bytes:
+    glucose = Random(order).randint(70, 160)
+    flag = "H" if glucose > 140 else "N"
+    segments = f"PID|1||{patient}\rOBR|1|{order}\rOBX|1|NM|2345-7^Glucose^LN||{glucose}|mg/dL||{flag}\r"
+    return _frame("ORU^R01", order, segments)
 
 
 async def _is_accepted(address: tuple[str, int], frame: bytes) -> bool:
@@ -36,7 +46,8 @@ async def _is_accepted(address: tuple[str, int], frame: bytes) -> bool:
         reader, writer = await asyncio.open_connection(*address)
         with closing(writer):
             writer.write(frame)
-            return b"MSA|AA" in await asyncio.wait_for(reader.readuntil(_END), 30)
+            async with asyncio.timeout(30):
+                return b"MSA|AA" in await reader.readuntil(_END)
     return False
 
 

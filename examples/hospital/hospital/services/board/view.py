@@ -90,8 +90,9 @@ class View:
             case Pulse(admission, per_minute):
                 self._run("INSERT INTO pulses VALUES (?, ?, ?)", admission, at_ms, per_minute)
         if entry := _timeline_entry(event, at_ms):
-            # Laboratory and pharmacy work at least once. A repeated event has the same id, and is ignored.
-            self._run("INSERT OR IGNORE INTO timeline VALUES (?, ?, ?, ?, ?)", *entry[:2], at_ms, *entry[2:])
+            # Laboratory and pharmacy work at least once. A repeated event has the same id, and replaces
+            # the first. So a result that is corrected back to an earlier value is the latest again.
+            self._run("REPLACE INTO timeline VALUES (?, ?, ?, ?, ?)", *entry[:2], at_ms, *entry[2:])
 
     def _run(self, statement: str, *values: object) -> list[dict[str, Any]]:
         return [dict(row) for row in self._database.execute(statement, values)]
