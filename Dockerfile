@@ -8,7 +8,7 @@ COPY requirements/run.lock /opt/kafka/requirements/
 RUN update-ca-certificates \
  && PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r /opt/kafka/requirements/run.lock
 
-# The compiler stays in this stage. The image gets only the compiled module.
+# The compiler stays in this stage. The image gets only the compiled modules.
 FROM base AS compiler
 COPY requirements/compile.lock /opt/kafka/requirements/
 RUN { command -v gcc || { apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev; }; } \

@@ -10,7 +10,7 @@ NODE_MODULES := tests/system/clients/node/node_modules
 GO_CLIENTS := tests/system/clients/go
 FRAMEWORKS := build/frameworks
 JAVA_PEERS := $(patsubst tools/%/pom.xml,build/%/complete,$(wildcard tools/peers/*/pom.xml))
-COMPILED := build/compiled/complete
+COMPILED := build/compiled/$(shell PYTHONPATH=src $(PYTHON) -c "import ottla; print(ottla.compiled.build_name())").tried
 PYTEST := -m pytest --dist worksteal -q
 export PYTHONPATH := src
 # If the environment disables Python's bytecode cache, half of each start would be spent on compilation.
@@ -35,9 +35,9 @@ integration: $(VENV)/test $(COMPILED) $(VENV)/kerberos peers
 	$(RUN) $(PYTEST) -n 4 --integration $(ARGS)
 
 # Branch coverage of the quick tests by folder. After `make integration`, ARGS=--integration measures those tests.
-coverage: $(VENV)/test $(COMPILED)
+coverage: $(VENV)/test
 	rm -rf build/coverage
-	$(RUN) -m coverage run $(PYTEST) -n 3 --timeout-factor 5 $(ARGS)
+	OTTLA_INTERPRETED=1 $(RUN) -m coverage run $(PYTEST) -n 3 --timeout-factor 5 $(ARGS)
 	@$(RUN) -m tools.coverage_by_folder
 
 check: lint types
@@ -113,13 +113,13 @@ $(VENV)/hospital: requirements/hospital.lock
 $(VENV)/test: requirements/test.lock
 	@$(call install,test)
 
-# The module that checks every produced record. If it can't be compiled, it runs interpreted.
-$(COMPILED): src/ottla/protocol/records/record_scan.py requirements/compile.lock
+# The modules that touch every record. If they can't be compiled, they run interpreted.
+$(COMPILED):
 	@if command -v $(CC) >/dev/null 2>&1; then \
-	  { [ -x $(VENV)/bin/mypyc ] || { $(call install,compile); }; } && echo "Compiling the check of records …" \
-	    && $(RUN) -m tools.compile $(@D) || echo "Records are checked more slowly. To try again, remove $@"; \
+	  { [ -x $(VENV)/bin/mypyc ] || { $(call install,compile); }; } && echo "Compiling the path of records, once …" \
+	    && $(RUN) -m tools.compile $(@D) || echo "Records are processed more slowly. To try again, remove $@"; \
 	  mkdir -p $(@D) && touch $@; \
-	else echo "A C compiler is missing: records are checked more slowly"; fi
+	else echo "A C compiler is missing: records are processed more slowly"; fi
 
 # This package is compiled during its installation. Without the files of the system's library, tests are skipped.
 $(VENV)/kerberos: requirements/kerberos.lock | $(VENV)/test

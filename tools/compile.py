@@ -1,4 +1,4 @@
-"""Compiles `record_scan.py` with mypyc: `python -m tools.compile FOLDER`.
+"""Compiles the modules of `ottla.compiled` with mypyc: `python -m tools.compile FOLDER`.
 
 Needs a C compiler, Python's header files and the packages of requirements/compile.lock.
 """
@@ -7,35 +7,42 @@ import os
 import shutil
 import subprocess
 import sys
-from importlib.machinery import EXTENSION_SUFFIXES
+from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from ottla.protocol.records.compiled import SOURCE, compiled_name
+from ottla.compiled import MODULES, ROOT, build_name, source_of
 
-_C_FLAGS = "-g0 -fno-semantic-interposition --param=max-inline-insns-auto=300 --param=inline-unit-growth=300"
-"""The compiler must be allowed to inline the functions of the module into its loop."""
+_C_FLAGS = (
+    "-O2 -g0 -fno-semantic-interposition --param=max-inline-insns-auto=300 --param=inline-unit-growth=300"
+)
+"""The compiler must be allowed to inline small functions into loops."""
+_MYPY_FLAGS = ["--config-file=", "--follow-imports=silent", "--no-site-packages", "--ignore-missing-imports"]
+"""The result must not depend on the packages that are installed."""
 
 
 def compile_into(folder: Path) -> None:
-    """Put the compiled module into `folder`, unless it is there. Raises CalledProcessError."""
-    name = compiled_name()
-    target = folder / f"{name}{EXTENSION_SUFFIXES[0]}"
+    """Put the compiled modules into `folder`, unless they are there. Raises CalledProcessError."""
+    target = folder / build_name()
     if target.exists():
         return
     folder.mkdir(parents=True, exist_ok=True)
     with TemporaryDirectory(dir=folder) as scratch:
-        shutil.copy(SOURCE, f"{scratch}/{name}.py")
+        shutil.copytree(f"{ROOT}/ottla", f"{scratch}/ottla", ignore=shutil.ignore_patterns("__pycache__"))
+        arguments = [*_MYPY_FLAGS, *(source_of(module, ".") for module in MODULES)]
+        extensions = f"mypyc.build.mypycify({arguments}, group_name={target.name!r})"
+        script = f"import mypyc.build, setuptools; setuptools.setup(packages=[], ext_modules={extensions})"
         subprocess.run(
-            [sys.executable, "-m", "mypyc", "--config-file=", f"{name}.py"],
+            [sys.executable, "-c", script, "build_ext", "--build-lib=result"],
             cwd=scratch,
-            env=os.environ | {"MYPYPATH": str(Path(SOURCE).parents[3]), "CFLAGS": _C_FLAGS},
+            env=os.environ | {"CFLAGS": _C_FLAGS},
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
             check=True,
         )
-        Path(scratch, target.name).replace(target)  # atomic, so that no node loads half a file
+        with suppress(OSError):  # another process was faster
+            Path(scratch, "result").rename(target)  # atomic, so that no program loads half of the modules
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Adds the compiled module to a wheel. Without a compiler, the wheel is pure Python."""
+"""Adds the compiled modules to a wheel. Without a compiler, the wheel is pure Python."""
 
 import os
 import subprocess
@@ -21,7 +21,7 @@ class CompileHook(BuildHookInterface):
         environment = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, paths))}
         command = [sys.executable, "-m", "tools.compile", str(folder)]
         if subprocess.run(command, cwd=self.root, env=environment, check=False).returncode:
-            self.app.display_warning("Nothing was compiled: records are checked more slowly")
+            self.app.display_warning("Nothing was compiled: records are processed more slowly")
         elif version != "editable":
             build_data["force_include"][str(folder)] = "ottla/_compiled"
             build_data["pure_python"] = False

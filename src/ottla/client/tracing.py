@@ -10,7 +10,7 @@ from inspect import iscoroutinefunction
 from typing import Any, TypeVar, cast
 
 from ottla.client.core.consumer.record import ConsumerRecord
-from ottla.client.producing.buffer import check_headers
+from ottla.client.core.producer.appender import check_headers
 from ottla.protocol.records.records import Header
 
 try:

@@ -3,7 +3,7 @@
 from typing import Any
 
 from ottla.client.serde import Serde
-from ottla.protocol.records.records import read_varint
+from ottla.protocol.records.varints import read_varint
 from ottla.protocol.wire.primitives import put_varint
 
 _OLD, _NEW, _BOTH = 0, 1, 2

@@ -1,20 +1,18 @@
 """The scan of records, in its compiled and its interpreted form."""
 
-import os
-import shutil
-from pathlib import Path
 from typing import Any
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from ottla.protocol.records import compiled, record_scan
+from ottla.protocol.records import record_scan, record_spans
 from ottla.protocol.records.batch import read_header
-from ottla.protocol.records.batch_builder import assemble, build_batch, put_record
+from ottla.protocol.records.batch_builder import assemble, build_batch
 from ottla.protocol.records.invalid_record import InvalidRecord
+from ottla.protocol.records.record_encoding import put_record
 from ottla.protocol.records.records import Record, spans
-from tests.support.paths import ROOT
+from tests.support.interpreted import interpreted, needs_compiled
 
 _LONGS = st.integers(-(2**63), 2**63 - 1) | st.sampled_from([-(2**63), 2**63 - 1, -1, 0, 2**62])
 # The large sizes move the ends of the scan's windows into later fields.
@@ -27,10 +25,7 @@ _DAMAGE = st.tuples(
     st.integers(-40, 40), st.integers(0, 3), st.binary(max_size=2) | st.integers(1, 11).map(b"\xff".__mul__)
 )
 
-needs_compiled = pytest.mark.skipif(
-    compiled.load_compiled() is None and not os.environ.get("OTTLA_REQUIRE_ALL"),
-    reason="`make test` compiles the module if there is a C compiler",
-)
+_INTERPRETED = interpreted(record_scan.__name__)
 
 
 def encoded(content: list[Any]) -> bytearray:
@@ -66,7 +61,7 @@ def scanned(
 def test_both_forms_find_the_timestamps_and_null_keys_of_valid_records(content: list[Any]) -> None:
     deltas = [record[0] for record in content]
     expected = min(deltas), max(deltas), any(record[1] is None for record in content)
-    for form in (record_scan.RecordScan, compiled.RecordScan):
+    for form in (_INTERPRETED.RecordScan, record_scan.RecordScan):
         assert scanned(form, encoded(content), len(content)) == expected
 
 
@@ -78,9 +73,9 @@ def test_both_forms_find_the_timestamps_and_null_keys_of_valid_records(content: 
 def test_both_forms_have_the_same_result_for_damaged_records(
     content: list[Any], damages: list[Any], count_error: int, size_max: int
 ) -> None:
-    assert compiled.RecordScan is not record_scan.RecordScan
+    assert record_scan.RecordScan is not _INTERPRETED.RecordScan
     arguments = damaged(content, damages), len(content) + count_error, size_max
-    assert scanned(compiled.RecordScan, *arguments) == scanned(record_scan.RecordScan, *arguments)
+    assert scanned(record_scan.RecordScan, *arguments) == scanned(_INTERPRETED.RecordScan, *arguments)
 
 
 @settings(max_examples=100, deadline=None)
@@ -91,11 +86,13 @@ def test_both_forms_agree_on_plain_batches_with_any_timestamps(times: list[int],
     header = header._replace(base_timestamp=base, max_timestamp=largest)
     batch = assemble(header, encoded([(delta, None, None, [])]))
     is_valid = base + delta == largest and max(earliest, 0) <= largest <= latest and not needs_keys
-    for scan in (record_scan.scan_plain_batch, compiled.scan_plain_batch):
+    for scan in (_INTERPRETED.scan_plain_batch, record_scan.scan_plain_batch):
         assert scan(batch, read_header(batch), earliest, latest, needs_keys) == is_valid
 
 
-@pytest.mark.parametrize("form", [record_scan.RecordScan, compiled.RecordScan], ids=["interpreted", "in use"])
+@pytest.mark.parametrize(
+    "form", [_INTERPRETED.RecordScan, record_scan.RecordScan], ids=["interpreted", "in use"]
+)
 def test_the_decoder_can_read_whatever_the_scan_accepts(form: Any) -> None:
     valid = encoded([(0, b"k", b"v", [("h", None), ("", b"x")]), (300, None, None, [])])
     for at in range(len(valid)):
@@ -106,13 +103,19 @@ def test_the_decoder_can_read_whatever_the_scan_accepts(form: Any) -> None:
                 assert [span.offset_delta for span in spans(data, 2)] == [0, 1]
 
 
+def found_spans(form: Any, data: bytes, count: int) -> list[tuple[object, ...]] | type[Exception]:
+    try:
+        found = form.read_spans(data, 0, count)
+    except (InvalidRecord, IndexError) as error:
+        return type(error)
+    return [(each.timestamp_delta, each.key_in(data), each.value_in(data), each.end) for each in found]
+
+
 @needs_compiled
-def test_a_module_that_was_compiled_from_another_source_is_not_used(tmp_path: Path) -> None:
-    source = Path(shutil.copy(compiled.SOURCE, tmp_path))
-    assert compiled.load_compiled(str(source)) is not None
-    source.write_text(source.read_text().replace("5_000", "5_001"))
-    assert compiled.load_compiled(str(source)) is None
-
-
-def test_no_compiled_file_lies_among_the_sources() -> None:
-    assert not list((ROOT / "src").rglob("*.so"))
+@settings(max_examples=200, deadline=None)
+@given(_RECORDS, st.lists(_DAMAGE, max_size=2))
+def test_both_forms_find_the_same_parts_of_damaged_records(content: list[Any], damages: list[Any]) -> None:
+    arguments = damaged(content, damages), len(content)
+    assert found_spans(record_spans, *arguments) == found_spans(
+        interpreted(record_spans.__name__), *arguments
+    )

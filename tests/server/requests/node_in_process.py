@@ -11,8 +11,8 @@ from types import FrameType
 from typing import Any
 
 import ottla
+from ottla import compiled
 from ottla.net.system_entropy import SystemEntropy
-from ottla.protocol.records import compiled
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.records import Record
 from ottla.protocol.wire.catalogue import response_class
@@ -193,6 +193,6 @@ def called_files() -> Iterator[set[str]]:
         yield files
     finally:
         sys.setprofile(None)
-        names.discard(compiled.SOURCE)
+        names -= set(map(compiled.source_of, compiled.MODULES))
         ours = (Path(name) for name in names if name.startswith(str(_SOURCE)))
         files.update(str(path.relative_to(_SOURCE)) for path in ours if _GENERATED not in path.parents)

@@ -9,8 +9,9 @@ import pytest
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records.batch import BatchHeader, read_header
-from ottla.protocol.records.batch_builder import assemble, build_batch, put_record
+from ottla.protocol.records.batch_builder import assemble, build_batch
 from ottla.protocol.records.compression import Codec, compress
+from ottla.protocol.records.record_encoding import put_record
 from ottla.protocol.records.records import Record
 from ottla.protocol.wire.messages.list_offsets_request import (
     ListOffsetsPartition,

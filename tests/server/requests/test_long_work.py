@@ -30,6 +30,7 @@ from tests.server.requests.test_checked_records import (
     produce_frame,
     produced,
 )
+from tests.support.interpreted import interpreted
 from tests.support.waiting import wait_until_async
 
 WAIT_MAX_S = 0.5
@@ -86,7 +87,7 @@ async def first_acquired_offset(client: Client, topic_id: bytes) -> int:
 def test_millions_of_headers_are_checked_found_and_compacted_without_holding_the_event_loop(
     headers: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(incoming, "RecordScan", record_scan.RecordScan)  # as without a compiler
+    monkeypatch.setattr(incoming, "RecordScan", interpreted(record_scan.__name__).RecordScan)  # the slow form
     batch = with_headers(headers)
 
     async def live() -> None:

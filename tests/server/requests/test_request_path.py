@@ -1,7 +1,7 @@
 """Between the connection and the written response, a request runs code of only a few source files.
 
 These are the files that you must read to understand how a request is handled, so never raise the limits.
-Generated messages are not counted, nor is the scan of records, which is invisible when it is compiled.
+Generated messages are not counted, nor are modules that are invisible when they are compiled.
 """
 
 import asyncio

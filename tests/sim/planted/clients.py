@@ -52,12 +52,14 @@ def _sequence_numbers_do_not_continue() -> Plant:
 
 
 def _batches_overtake_each_other() -> Plant:
-    def add_batch(self: PartitionQueue, now_ms: int, size_max: int) -> Batch:
-        self.open = Batch(self.partition, now_ms, size_max)
-        self.batches.insert(int(self.in_flight), self.open)
-        return self.open
+    add = ProducerCore.add_batch
 
-    return instead(PartitionQueue, "add_batch", add_batch)
+    def add_batch(self: ProducerCore, queue: PartitionQueue, now_ms: int) -> Batch:
+        batch = add(self, queue, now_ms)
+        queue.batches.insert(int(queue.in_flight), queue.batches.pop())
+        return batch
+
+    return instead(ProducerCore, "add_batch", add_batch)
 
 
 def _the_first_record_of_a_fetch_is_skipped() -> Plant:

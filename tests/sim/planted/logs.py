@@ -1,10 +1,11 @@
 """Bugs in `log`: appending, recovering, flushing, retention, compaction."""
 
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from typing import Any
 
 from ottla.protocol.records import batch
 from ottla.protocol.records.batch import BatchHeader
+from ottla.protocol.records.record_spans import RecordSpan
 from ottla.server.core.log import loading, partition_log, producer_rules, recovery
 from ottla.server.core.log.batch_filter import BatchFilter
 from ottla.server.core.log.flusher import Flusher
@@ -143,23 +144,27 @@ def _writes_are_buffered_in_memory() -> Plant:
     return instead(Segment, "append", hold)
 
 
+def _compaction_without(is_lost: Callable[[RecordSpan, bool], bool]) -> Plant:
+    """`is_lost` also gets whether the record is the last one that the round has mapped."""
+    retained = BatchFilter._retained_records
+
+    def fewer(self: BatchFilter, data: bytes, header: BatchHeader) -> list[RecordSpan]:
+        last_delta = self._offsets.latest_offset - header.base_offset
+        return [
+            span
+            for span in retained(self, data, header)
+            if span.offset_delta > last_delta or not is_lost(span, span.offset_delta == last_delta)
+        ]
+
+    return instead(BatchFilter, "_retained_records", fewer)
+
+
 def _compaction_keeps_an_older_value() -> Plant:
-    stays = BatchFilter._is_retained
-
-    def older(self: BatchFilter, data: bytes, span: Any, offset: int, keeps_tombstones: bool) -> bool:
-        kept = stays(self, data, span, offset, keeps_tombstones)
-        return kept and not (offset == self._offsets.latest_offset and span.value_size > 0)
-
-    return instead(BatchFilter, "_is_retained", older)
+    return _compaction_without(lambda span, is_last: is_last and span.value_size > 0)
 
 
 def _tombstones_are_removed_immediately() -> Plant:
-    stays = BatchFilter._is_retained
-
-    def early(self: BatchFilter, data: bytes, span: Any, offset: int, keeps_tombstones: bool) -> bool:
-        return stays(self, data, span, offset, keeps_tombstones=False)
-
-    return instead(BatchFilter, "_is_retained", early)
+    return _compaction_without(lambda span, _: span.value_size < 0)
 
 
 BUGS = (

@@ -4,6 +4,13 @@ import asyncio
 from collections import Counter
 from collections.abc import Hashable, Iterable, Sequence
 
+from ottla.client.core.producer.appender import (
+    TIMESTAMP_MAX,
+    Appender,
+    as_bytes,
+    buffered_size,
+    check_headers,
+)
 from ottla.client.core.producer.batch import Batch, record_size
 from ottla.client.core.producer.partition_queue import NO_BATCH, PartitionQueue
 from ottla.client.core.producer.partitioner import Partitioner
@@ -19,13 +26,9 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.protocol.records.records import Header
 
-_RECORD_OVERHEAD = 34
-"""Upper bound for a record's fields besides its content, with the sizes of key, value and headers."""
 _BYTES_PER_ITERATION = 65_536
 """Bytes to append before other tasks may run, so that they never wait for more than a few milliseconds."""
-_HEADERS_EXPECTED = "headers is a list of names and bytes, as in [('source', b'ward')]."
 _INBOX_BYTES_MAX = 262_144
-_TIMESTAMP_MAX = 2**63 - 1
 _Checked = tuple[
     Partitioner[PartitionQueue],
     int | None,
@@ -61,8 +64,6 @@ class RecordBuffer:
         self._settings, self._core, self._partitioners = settings, core, partitioners
         self._sender, self._deliveries = sender, deliveries
         self._wall_s = current_ports().wall_s
-        self._bytes_left = 0
-        """The allowance. It is never above the size limits, so that `append` need not check them."""
         self._allowance_max = min(settings.max_request_size, settings.buffer_memory) - HEADER_SIZE
         self._iteration_bytes_left: int | None = None
         """Bytes to allow before other tasks must run, or None before the first record of an iteration."""
@@ -70,49 +71,14 @@ class RecordBuffer:
         """Number of calls in `wait_and_append`, by topic. Topics without any are left out."""
         self._in_order: dict[str, asyncio.Lock] = {}
         """FIFO locks for these calls."""
-        self._now_ms = self._wall_ms = 0
-        """Monotonic and wall-clock time of this event-loop iteration."""
+        self._now_ms = 0
+        """Monotonic time of this event-loop iteration."""
         self._allocating = asyncio.Lock()
         """FIFO lock for callers that wait for buffer space."""
         self._inbox = Inbox[_Checked](self._append_all)
         self._is_closed = False
-
-    def append(
-        self,
-        topic: str,
-        value: bytes | None,
-        key: bytes | None,
-        headers: Sequence[Header],
-        partition: int | None,
-        timestamp_ms: int | None,
-    ) -> Batch | None:
-        """Add a record to a batch. Returns None if it needs `wait_and_append` instead."""
-        size = _RECORD_OVERHEAD  # `_buffered_size`, without a call for each record
-        if key is not None:
-            size += len(key)
-        if value is not None:
-            size += len(value)
-        if headers:
-            size = _buffered_size(key, value, headers)
-        partitioner = self._partitioners.get(topic)
-        if size > self._bytes_left or partitioner is None or topic in self._in_order:
-            return None
-        if timestamp_ms is None:
-            timestamp_ms = self._wall_ms
-        elif timestamp_ms.__class__ is not int or not 0 <= timestamp_ms <= _TIMESTAMP_MAX:
-            return None
-        if partition is None:
-            queue = partitioner.by_key.get(key) or partitioner.partition(key, size)  # saves a call
-        elif partition.__class__ is int and 0 <= partition < len(partitioner.partitions):
-            queue = partitioner.partitions[partition]
-        else:
-            return None
-        self._bytes_left -= size
-        batch = queue.open
-        if size > batch.room:
-            batch = self._add_batch(queue)
-        batch.append(timestamp_ms, key, value, headers, size)
-        return batch
+        self._appender = Appender(partitioners, self._in_order, self._add_batch)
+        self.append = self._appender.append
 
     def offer(
         self,
@@ -132,7 +98,8 @@ class RecordBuffer:
         if partition is not None and not 0 <= partition < len(partitioner.partitions):
             return False
         headers = [(each[0], each[1]) for each in headers] if headers else ()  # the caller may change them
-        size = _buffered_size(key, value, headers)
+        key, value = as_bytes(key), as_bytes(value)
+        size = buffered_size(key, value, headers)
         return self._inbox.put(
             (partitioner, partition, key, value, headers, timestamp_ms, size, ticket), size
         )
@@ -152,7 +119,8 @@ class RecordBuffer:
         self._deliveries.raise_failure()
         check_record(topic, headers, partition, timestamp_ms)
         headers = [(each[0], each[1]) for each in headers or ()]  # the caller may change them meanwhile
-        size = _buffered_size(key, value, headers)
+        key, value = as_bytes(key), as_bytes(value)
+        size = buffered_size(key, value, headers)
         try:
             self._check_size(record_size(key, value, headers))
             free = await self._wait_in_order(topic, partition, size)
@@ -183,7 +151,7 @@ class RecordBuffer:
 
     def revoke_allowance(self) -> None:
         """Make the next record use `wait_and_append`, because `append` and `offer` do not check the state."""
-        self._bytes_left = 0
+        self._appender.bytes_left = 0
         self._inbox.close()
 
     def drain_inbox(self) -> None:
@@ -204,17 +172,15 @@ class RecordBuffer:
 
     def _append_all(self, records: Iterable[_Checked]) -> Batch:
         """Append records. Returns the batch of the last one."""
-        self._now_ms, self._wall_ms = (
-            int(asyncio.get_running_loop().time() * 1000),
-            int(self._wall_s() * 1000),
-        )
+        self._now_ms = int(asyncio.get_running_loop().time() * 1000)
+        self._appender.wall_ms = wall_ms = int(self._wall_s() * 1000)
         batch = NO_BATCH
         for partitioner, partition, key, value, headers, timestamp_ms, size, ticket in records:
             queue = (
                 partitioner.partition(key, size) if partition is None else partitioner.partitions[partition]
             )
             batch = queue.open if size <= queue.open.room else self._add_batch(queue)
-            batch.append(self._wall_ms if timestamp_ms is None else timestamp_ms, key, value, headers, size)
+            batch.append(wall_ms if timestamp_ms is None else timestamp_ms, key, value, headers, size)
             if ticket is not None:
                 batch.tickets.append((batch.count - 1, ticket))
         return batch
@@ -249,13 +215,13 @@ class RecordBuffer:
         if self._iteration_bytes_left is None:
             self._iteration_bytes_left = _BYTES_PER_ITERATION
             asyncio.get_running_loop().call_soon(self._end_iteration)
-        left = self._iteration_bytes_left + self._bytes_left - size
-        self._bytes_left = max(0, min(free - size, left, self._allowance_max))
-        self._iteration_bytes_left = left - self._bytes_left
+        left = self._iteration_bytes_left + self._appender.bytes_left - size
+        self._appender.bytes_left = max(0, min(free - size, left, self._allowance_max))
+        self._iteration_bytes_left = left - self._appender.bytes_left
         return left < 0
 
     def _end_iteration(self) -> None:
-        self._bytes_left, self._iteration_bytes_left = 0, None
+        self._appender.bytes_left, self._iteration_bytes_left = 0, None
 
     def _check_size(self, size: int) -> None:
         size += HEADER_SIZE
@@ -301,27 +267,8 @@ def check_record(
         check_headers(headers)
 
 
-def _buffered_size(key: bytes | None, value: bytes | None, headers: Sequence[Header]) -> int:
-    """Return the bytes that a record occupies in the buffer: a quick upper bound of `record_size`."""
-    if headers:
-        check_headers(headers)
-        return record_size(key, value, headers)
-    return _RECORD_OVERHEAD + len(key or b"") + len(value or b"")
-
-
-def check_headers(headers: Sequence[Header]) -> None:
-    """Raise TypeError unless the headers are pairs of a name and bytes."""
-    if not isinstance(headers, list | tuple):  # an iterator would be empty after the check
-        raise TypeError(_HEADERS_EXPECTED)
-    for header in headers:
-        match header:
-            case (str(), bytes() | None):
-                continue
-        raise TypeError(_HEADERS_EXPECTED)
-
-
 def _check_timestamp(timestamp_ms: int) -> None:
     if not isinstance(timestamp_ms, int):
         raise TypeError(f"timestamp_ms is a number of milliseconds without fraction, not {timestamp_ms!r}.")
-    if not 0 <= timestamp_ms <= _TIMESTAMP_MAX:
+    if not 0 <= timestamp_ms <= TIMESTAMP_MAX:
         raise ValueError(f"timestamp_ms is a number of milliseconds since 1970, not {timestamp_ms}.")

@@ -1,4 +1,4 @@
-"""Builds batches, and encodes their records (`MemoryRecordsBuilder`)."""
+"""Builds batches (`MemoryRecordsBuilder`)."""
 
 from collections.abc import Sequence
 
@@ -22,8 +22,8 @@ from ottla.protocol.records.batch import (
     seal,
 )
 from ottla.protocol.records.compression import Codec, compress
-from ottla.protocol.records.records import Header, Record, RecordSpan, read_varlong
-from ottla.protocol.wire.primitives import put_unsigned_varint
+from ottla.protocol.records.record_encoding import put_record
+from ottla.protocol.records.records import Record
 
 _NO_CHECKSUM = 0
 """Placeholder until the batch is complete."""
@@ -103,79 +103,3 @@ def _sealed(header: BatchHeader, section: Buffer) -> bytearray:
     out += section
     seal(out, 0, len(out))
     return out
-
-
-def put_record(
-    out: bytearray,
-    timestamp_delta: int,
-    offset_delta: int,
-    key: Buffer | None,
-    value: Buffer | None,
-    headers: Sequence[Header] = (),
-) -> None:
-    """Append an encoded record to `out`. The deltas are relative to the header of its batch."""
-    try:
-        # Look-ups in a list, because every record that a client writes passes here.
-        body = b"".join(
-            (
-                b"\0",  # attributes, which are unused
-                _VARINTS[timestamp_delta] if timestamp_delta >= 0 else _encoded_varint(timestamp_delta),
-                _VARINTS[offset_delta],
-                _NULL if key is None else _VARINTS[len(key)],
-                key or b"",
-                _NULL if value is None else _VARINTS[len(value)],
-                value or b"",
-                _encoded_headers(headers) if headers else b"\0",
-            )
-        )
-        out += _VARINTS[len(body)]
-    except IndexError:
-        if len(_VARINTS) < _VARINTS_MAX:
-            _VARINTS.extend(map(_encoded_varint, range(len(_VARINTS), 2 * len(_VARINTS))))
-        body = b"".join(
-            (
-                b"\0",
-                _encoded_varint(timestamp_delta),
-                _encoded_varint(offset_delta),
-                _sized(key),
-                _sized(value),
-                _encoded_headers(headers),
-            )
-        )
-        out += _encoded_varint(len(body))
-    out += body
-
-
-def with_timestamp_delta(data: bytes, span: RecordSpan, timestamp_delta: int) -> bytes:
-    """Return the record at `span` with another timestamp delta. The other fields are copied undecoded."""
-    _, rest = read_varlong(data, span.body + 1)
-    return _sized(b"\0" + _encoded_varint(timestamp_delta) + data[rest : span.end])
-
-
-def _encoded_headers(headers: Sequence[Header]) -> bytes:
-    parts = [_encoded_varint(len(headers))]
-    for name, value in headers:
-        parts += _sized(name.encode()), _sized(value)
-    return b"".join(parts)
-
-
-def _sized(data: Buffer | None) -> bytes:
-    """Return `data` after its size, which is -1 for None."""
-    return _NULL if data is None else _encoded_varint(len(data)) + data
-
-
-def _encoded_varint(value: int) -> bytes:
-    value = value << 1 ^ value >> 63
-    if value < 1 << 7:
-        return bytes((value,))
-    if value < 1 << 14:
-        return bytes((value & 0x7F | 0x80, value >> 7))
-    out = bytearray()
-    put_unsigned_varint(out, value)
-    return bytes(out)
-
-
-_VARINTS = [_encoded_varint(number) for number in range(1024)]
-"""Encoded numbers by value. Grows up to `_VARINTS_MAX` when larger ones are needed."""
-_VARINTS_MAX = 32_768
-_NULL = _encoded_varint(-1)

@@ -1,7 +1,7 @@
 """Checks the structure of all records of a batch, without decoding them (`DefaultRecord`).
 
-Every produced record passes here, so this module is also compiled with mypyc (`compiled.py`). Both forms have
-the same results, because no number exceeds 64 bits.
+Every produced record passes here. The compiled and the interpreted form have the same results, because no
+number exceeds 64 bits.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final, final
 
 from ottla.protocol.records.invalid_record import InvalidRecord
+from ottla.protocol.records.varints import INVALID_STRUCTURE, read_varint, read_varlong
 
 if TYPE_CHECKING:
     from mypy_extensions import i64
@@ -18,14 +19,11 @@ if TYPE_CHECKING:
 _STEPS_MAX: Final = 5_000
 _HEADER_SIZE: Final = 61
 _CODEC_AND_TIMESTAMP_TYPE: Final = 0x0F
-_INT_BITS: Final = 31
-_LONG_BITS: Final = 63
 _NULL: Final = -1
 _MARGIN: Final = bytes(32)
 _WINDOW_BYTES: Final = 32 * 1024
 _SMALL_WINDOW_BYTES: Final = 256
 _LARGE_RECORD_BYTES: Final = 4 * 1024
-_STRUCTURE: Final = "Found invalid record structure"
 _TRUNCATED: Final = "Incorrect declared batch size, premature EOF reached"
 
 
@@ -66,31 +64,31 @@ class RecordScan:
             if is_header:
                 self._headers_left -= 1
             else:
-                size, at = _read_number(window, start, at, _INT_BITS)
+                size, at = _read_int(window, start, at)
                 if size < 0 or size > self._record_size_max:
                     raise _invalid_size(size, self._record_size_max)
                 self._record_end = at + size
-                delta, at = _read_number(window, start, at + 1, _LONG_BITS)  # after the unused attributes
-                offset, at = _read_number(window, start, at, _INT_BITS)
+                delta, at = _read_long(window, start, at + 1)  # after the unused attributes
+                offset, at = _read_int(window, start, at)
                 self._add_record(delta, offset)
-            key_size, at = _read_number(window, start, at, _INT_BITS)
+            key_size, at = _read_int(window, start, at)
             if key_size < 0:
                 if is_header or key_size != _NULL:
-                    raise InvalidRecord(_STRUCTURE)
+                    raise InvalidRecord(INVALID_STRUCTURE)
                 self.has_null_key = True
             else:
                 at += key_size
                 if at >= limit:
                     window, start, limit = self._window_at(at)
-            value_size, at = _read_number(window, start, at, _INT_BITS)
+            value_size, at = _read_int(window, start, at)
             at += _length(value_size)
             if not is_header:
                 if at >= limit:
                     window, start, limit = self._window_at(at)
-                self._headers_left, at = _read_number(window, start, at, _INT_BITS)
+                self._headers_left, at = _read_int(window, start, at)
             if self._headers_left <= 0:
                 if self._headers_left < 0 or at != self._record_end:
-                    raise InvalidRecord(_STRUCTURE)
+                    raise InvalidRecord(INVALID_STRUCTURE)
                 if self._records_read >= self._count:
                     self._finish(at)
                     break
@@ -146,20 +144,14 @@ def scan_plain_batch(
     return steps if smallest >= 0 and earliest_ms <= smallest and largest <= latest_ms else 0
 
 
-def _read_number(window: bytes, start: i64, at: i64, bits: i64) -> tuple[i64, i64]:
-    """Read a varint with a sign and at most `bits` more. Return it and the position after it."""
-    byte: i64 = window[at - start]
-    sign = byte & 1
-    number = (byte & 0x7F) >> 1
-    shift: i64 = 6
-    while byte >= 0x80:
-        at += 1
-        byte = window[at - start]
-        if bits - shift < 7 and byte >> (bits - shift):
-            raise InvalidRecord(_STRUCTURE)
-        number |= (byte & 0x7F) << shift
-        shift += 7
-    return number ^ -sign, at + 1
+def _read_int(window: bytes, start: i64, at: i64) -> tuple[i64, i64]:
+    number, after = read_varint(window, at - start)
+    return number, start + after
+
+
+def _read_long(window: bytes, start: i64, at: i64) -> tuple[i64, i64]:
+    number, after = read_varlong(window, at - start)
+    return number, start + after
 
 
 def _length(size: i64) -> i64:
@@ -167,7 +159,7 @@ def _length(size: i64) -> i64:
     if size >= 0:
         return size
     if size != _NULL:
-        raise InvalidRecord(_STRUCTURE)
+        raise InvalidRecord(INVALID_STRUCTURE)
     return 0
 
 

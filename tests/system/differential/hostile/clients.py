@@ -7,8 +7,8 @@ each; `plain` holds three records.
 from typing import Any
 
 from ottla.protocol.records.batch import HEADER_SIZE, LOG_OVERHEAD, TRANSACTIONAL_FLAG
-from ottla.protocol.records.batch_builder import put_record
 from ottla.protocol.records.compression import Codec, compress
+from ottla.protocol.records.record_encoding import put_record
 from ottla.protocol.topics import GROUP_METADATA_TOPIC
 from ottla.protocol.wire.messages import alter_configs_request as configs
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest

@@ -2,6 +2,7 @@
 
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field
+from typing import Any, Final, final
 
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import (
@@ -13,13 +14,14 @@ from ottla.protocol.records.batch import (
     TRANSACTIONAL_FLAG,
     BatchHeader,
 )
-from ottla.protocol.records.batch_builder import assemble, put_record
+from ottla.protocol.records.batch_builder import assemble
 from ottla.protocol.records.compression import Codec, compress
+from ottla.protocol.records.record_encoding import put_record
 from ottla.protocol.records.records import Header, records
 
 EncodedRecord = tuple[str, int | None, bytes | None, bytes | None, int, Sequence[Header]]
 """See `Producer.enqueue_all`. A plain tuple, because a NamedTuple takes several times as long to create."""
-_RECORD_OVERHEAD_MAX = 21
+_RECORD_OVERHEAD_MAX: Final = 21
 """Upper bound for a record's fields besides its content (`DefaultRecord.MAX_RECORD_OVERHEAD`)."""
 
 
@@ -32,31 +34,13 @@ class ProducerIdentity:
     sequences: dict[TopicPartition, int] = field(default_factory=dict)
 
 
+@final
 class Batch:
     """Encoded records for one partition. Times are monotonic milliseconds.
 
     A record is encoded when it is appended, so the batch keeps no object for it. A record whose result the
     caller needs has a ticket: any object by which the caller recognizes the record.
     """
-
-    __slots__ = (
-        "_base_timestamp",
-        "_compressed",
-        "_max_timestamp",
-        "_records",
-        "_size_max",
-        "attempts",
-        "awaited",
-        "count",
-        "created_ms",
-        "identity",
-        "not_before_ms",
-        "number",
-        "partition",
-        "room",
-        "sequence",
-        "tickets",
-    )
 
     def __init__(self, partition: TopicPartition, created_ms: int, size_max: int) -> None:
         """`size_max` is the most bytes that the batch may have."""
@@ -78,7 +62,7 @@ class Batch:
         """Sequence number of the first record, which is the same in all attempts. -1 before the first one."""
         self.identity: ProducerIdentity | None = None
         self._records = bytearray()
-        self._compressed: bytes | bytearray | None = None
+        self._compressed: Any = None
         self._base_timestamp = self._max_timestamp = 0
 
     @property
@@ -151,8 +135,8 @@ def record_size(key: bytes | None, value: bytes | None, headers: Sequence[Header
     size += 1 if key is None else len(key) + _varint_size(len(key))
     size += 1 if value is None else len(value) + _varint_size(len(value))
     size += _varint_size(len(headers))
-    for name, content in headers:
-        name_size = len(name.encode())
+    for header in headers:
+        name_size, content = len(header[0].encode()), header[1]
         size += _varint_size(name_size) + name_size
         size += 1 if content is None else len(content) + _varint_size(len(content))
     return size

@@ -1,29 +1,48 @@
 """The hash that assigns keys to partitions, as in Kafka's clients."""
 
-from struct import unpack_from
+from __future__ import annotations
 
-_SEED, _FACTOR, _SHIFT = 0x9747B28C, 0x5BD1E995, 24
-_MASK, _POSITIVE = 0xFFFFFFFF, 0x7FFFFFFF
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from mypy_extensions import i64
+
+_SEED: Final = 0x9747B28C
+_FACTOR: Final = 0x5BD1E995
+_MASK: Final = 0xFFFFFFFF
+_POSITIVE: Final = 0x7FFFFFFF
 
 
-def murmur2(data: bytes) -> int:
+def murmur2(data: bytes) -> i64:
     """Return the unsigned 32-bit hash of `data`."""
-    value = _SEED ^ len(data)
-    whole = len(data) & ~3
-    for word in unpack_from(f"<{whole >> 2}I", data) if whole else ():
-        mixed = word * _FACTOR & _MASK
-        value = (value * _FACTOR ^ (mixed ^ mixed >> _SHIFT) * _FACTOR) & _MASK
-    if len(data) > whole:
-        value = (value ^ int.from_bytes(data[whole:], "little")) * _FACTOR & _MASK
-    value = (value ^ value >> 13) * _FACTOR & _MASK
+    size: i64 = len(data)
+    value, whole = _SEED ^ size, size & ~3
+    for at in range(0, whole, 4):
+        mixed = _mixed(_little_endian(data, at, at + 4))
+        value = _mixed(value) ^ _mixed(mixed ^ mixed >> 24)
+    if size > whole:
+        value = _mixed(value ^ _little_endian(data, whole, size))
+    value = _mixed(value ^ value >> 13)
     return value ^ value >> 15
 
 
 def partition_for_key(key: bytes, partitions: int) -> int:
     """Return the partition of records with this key, in a topic with this number of partitions."""
-    return (murmur2(key) & _POSITIVE) % partitions
+    return key_hash(key) % partitions
 
 
 def key_hash(key: bytes) -> int:
     """Return the hash of a key. The key's partition is this hash modulo the number of partitions."""
     return murmur2(key) & _POSITIVE
+
+
+def _mixed(value: i64) -> i64:
+    return value * _FACTOR & _MASK
+
+
+def _little_endian(data: bytes, start: i64, end: i64) -> i64:
+    word: i64 = 0
+    for at in range(start, end):
+        byte: i64 = data[at]
+        word |= byte << 8 * (at - start)
+    return word

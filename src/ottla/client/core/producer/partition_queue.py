@@ -13,8 +13,6 @@ NO_BATCH: Final = Batch(TopicPartition("", -1), 0, 0)
 class PartitionQueue:
     """Batches in order. Only the first one can be in flight, and only the last one can grow."""
 
-    __slots__ = ("batches", "in_flight", "open", "partition")
-
     def __init__(self, partition: TopicPartition) -> None:
         self.partition = partition
         self.batches: deque[Batch] = deque()

@@ -1,12 +1,12 @@
 """Chooses partitions: by key, or a sticky one for records without a key (KIP-794)."""
 
 from collections.abc import Callable, Sequence
-from typing import Generic, TypeVar
+from typing import Final, Generic, TypeVar
 
 from ottla.client.core.producer.murmur2 import partition_for_key
 
 Partition = TypeVar("Partition")
-_KEYS_MAX = 100_000
+_KEYS_MAX: Final = 100_000
 """Number of keys whose partitions are remembered, because hashing a key takes microseconds."""
 
 
@@ -26,7 +26,7 @@ class Partitioner(Generic[Partition]):
         assert partitions, "a topic has partitions"
         self.partitions, self._choose = partitions, choose
         self._batch_bytes = max(batch_bytes, 1)
-        self.by_key: dict[bytes | None, Partition] = {}
+        self._by_key: dict[bytes | None, Partition] = {}
         """The partitions of recent keys."""
         self._sticky = partitions[0]
         self._sticky_bytes = 0
@@ -35,14 +35,14 @@ class Partitioner(Generic[Partition]):
     def partition(self, key: bytes | None, size: int) -> Partition:
         """Choose the partition for a record of `size` bytes."""
         if key is not None:
-            return self.by_key.get(key) or self._partition_for_key(key)
+            return self._by_key.get(key) or self._partition_for_key(key)
         if self._sticky_bytes <= 0:
             self._sticky, self._sticky_bytes = self._choose(self.partitions), self._batch_bytes
         self._sticky_bytes -= size
         return self._sticky
 
     def _partition_for_key(self, key: bytes) -> Partition:
-        if len(self.by_key) >= _KEYS_MAX:
-            self.by_key.clear()
-        chosen = self.by_key[key] = self.partitions[partition_for_key(key, len(self.partitions))]
+        if len(self._by_key) >= _KEYS_MAX:
+            self._by_key.clear()
+        chosen = self._by_key[key] = self.partitions[partition_for_key(key, len(self.partitions))]
         return chosen

@@ -7,10 +7,12 @@ from typing import NamedTuple
 
 from ottla.protocol.ports import Buffer
 from ottla.protocol.records.batch import DELETE_HORIZON_FLAG, LOG_APPEND_TIME, BatchHeader
-from ottla.protocol.records.batch_builder import assemble, empty_batch, with_timestamp_delta
+from ottla.protocol.records.batch_builder import assemble, empty_batch
 from ottla.protocol.records.compression import codec_of, compress
 from ottla.protocol.records.control import end_transaction
-from ottla.protocol.records.records import RecordSpan, record_bytes, spans
+from ottla.protocol.records.record_encoding import with_timestamp_delta
+from ottla.protocol.records.record_spans import RecordSpan
+from ottla.protocol.records.records import record_bytes, span_lists, spans
 from ottla.protocol.records.work import Allowance, WithJobs, within
 from ottla.server.core.log.cleaned_transactions import CleanedTransactions
 from ottla.server.core.log.config import FOREVER
@@ -127,23 +129,16 @@ class BatchFilter:
 
     def _retained_records(self, data: bytes, header: BatchHeader) -> list[RecordSpan]:
         """Return the records to keep."""
-        horizon, base = header.delete_horizon, header.base_offset
-        keeps_tombstones = horizon is None or self._now_ms < horizon
-        return [
-            span
-            for span in spans(data, header.record_count, checks_headers=False)
-            if self._is_retained(data, span, base + span.offset_delta, keeps_tombstones)
-        ]
-
-    def _is_retained(self, data: bytes, span: RecordSpan, offset: int, keeps_tombstones: bool) -> bool:
-        if offset > self._offsets.latest_offset:
-            return True
-        assert offset < self._end_offset, "records that are not cleanable are never removed"
-        if span.key_size < 0:
-            self.invalid_records += 1
-            return False
-        key = data[span.key : span.key + span.key_size]
-        return offset >= self._offsets.get(key) and (span.value_size >= 0 or keeps_tombstones)
+        assert self._offsets.latest_offset < self._end_offset, "only cleanable records are removed"
+        keeps_tombstones = header.delete_horizon is None or self._now_ms < header.delete_horizon
+        retained = []
+        for found in span_lists(data, header.record_count):
+            kept, keyless = self._offsets.without_obsolete(
+                data, found, header.base_offset, keeps_tombstones=keeps_tombstones
+            )
+            retained += kept
+            self.invalid_records += keyless
+        return retained
 
     def _with_horizon(self, data: bytes, header: BatchHeader, kept: list[RecordSpan]) -> FilteredBatch | None:
         """Return the batch with a delete horizon, or None if 64 bits can't hold the times.

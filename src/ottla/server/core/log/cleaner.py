@@ -15,8 +15,8 @@ from ottla.protocol.now import Now
 from ottla.protocol.ports import File
 from ottla.protocol.records.batch import LOG_OVERHEAD, BatchHeader, batch_size, batches, read_header, validate
 from ottla.protocol.records.control import end_transaction
-from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
-from ottla.protocol.records.records import record_bytes, spans
+from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.protocol.records.records import record_bytes, span_lists
 from ottla.protocol.records.work import INLINE_STEPS, Allowance, Job, within
 from ottla.server.core.log.batch_filter import BatchFilter
 from ottla.server.core.log.cleanable import Cleanable
@@ -116,7 +116,7 @@ class _Round:
             if header.is_control:
                 transactions.can_discard_marker(header, end_transaction(data, 0, header))
             elif not transactions.can_discard_data(header):
-                yield from within(self._allowance, partial(self._map_batch, data, header, start))
+                yield from within(self._allowance, partial(self._map_batch, data, header))
             if header.last_offset >= start:
                 self._offsets.advance_to(header.last_offset)
             if self._offsets.is_full:
@@ -124,16 +124,10 @@ class _Round:
             if self._is_step_over:
                 yield from self._pause(segment)
 
-    def _map_batch(self, data: memoryview, header: BatchHeader, start: int, allowance: Allowance) -> None:
-        content = record_bytes(data, 0, header, allowance)
-        offset, last_offset = header.base_offset - 1, header.last_offset
-        for span in spans(content, header.record_count, checks_headers=False):
-            before, offset = offset, header.base_offset + span.offset_delta
-            if not before < offset <= last_offset:
-                # Apache Kafka stores such batches.
-                raise InvalidRecord(f"The batch at {header.base_offset} has a record with offset {offset}")
-            if span.key_size >= 0 and offset >= start:
-                self._offsets.put(content[span.key : span.key + span.key_size], offset)
+    def _map_batch(self, data: memoryview, header: BatchHeader, allowance: Allowance) -> None:
+        content, offset = record_bytes(data, 0, header, allowance), header.base_offset - 1
+        for spans in span_lists(content, header.record_count):
+            offset = self._offsets.put_all(content, spans, header, offset)
 
     # The copies
 

@@ -22,10 +22,10 @@ from ottla.protocol.records.batch import (
     set_max_timestamp,
 )
 from ottla.protocol.records.batch_builder import assemble
-from ottla.protocol.records.compiled import RecordScan, scan_plain_batch
 from ottla.protocol.records.compression import codec_of, compress, decompress
 from ottla.protocol.records.crc32c import crc32c
 from ottla.protocol.records.invalid_record import InvalidRecord, UnsupportedCompression
+from ottla.protocol.records.record_scan import RecordScan, scan_plain_batch
 from ottla.protocol.records.work import Allowance, TooMuchWork
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import FOREVER, RECORD_BYTES_MAX, LogConfig

@@ -83,7 +83,7 @@ def _in_batch(
     if header.record_count == 0:
         return None
     is_stamped = header.timestamp_type == LOG_APPEND_TIME
-    for span in spans(record_bytes(data, 0, header, allowance), header.record_count, checks_headers=False):
+    for span in spans(record_bytes(data, 0, header, allowance), header.record_count):
         offset = header.base_offset + span.offset_delta
         found = header.max_timestamp if is_stamped else header.base_timestamp + span.timestamp_delta
         if found >= timestamp and offset >= start:

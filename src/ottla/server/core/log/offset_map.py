@@ -1,13 +1,19 @@
 """The latest offset of each key in the part of a log that is being compacted (`SkimpyOffsetMap`)."""
 
 from hashlib import blake2b
+from typing import Final, final
 
-DEDUPE_BUFFER_BYTES = 128 * 1024 * 1024
+from ottla.protocol.records.batch import BatchHeader
+from ottla.protocol.records.invalid_record import InvalidRecord
+from ottla.protocol.records.record_spans import RecordSpan
+
+DEDUPE_BUFFER_BYTES: Final = 128 * 1024 * 1024
 """Kafka's default of `log.cleaner.dedupe.buffer.size`."""
-_ENTRY_BYTES = 160  # a dictionary entry with a short key and a number
-_DIGEST_BYTES = 16
+_ENTRY_BYTES: Final = 160  # a dictionary entry with a short key and a number
+_DIGEST_BYTES: Final = 16
 
 
+@final
 class OffsetMap:
     """Offsets by key, limited in size. If the map is full, the next round of compaction continues there.
 
@@ -31,6 +37,36 @@ class OffsetMap:
         """Record that the map covers all records up to `offset`."""
         assert offset >= self.latest_offset, "records are mapped in the order of the log"
         self.latest_offset = offset
+
+    def put_all(self, data: bytes, spans: list[RecordSpan], header: BatchHeader, before: int) -> int:
+        """Add the records of a batch that the map does not cover yet. Raises InvalidRecord.
+
+        `before` is the offset of the record before them in the batch. Returns the offset of the last one.
+        """
+        base_offset, last_offset = header.base_offset, header.last_offset
+        for span in spans:
+            offset = base_offset + int(span.offset_delta)
+            if not before < offset <= last_offset:  # Apache Kafka stores such batches
+                raise InvalidRecord(f"The batch at {base_offset} has a record with offset {offset}")
+            if offset > self.latest_offset and (key := span.key_in(data)) is not None:
+                self.put(key, offset)
+            before = offset
+        return before
+
+    def without_obsolete(
+        self, data: bytes, spans: list[RecordSpan], base_offset: int, *, keeps_tombstones: bool
+    ) -> tuple[list[RecordSpan], int]:
+        """Return the records that compaction retains, and the number of those that lack a key."""
+        kept, keyless = [], 0
+        for span in spans:
+            offset = base_offset + int(span.offset_delta)
+            if offset > self.latest_offset:
+                kept.append(span)
+            elif (key := span.key_in(data)) is None:
+                keyless += 1
+            elif offset >= self.get(key) and (span.value_size >= 0 or keeps_tombstones):
+                kept.append(span)
+        return kept, keyless
 
     def put(self, key: bytes, offset: int) -> None:
         stored = _stored_key(key)

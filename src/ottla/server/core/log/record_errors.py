@@ -46,7 +46,7 @@ def _record_errors(
     appended_at = header.max_timestamp if header.timestamp_type == LOG_APPEND_TIME else None
     earliest = now_ms - config.message_timestamp_before_max_ms
     latest = now_ms + config.message_timestamp_after_max_ms
-    for index, span in enumerate(spans(content, header.record_count, checks_headers=False)):
+    for index, span in enumerate(spans(content, header.record_count)):
         if config.compacts and span.key_size < 0:
             message = f"Compacted topic cannot accept message without key in topic partition {partition}"
             yield index, ErrorCode.INVALID_RECORD, message

@@ -48,10 +48,7 @@ def _originals(
 ) -> dict[int, Original]:
     data = record_bytes(batch, 0, header, allowance)
     return {
-        offset: Original(
-            None if span.key_size < 0 else data[span.key : span.key + span.key_size],
-            None if span.value_size < 0 else data[span.value : span.value + span.value_size],
-        )
-        for span in spans(data, header.record_count, checks_headers=False)
+        offset: Original(span.key_in(data), span.value_in(data))
+        for span in spans(data, header.record_count)
         if (offset := header.base_offset + span.offset_delta) in offsets
     }

@@ -1,0 +1,93 @@
+"""Appends a record to a batch at once, if it need not wait for anything."""
+
+from collections.abc import Callable, Sequence
+from typing import Any, Final, final
+
+from ottla.client.core.producer.batch import Batch, record_size
+from ottla.client.core.producer.partition_queue import PartitionQueue
+from ottla.client.core.producer.partitioner import Partitioner
+from ottla.protocol.records.records import Header
+
+TIMESTAMP_MAX: Final = 2**63 - 1
+_RECORD_OVERHEAD: Final = 34
+"""Upper bound for a record's fields besides its content, with the sizes of key, value and headers."""
+_HEADERS_EXPECTED: Final = "headers is a list of names and bytes, as in [('source', b'ward')]."
+
+
+@final
+class Appender:
+    """The path of most records. `RecordBuffer` sets its attributes, and handles all other records."""
+
+    def __init__(
+        self,
+        partitioners: dict[str, Partitioner[PartitionQueue]],
+        waiting: dict[str, Any],
+        add_batch: Callable[[PartitionQueue], Batch],
+    ) -> None:
+        """`waiting` has the topics whose earlier records wait."""
+        self._partitioners, self._waiting, self._add_batch = partitioners, waiting, add_batch
+        self.bytes_left = 0
+        """The allowance. It is never above the size limits, so that `append` need not check them."""
+        self.wall_ms = 0
+        """The timestamp for records without one."""
+
+    def append(
+        self,
+        topic: object,
+        value: object,
+        key: object,
+        headers: Any,
+        partition: object,
+        timestamp_ms: object,
+    ) -> Batch | None:
+        """Add a record to a batch. Returns None if it must wait, or if an argument is not the usual one."""
+        if not isinstance(topic, str) or topic in self._waiting:
+            return None
+        key, value = as_bytes(key), as_bytes(value)
+        if timestamp_ms is None:
+            timestamp_ms = self.wall_ms
+        if not isinstance(timestamp_ms, int) or not 0 <= timestamp_ms <= TIMESTAMP_MAX:
+            return None
+        size, partitioner = buffered_size(key, value, headers), self._partitioners.get(topic)
+        if size > self.bytes_left or partitioner is None:
+            return None
+        if partition is None:
+            queue = partitioner.partition(key, size)
+        elif isinstance(partition, int) and 0 <= partition < len(partitioner.partitions):
+            queue = partitioner.partitions[partition]
+        else:
+            return None
+        self.bytes_left -= size
+        batch = queue.open if size <= queue.open.room else self._add_batch(queue)
+        batch.append(timestamp_ms, key, value, headers, size)
+        return batch
+
+
+def as_bytes(data: Any) -> bytes | None:
+    """Return the result of a serde as bytes that can't change. Raises TypeError."""
+    if data is None or isinstance(data, bytes):
+        return data
+    if isinstance(data, bytearray | memoryview):
+        return bytes(data)
+    raise TypeError(f"A serde returns bytes or None, not {type(data).__name__}.")
+
+
+def buffered_size(key: bytes | None, value: bytes | None, headers: Sequence[Header]) -> int:
+    """Return the bytes that a record occupies in the buffer: a quick upper bound of `record_size`."""
+    if headers:
+        check_headers(headers)
+        return record_size(key, value, headers)
+    return _RECORD_OVERHEAD + len(key or b"") + len(value or b"")
+
+
+def check_headers(headers: object) -> None:
+    """Raise TypeError unless the headers are pairs of a name and bytes."""
+    # An iterator would be empty after the check.
+    if not isinstance(headers, list | tuple) or not all(_is_header(each) for each in headers):
+        raise TypeError(_HEADERS_EXPECTED)
+
+
+def _is_header(header: object) -> bool:
+    if not isinstance(header, list | tuple) or len(header) != 2:
+        return False
+    return isinstance(header[0], str) and (header[1] is None or isinstance(header[1], bytes))

@@ -1,0 +1,70 @@
+"""Imports the modules that touch every record in their compiled form, if there is one.
+
+`tools/compile.py` compiles them with mypyc, into `ottla/_compiled/` of a wheel, or `build/compiled/` of a
+checkout or the image. The name of the result contains a hash of the sources, so a stale one is never found.
+With `OTTLA_INTERPRETED=1` in the environment, all modules run interpreted.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from functools import cache
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from importlib.util import source_hash
+
+MODULES = (
+    "ottla.protocol.records.varints",
+    "ottla.protocol.records.record_scan",
+    "ottla.protocol.records.record_spans",
+    "ottla.protocol.records.record_encoding",
+    "ottla.server.core.log.offset_map",
+    "ottla.client.core.consumer.decoding",
+    "ottla.client.core.producer.appender",
+    "ottla.client.core.producer.batch",
+    "ottla.client.core.producer.murmur2",
+    "ottla.client.core.producer.partition_queue",
+    "ottla.client.core.producer.partitioner",
+)
+"""CONTRIBUTING.md has the rules for their code."""
+ROOT = __file__.rsplit(os.sep, 2)[0]
+_FOLDERS = (f"{ROOT}/ottla/_compiled", f"{ROOT}/../build/compiled")
+
+
+def source_of(module: str, root: str = ROOT) -> str:
+    """Return the path of a module's source."""
+    return f"{root}/{module.replace('.', '/')}.py"
+
+
+@cache
+def build_name(root: str = ROOT) -> str:
+    """Return the name for the result of compiling the sources in `root` as they are now.
+
+    The modules that they import count too, because the compiler copies constants from these.
+    """
+    sources = [_read(source_of(module, root)) for module in MODULES]
+    imports = [line.lstrip() for source in sources for line in source.splitlines() if b"from ottla." in line]
+    imported = {line.split()[1].decode() for line in imports if line.startswith(b"from ")} - set(MODULES)
+    sources += [_read(source_of(module, root)) for module in sorted(imported)]
+    return f"ottla_{source_hash(b''.join(sources)).hex()}"
+
+
+def _read(path: str) -> bytes:
+    return SourceFileLoader("", path).get_data(path)
+
+
+class CompiledFinder:
+    """Finds the compiled modules, and the library that has their code."""
+
+    @staticmethod
+    def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+        if name not in MODULES and not (name.startswith("ottla_") and name.endswith("__mypyc")):
+            return None
+        package = name.rpartition(".")[0].replace(".", "/")
+        return PathFinder.find_spec(name, [f"{folder}/{build_name()}/{package}" for folder in _FOLDERS])
+
+
+def install() -> None:
+    """Make `import` prefer compiled modules."""
+    if not os.environ.get("OTTLA_INTERPRETED"):
+        sys.meta_path.insert(0, CompiledFinder)

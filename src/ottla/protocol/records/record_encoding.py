@@ -1,0 +1,57 @@
+"""Encodes one record (`DefaultRecord.writeTo`)."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from ottla.protocol.records.record_spans import RecordSpan
+from ottla.protocol.records.records import Header
+from ottla.protocol.records.varints import encoded_varint, read_varlong
+
+_ATTRIBUTES: Final = b"\0"
+_NO_HEADERS: Final = encoded_varint(0)
+_NULL: Final = encoded_varint(-1)
+
+
+def put_record(
+    out: bytearray,
+    timestamp_delta: int,
+    offset_delta: int,
+    key: bytes | None,
+    value: bytes | None,
+    headers: Sequence[Header] = (),
+) -> None:
+    """Append an encoded record to `out`. The deltas are relative to the header of its batch."""
+    parts = [
+        _ATTRIBUTES,
+        encoded_varint(timestamp_delta),
+        encoded_varint(offset_delta),
+        _size_of(key),
+        key or b"",
+        _size_of(value),
+        value or b"",
+        _encoded_headers(headers) if headers else _NO_HEADERS,
+    ]
+    body = b"".join(parts)
+    out += encoded_varint(len(body))
+    out += body
+
+
+def with_timestamp_delta(data: bytes, span: RecordSpan, timestamp_delta: int) -> bytes:
+    """Return the record at `span` with another timestamp delta. The other fields are copied undecoded."""
+    _, rest = read_varlong(data, span.body + 1)
+    return _sized(_ATTRIBUTES + encoded_varint(timestamp_delta) + data[rest : span.end])
+
+
+def _encoded_headers(headers: Sequence[Header]) -> bytes:
+    parts = [encoded_varint(len(headers))]
+    for header in headers:
+        parts += _sized(header[0].encode()), _sized(header[1])
+    return b"".join(parts)
+
+
+def _sized(data: bytes | None) -> bytes:
+    return _size_of(data) + (data or b"")
+
+
+def _size_of(data: bytes | None) -> bytes:
+    return _NULL if data is None else encoded_varint(len(data))

@@ -1,0 +1,65 @@
+"""Finds the parts of records without copying them.
+
+A record in format 2 («Record» in Kafka's protocol guide) has a size, attributes, timestamp delta, offset
+delta, key, value and headers. Sizes and numbers are varints.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, final
+
+from ottla.protocol.records.invalid_record import InvalidRecord
+from ottla.protocol.records.varints import INVALID_STRUCTURE, read_varint, read_varlong
+
+if TYPE_CHECKING:
+    from mypy_extensions import i64
+
+
+@final
+class RecordSpan:
+    """Positions of a record and its parts in the uncompressed data of its batch.
+
+    `start` is the position of the size, `body` that of the data after the size, and `end` that of the next
+    record. `key_size` and `value_size` are negative for null.
+    """
+
+    def __init__(self, data: bytes, start: i64) -> None:
+        """Read the record at `start`, except for its headers. Raises InvalidRecord and IndexError."""
+        size, body = read_varint(data, start)
+        if size < 0 or body + size > len(data):
+            raise InvalidRecord(
+                f"Invalid record size: expected {size} bytes in record payload, but instead the buffer has "
+                f"only {len(data) - body} remaining bytes."
+            )
+        self.start, self.body, self.end = start, body, body + size
+        self.timestamp_delta, at = read_varlong(data, body + 1)  # after the unused attributes
+        self.offset_delta, at = read_varint(data, at)
+        self.key_size, self.key = read_varint(data, at)
+        self.value_size, self.value = read_varint(data, _after(self.key, self.key_size))
+        self.headers = _after(self.value, self.value_size)
+        if self.headers >= self.end:
+            raise InvalidRecord(INVALID_STRUCTURE)
+
+    def key_in(self, data: bytes) -> bytes | None:
+        return None if self.key_size < 0 else data[self.key : self.key + self.key_size]
+
+    def value_in(self, data: bytes) -> bytes | None:
+        return None if self.value_size < 0 else data[self.value : self.headers]
+
+    def has_headers(self, data: bytes) -> bool:
+        """Return whether anything follows the value, other than a count of 0."""
+        return data[self.headers] != 0 or self.headers + 1 != self.end
+
+
+def read_spans(data: bytes, at: i64, count: i64) -> list[RecordSpan]:
+    """Return `count` records from position `at` on. Raises InvalidRecord and IndexError."""
+    found = []
+    for _ in range(count):
+        span = RecordSpan(data, at)
+        found.append(span)
+        at = span.end
+    return found
+
+
+def _after(at: i64, size: i64) -> i64:
+    return at + size if size > 0 else at

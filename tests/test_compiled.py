@@ -1,0 +1,56 @@
+"""Compiled modules are used only for the sources that they were made from, and behave like these."""
+
+import os
+import shutil
+import subprocess
+import sys
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+from ottla.compiled import MODULES, build_name, source_of
+from tests.support.interpreted import needs_compiled
+from tests.support.paths import ROOT
+
+_INTERPRETED = os.environ | {"OTTLA_INTERPRETED": "1"}
+_NEAREST_TESTS = ["tests/protocol/records", "tests/client/core", "tests/server/core/log/test_cleaner.py"]
+
+
+@needs_compiled
+def test_all_listed_modules_are_imported_in_their_compiled_form() -> None:
+    assert {Path(import_module(name).__file__ or "").suffix for name in MODULES} == {".so"}
+
+
+def test_a_variable_makes_all_modules_run_interpreted() -> None:
+    program = f"import {MODULES[0]} as module; print(module.__file__)"
+    assert subprocess.check_output([sys.executable, "-c", program], env=_INTERPRETED).endswith(b".py\n")
+
+
+@pytest.mark.parametrize("changed", [MODULES[0], "ottla.protocol.records.batch"])
+def test_a_change_of_a_module_or_of_one_that_it_imports_needs_another_build(
+    changed: str, tmp_path: Path
+) -> None:
+    shutil.copytree(ROOT / "src/ottla", tmp_path / "ottla", ignore=shutil.ignore_patterns("__pycache__"))
+    assert build_name.__wrapped__(str(tmp_path)) == build_name()
+    with Path(source_of(changed, str(tmp_path))).open("a") as source:
+        source.write("CHANGED = 1\n")
+    assert build_name.__wrapped__(str(tmp_path)) != build_name()
+
+
+def test_no_compiled_file_lies_among_the_sources() -> None:
+    assert not list((ROOT / "src").rglob("*.so"))
+
+
+@pytest.mark.timeout(1_800)
+@pytest.mark.parametrize(
+    "paths",
+    [
+        pytest.param(_NEAREST_TESTS, marks=pytest.mark.integration, id="nearest"),
+        pytest.param(["tests/client", "tests/streams", "tests/server"], marks=pytest.mark.proof, id="all"),
+    ],
+)
+def test_the_interpreted_modules_pass_the_same_tests(paths: list[str]) -> None:
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *paths]
+    done = subprocess.run(command, cwd=ROOT, env=_INTERPRETED, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout[-3_000:]
