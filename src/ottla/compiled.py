@@ -50,7 +50,10 @@ def build_name(root: str = ROOT) -> str:
 
 
 def _read(path: str) -> bytes:
-    return SourceFileLoader("", path).get_data(path)
+    try:
+        return SourceFileLoader("", path).get_data(path)
+    except OSError:  # a program that was packed without its sources
+        return b""
 
 
 class CompiledFinder:

@@ -278,8 +278,9 @@ class Producer(TransactionMethods):
         Each is a tuple of topic, partition hash, key, value, timestamp in milliseconds and headers. The
         partition is this hash modulo the number of partitions. If the hash is None, the key decides.
         """
-        append, partitioners = self.buffer.append, self._partitioners
-        for topic, partition_hash, key, value, timestamp_ms, headers in records:
+        remaining, partitioners = iter(records), self._partitioners
+        while waiting := self.buffer.append_all(remaining):
+            topic, partition_hash, key, value, timestamp_ms, headers = waiting
             partition = None
             if partition_hash is not None:
                 if topic not in partitioners:
@@ -287,8 +288,7 @@ class Producer(TransactionMethods):
                     await partitioners.find(topic)
                     self.buffer.check_open(transaction)
                 partition = partition_hash % len(partitioners[topic].partitions)
-            if append(topic, value, key, headers, partition, timestamp_ms) is None:
-                await self.buffer.wait_and_append(topic, value, key, headers, partition, timestamp_ms)
+            await self.buffer.wait_and_append(topic, value, key, headers, partition, timestamp_ms)
 
     async def flush(self) -> None:
         """Wait until all earlier records are written. Raises EarlierRecordFailed if one was not."""

@@ -90,7 +90,7 @@ class StreamsSettings(ClientSettings):
     """Number of replicas of the topics that the application creates. -1: the default of the cluster."""
     transaction_timeout_ms: int = 10_000
     """How long a transaction may be open. After a crash, other processes wait up to this time."""
-    max_poll_records: int = 500
+    max_poll_records: int = 1_000
     """How many records a process takes from its consumer at once. The results do not depend on it."""
     max_poll_interval_ms: int = 300_000
     """How long steps may take for the same records. Then other processes get the partitions."""

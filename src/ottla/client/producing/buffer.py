@@ -78,7 +78,7 @@ class RecordBuffer:
         self._inbox = Inbox[_Checked](self._append_all)
         self._is_closed = False
         self._appender = Appender(partitioners, self._in_order, self._add_batch)
-        self.append = self._appender.append
+        self.append, self.append_all = self._appender.append, self._appender.append_all
 
     def offer(
         self,

@@ -33,7 +33,7 @@ class Aggregation(NamedTuple):
         merge = None if self.merge is None else partial(self.merge, key)
         return Aggregation(self.initial, partial(self.combine, key), merge, self.stream)
 
-    def add(self, found: Timestamped[Any] | None, value: Any, timestamp: int) -> tuple[Any, int]:
+    def add(self, found: tuple[Any, int] | None, value: Any, timestamp: int) -> tuple[Any, int]:
         """Return the new aggregate, and the timestamp of the latest record."""
         if found is None:
             return self.combine(self.initial(), value), timestamp
@@ -79,8 +79,7 @@ def aggregate(values: StoredValues, aggregation: Aggregation) -> ProcessorFactor
             # Read the aggregate twice, because `combine` may change the object that it gets.
             old = aggregation.old_value(store.get(key)) if sends_old else None
             add = aggregation.for_key(key).add if takes_key else add_value
-            new, latest = add(store.get(key), value, timestamp)
-            store.put(key, new, timestamp if new is None else latest)
+            new, latest = store.update(key, add, value, timestamp)
             forward(key, (new, old), latest)
 
         return process

@@ -45,9 +45,22 @@ class KeyValueStore(Generic[K, V]):
         """Set the value of `key`, or delete it with None."""
         key_bytes = self._key.serialize(key)
         assert key_bytes is not None, "steps with state skip records without a key"
-        value_bytes = None if value is None else self._value.serialize(value)
-        self.restore(key_bytes, value_bytes, timestamp)
-        self._log(key_bytes, value_bytes, timestamp)
+        self.put_bytes(key_bytes, None if value is None else self._value.serialize(value), timestamp)
+
+    def update(
+        self, key: K, add: Callable[[Any, Any, int], tuple[V | None, int]], value: Any, timestamp: int
+    ) -> tuple[V | None, int]:
+        """`get` and `put` in one step. `add(found, value, timestamp)` returns the new value and timestamp."""
+        key_bytes = self._key.serialize(key)
+        assert key_bytes is not None, "steps with state skip records without a key"
+        stored = self._storage.get(key_bytes)
+        found = stored and (self._value.deserialize(stored[8:]), TIMESTAMP.unpack_from(stored)[0])
+        new, latest = result = add(found, value, timestamp)
+        if new is None:
+            self.put_bytes(key_bytes, None, timestamp)
+        else:
+            self.put_bytes(key_bytes, self._value.serialize(new), latest)
+        return result
 
     def get_bytes(self, key: bytes) -> bytes | None:
         """Like `get`, for an encoded key and value."""

@@ -1,6 +1,6 @@
 """Appends a record to a batch at once, if it need not wait for anything."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final, final
 
 from ottla.client.core.producer.batch import Batch, record_size
@@ -61,6 +61,19 @@ class Appender:
         batch = queue.open if size <= queue.open.room else self._add_batch(queue)
         batch.append(timestamp_ms, key, value, headers, size)
         return batch
+
+    def append_all(self, records: Iterator[Any]) -> Any:
+        """`append` each `EncodedRecord`. Returns the first one that must wait, or None after the last."""
+        for record in records:
+            topic, partition_hash, key, value, timestamp_ms, headers = record
+            partition = None
+            if partition_hash is not None:
+                if topic not in self._partitioners:
+                    return record
+                partition = partition_hash % len(self._partitioners[topic].partitions)
+            if self.append(topic, value, key, headers, partition, timestamp_ms) is None:
+                return record
+        return None
 
 
 def as_bytes(data: Any) -> bytes | None:
