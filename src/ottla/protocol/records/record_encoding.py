@@ -26,9 +26,9 @@ def put_record(
         encoded_varint(timestamp_delta),
         encoded_varint(offset_delta),
         _size_of(key),
-        key or b"",
+        b"" if key is None else key,
         _size_of(value),
-        value or b"",
+        b"" if value is None else value,
         _encoded_headers(headers) if headers else _NO_HEADERS,
     ]
     body = b"".join(parts)

@@ -90,7 +90,7 @@ def buffered_size(key: bytes | None, value: bytes | None, headers: Sequence[Head
     if headers:
         check_headers(headers)
         return record_size(key, value, headers)
-    return _RECORD_OVERHEAD + len(key or b"") + len(value or b"")
+    return _RECORD_OVERHEAD + (0 if key is None else len(key)) + (0 if value is None else len(value))
 
 
 def check_headers(headers: object) -> None:
