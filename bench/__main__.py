@@ -17,7 +17,10 @@ RESULTS, PAGE = BUILT / "results.json", BUILT / "results.html"
 
 def main() -> int:
     """Run the selected benchmarks and write the reports. Returns 1 if a benchmark failed, otherwise 0."""
-    options = _parser().parse_args()
+    parser = _parser()
+    options = parser.parse_args()
+    if options.docs and options.words:
+        parser.error("the pages show one complete run, so --docs takes no words")
     with redirect_stdout(sys.stderr if options.json else sys.stdout):
         results = Results.read(RESULTS) if options.again else _measure(options)
         results.write(RESULTS)
@@ -50,7 +53,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--docs",
         action="store_true",
-        help="write the tables of the measured sections into docs/",
+        help="write the results of a complete run into docs/",
     )
     parser.add_argument(
         "--again", action="store_true", help="report the last results without measuring again"

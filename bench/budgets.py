@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from bench.comparison import Comparison
 from bench.contenders import BarePython, Contender, PythonWithoutDuties, build
-from bench.results import KAFKA, OURS, Row
+from bench.results import OURS, Row
 from bench.sections import SECTIONS
 
 Budgets = Mapping[str, Mapping[str, float]]
@@ -54,8 +54,8 @@ def judge(rows: Iterable[Row], budgets: Budgets, ratio: Callable[[Row], float | 
 
 
 def short_of_kafka(rows: Iterable[Row]) -> list[Verdict]:
-    """Return the budgets relative to Apache Kafka that Ottla misses."""
-    verdicts = judge(rows, BUDGETS["kafka"], lambda row: row.ratio(OURS, KAFKA))
+    """Return the budgets relative to its peers that Ottla misses."""
+    verdicts = judge(rows, BUDGETS["kafka"], lambda row: row.ratio(OURS, row.peer))
     return [verdict for verdict in verdicts if not verdict.holds()]
 
 

@@ -1,6 +1,6 @@
 """Measure cases on all contenders alternately, so that disturbances of the machine affect all of them."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from bench.cases.case import Case
@@ -16,7 +16,12 @@ class Measurement(NamedTuple):
     contender: Contender
 
     def __str__(self) -> str:
-        return f"{self.case.title}: {self.contender.title}"
+        return f"{self.case.title}: {self.subject}"
+
+    @property
+    def subject(self) -> str:
+        """The title of what is measured."""
+        return self.case.library or self.contender.title
 
 
 class Comparison:
@@ -53,7 +58,7 @@ class Comparison:
     def rows(self, section: str) -> list[Row]:
         """Return one row per figure, in the order of the cases."""
         return [
-            Row(section, case, figure, {title: _summary(figure, measured) for title, measured in by.items()})
+            Row(section, case, figure, _summaries(figure, by))
             for case, by in self._measured.items()
             for figure in next(iter(by.values()))[0]
         ]
@@ -65,8 +70,12 @@ class Comparison:
             self.failed[str(measurement)] = repr(error)
         else:
             by = self._measured.setdefault(measurement.case.title, {})
-            by.setdefault(measurement.contender.title, []).append(figures)
+            by.setdefault(measurement.subject, []).append(figures)
 
 
-def _summary(figure: Figure, measured: Sequence[Figures]) -> Summary:
-    return Summary.of([figures[figure] for figures in measured])
+def _summaries(figure: Figure, by: Mapping[str, Sequence[Figures]]) -> dict[str, Summary]:
+    return {
+        title: Summary.of([figures[figure] for figures in measured])
+        for title, measured in by.items()
+        if figure in measured[0]
+    }

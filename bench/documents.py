@@ -1,16 +1,18 @@
 """Insert results into the documentation, between `<!-- make bench -->` and `<!-- end -->`."""
 
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import groupby
 from textwrap import fill
 
+from bench import sizing
 from bench.budgets import short_of_kafka
+from bench.chart import chart
 from bench.figures import shown
-from bench.highlights import HIGHLIGHTS, found
+from bench.highlights import found
 from bench.nodes import ROOT
-from bench.results import KAFKA, LIMIT, OURS, Results, Row, main_figures
-from bench.sections import SECTIONS
+from bench.results import KAFKA, OURS, Results, Row, main_figures, titles_of
+from bench.standings import behind, compared, typical_costs
 from ottla import KAFKA_VERSION
 
 _MARKED_SECTION = re.compile(r"(?<=<!-- make bench -->\n).*?(?=<!-- end -->)", re.DOTALL)
@@ -19,17 +21,35 @@ _SPANISH_NUMBERS = str.maketrans(",.", ".,")
 
 
 def update(results: Results) -> None:
-    """Update the measured sections of docs/performance.md, and the home pages after a complete run."""
-    _change("docs/performance.md", lambda before: sections(results, before))
-    if len(found(results)) == len(HIGHLIGHTS):
-        _change("docs/index.md", lambda _: english(results))
-        _change("docs/index.es.md", lambda _: spanish(results))
+    """Write the results of a complete run into docs/performance.md, its charts and the home pages."""
+    _fill("performance.md", [summary(results), _sizing(results), sections(results)])
+    _fill("index.md", [english(results)])
+    _fill("index.es.md", [spanish(results)])
+    charts = {
+        "behind": [(f"{row.case}: {row.figure.name}", row.cost or 1) for row in behind(results.rows)],
+        "sections": typical_costs(results.rows),
+    }
+    for name, costs in charts.items():
+        (ROOT / f"docs/images/performance-{name}.svg").write_text(chart(costs), encoding="utf-8")
 
 
-def _change(name: str, change: Callable[[str], str]) -> None:
-    page = ROOT / name
-    text = page.read_text(encoding="utf-8")
-    page.write_text(_MARKED_SECTION.sub(lambda match: f"\n{change(match[0])}\n", text), encoding="utf-8")
+def _fill(name: str, texts: Sequence[str]) -> None:
+    """Replace the marked sections of a page by these texts."""
+    page, remaining = ROOT / "docs" / name, iter(texts)
+    text = _MARKED_SECTION.sub(lambda _: f"\n{next(remaining)}\n", page.read_text(encoding="utf-8"))
+    page.write_text(text, encoding="utf-8")
+
+
+def summary(results: Results) -> str:
+    """Return in how many cases a peer wins, and the origin of all figures."""
+    lost, count = len(behind(results.rows)), len(compared(results.rows))
+    return f"A peer is more than a tenth better in {lost} of {count} cases.\n\n{_origin(results)}"
+
+
+def _sizing(results: Results) -> str:
+    return _head("One node serves", "Per core") + "".join(
+        _line(text, [amount]) for text, amount in sizing.per_core(results.rows)
+    )
 
 
 def english(results: Results) -> str:
@@ -47,24 +67,27 @@ def spanish(results: Results) -> str:
     return _origin(results) + "\n" + "".join([head, *lines])
 
 
-def sections(results: Results, before: str) -> str:
-    """Return a table for each section. Sections without new results stay as they are in `before`."""
-    texts = {each.partition("\n")[0]: f"### {each.strip()}\n" for each in before.split("### ")[1:]}
-    for title, rows in groupby(results.rows, lambda row: row.section):
-        texts[title] = _section(title, [*rows]) + "\n" + _origin(results)
-    return "\n".join(texts[title] for title in SECTIONS if title in texts)
+def sections(results: Results) -> str:
+    """Return a table for each section."""
+    return "\n".join(
+        _section(title, [*rows]) for title, rows in groupby(results.rows, lambda row: row.section)
+    )
 
 
 def _section(title: str, rows: Sequence[Row]) -> str:
-    titles = [title for title in (OURS, KAFKA, "kfake", LIMIT) if any(title in row.by for row in rows)]
-    lines = [_line(f"{row.case}: {row.figure.name}", _cells(row, *titles)) for row in main_figures(rows)]
+    titles, has_peer = titles_of(rows), any(row.cost for row in rows)
+    columns = [*titles, "Ottla / peer"] if has_peer else titles
+    lines = [
+        _line(f"{row.case}: {row.figure.name}", _cells(row, *titles)[: len(columns)])
+        for row in main_figures(rows)
+    ]
     missed = "".join(f"- {each}\n" for each in short_of_kafka(rows))
     return "".join(
         [
             f"### {title}\n\n",
-            _head("What", *titles, "Ottla / Kafka"),
+            _head("What", *columns),
             *lines,
-            f"\nGoals that Ottla missed:\n\n{missed}" if missed else "",
+            f"\nMissed goals:\n\n{missed}" if missed else "",
         ]
     )
 
@@ -83,8 +106,8 @@ def _cells(row: Row, *titles: str) -> list[str]:
 
 
 def _ratio(row: Row) -> str:
-    """Return Ottla's figure divided by that of Apache Kafka, in bold if Apache Kafka is better."""
-    exact = row.ratio(OURS, KAFKA)
+    """Return Ottla's figure divided by that of its peer, in bold if the peer is better."""
+    exact = row.ratio(OURS, row.peer)
     if exact is None:
         return ""
     ratio = round(exact, 2)

@@ -45,7 +45,7 @@ def _section(section: str, cases: Sequence[Case], contenders: Sequence[Contender
     comparison.run(_show_progress)
     rows = comparison.rows(section)
     if rows:
-        print(table(rows, [contender.title for contender in contenders]), end="\n\n", flush=True)
+        print(table(rows), end="\n\n", flush=True)
     results.rows += rows
     results.failed |= comparison.failed
 

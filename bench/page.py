@@ -25,7 +25,7 @@ def page(results: Results) -> str:
 <header><h1>Ottla <small>beside Apache Kafka {KAFKA_VERSION}</small></h1>
 <p>{results.date} · {escape(results.machine)} · repetitions: {results.repetitions}</p>
 <p><code>{escape(results.command)}</code></p>
-<p>After each figure: the maximum deviation from the median, and the ratio to Apache Kafka.</p>
+<p>After each figure: the maximum deviation from the median, and the ratio to the peer.</p>
 </header>
 <ul class="highlights">{_highlights(results)}</ul>
 {"".join(sections)}
@@ -66,9 +66,9 @@ def _chart(row: Row) -> str:
 
 
 def _bar(row: Row, title: str, longest: float) -> str:
-    """Render one bar with its median, its spread and the ratio to Apache Kafka."""
-    summary, ratio = row.by[title], row.ratio(title, KAFKA)
-    beside = f"{ratio:.2f}x" if ratio is not None and title != KAFKA else ""
+    """Render one bar with its median, its spread and the ratio to the peer."""
+    summary, ratio = row.by[title], row.ratio(title, row.peer)
+    beside = f"{ratio:.2f}x" if ratio is not None and title != row.peer else ""
     return (
         f'<div class="{title.split()[0].lower()}"><span>{title}</span>'
         f'<i><u style="width:{summary.median / longest:.1%}"></u></i>'

@@ -10,7 +10,7 @@ from typing import Any, Self
 
 from bench.figures import Figure
 
-OURS, KAFKA, LIMIT = "Ottla", "Apache Kafka", "physical limit"
+OURS, KAFKA, CONFLUENT, LIMIT = "Ottla", "Apache Kafka", "confluent-kafka", "physical limit"
 """Titles of contenders that others are compared with."""
 
 
@@ -38,6 +38,16 @@ class Row:
     case: str
     figure: Figure
     by: dict[str, Summary]
+
+    @property
+    def peer(self) -> str:
+        """The title of what Ottla is compared with: the fastest other Python client, or Apache Kafka."""
+        return CONFLUENT if CONFLUENT in self.by else KAFKA
+
+    @property
+    def cost(self) -> float | None:
+        """Ottla's cost for the same work as a multiple of the peer's, also if the figure is a rate."""
+        return self.ratio(self.peer, OURS) if self.figure.more_is_better else self.ratio(OURS, self.peer)
 
     def ratio(self, one: str, other: str) -> float | None:
         """Return the median of `one` divided by that of `other`, or None if one is missing."""
@@ -71,6 +81,11 @@ class Results:
     def read(cls, path: Path) -> Self:
         results = json.loads(path.read_text(encoding="utf-8"))
         return cls(**results | {"rows": [_row(**row) for row in results["rows"]]})
+
+
+def titles_of(rows: Iterable[Row]) -> list[str]:
+    """Return the titles of all that these rows have figures for."""
+    return [*{title: None for row in rows for title in row.by}]
 
 
 def main_figures(rows: Iterable[Row]) -> Iterator[Row]:

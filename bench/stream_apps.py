@@ -1,7 +1,10 @@
 """One stream-processing application, in a process of its own. It runs until it is killed.
 
 Run as `python -m bench.stream_apps LIBRARY STEP BOOTSTRAP NAME DIRECTORY`. The application reads the
-topic NAME, whose keys and values are text, and writes the topic `NAME-out`. STEP is one of `STEPS`.
+topic NAME, whose keys and values are text, and writes the topic `NAME-out`. STEP is `map`, `count` (per
+key), `windows` (a count per key and minute), `join` (with the table `NAME-table`), or for Ottla and Java
+`latest` (a table with the latest value of each key).
+
 `StreamsApp.java` does the same with Kafka Streams in Java. All applications process each record exactly
 once. Other settings are those that made the library fastest.
 """
@@ -12,12 +15,6 @@ from collections.abc import Callable
 from datetime import timedelta
 from functools import partial
 from typing import Any
-
-STEPS = ("map", "count", "windows", "join")
-"""A map, a count per key, a count per key and minute, and a join with the table `NAME-table`.
-
-`ottla.streams` and Java also have `latest`, a table with the latest value of each key.
-"""
 
 
 def _ottla(step: str, bootstrap: str, name: str, directory: str, guarantee: Any = "exactly_once_v2") -> None:

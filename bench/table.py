@@ -3,24 +3,24 @@
 from collections.abc import Iterator, Sequence
 
 from bench.figures import shown
-from bench.results import KAFKA, LIMIT, OURS, Row, Summary, main_figures
+from bench.results import LIMIT, OURS, Row, Summary, main_figures, titles_of
 
 _CASE, _FIGURE, _CELL, _RATIO = 52, 24, 17, 10
 
 
-def table(rows: Sequence[Row], titles: Sequence[str]) -> str:
+def table(rows: Sequence[Row]) -> str:
     """Return the table of one section."""
-    return "\n".join(_lines(rows, titles))
+    return "\n".join(_lines(rows, titles_of(rows)))
 
 
 def _lines(rows: Sequence[Row], titles: Sequence[str]) -> Iterator[str]:
     headings = "".join(f"{title:>{_CELL}}" for title in titles)
-    yield f"{rows[0].section:{_CASE + _FIGURE}}{headings}{'of Kafka':>{_RATIO}}{'of limit':>{_RATIO}}"
+    yield f"{rows[0].section:{_CASE + _FIGURE}}{headings}{'of peer':>{_RATIO}}{'of limit':>{_RATIO}}"
     case = ""
     for row in main_figures(rows):
         name = f"{row.figure.name}, {row.figure.unit}"
         cells = "".join(f"{_cell(row.by.get(title)):>{_CELL}}" for title in titles)
-        ratios = "".join(f"{_times(row.ratio(OURS, other)):>{_RATIO}}" for other in (KAFKA, LIMIT))
+        ratios = "".join(f"{_times(row.ratio(OURS, other)):>{_RATIO}}" for other in (row.peer, LIMIT))
         yield f"{'' if row.case == case else row.case:{_CASE}}{name:{_FIGURE}}{cells}{ratios}"
         case = row.case
 

@@ -24,6 +24,8 @@ class Case:
     on: tuple[type[Contender], ...] = BOTH
     once: bool = False
     """Measure only once, because the case takes long."""
+    library: str | None = None
+    """The title of its figures, if the case measures a library instead of the contender."""
 
 
 def case(

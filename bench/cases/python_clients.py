@@ -12,12 +12,17 @@ from bench.contenders import Contender
 from bench.figures import CPU_PER_RECORD, IMPORT_TIME, LOOP_PAUSE, RECORDS, Figures
 from bench.nodes import ROOT
 from bench.python_client import WORK
+from bench.results import OURS
 
-_RECORDS = 300_000
+_RECORDS = {"aiokafka": 300_000, "kafka-python": 50_000}
+"""By library, so that each runs for a few seconds."""
+_RECORDS_OF_OTHERS = 1_000_000
+_TITLES = {"ottla.client": OURS, "ottla.client.blocking": "Ottla, blocking"}
 
 
 def _run(contender: Contender, library: str, verb: str, size: int, keys: str) -> Figures:
-    nodes, count = contender.shared(), int(_RECORDS * contender.scale)
+    records = _RECORDS.get(library, _RECORDS_OF_OTHERS) // (1 if size < 1_000 else 3)
+    nodes, count = contender.shared(), int(records * contender.scale)
     with nodes.topic() as topic:
         if verb != "writes":
             _measure("ottla.client", "writes", nodes.bootstrap, topic, count, size, keys)
@@ -36,7 +41,7 @@ def _measure(
 
 
 def _loop_pause(contender: Contender, verb: str) -> Figures:
-    nodes, count = contender.shared(), int(_RECORDS * contender.scale)
+    nodes, count = contender.shared(), int(_RECORDS_OF_OTHERS * contender.scale)
     with nodes.topic() as topic:
         if verb != "writes":
             _measure("ottla.client", "writes", nodes.bootstrap, topic, count, 100, "keys")
@@ -46,7 +51,7 @@ def _loop_pause(contender: Contender, verb: str) -> Figures:
 
 def _perf_test(contender: Contender, tool: str) -> Figures:
     """Return the rate that Ottla's tool reports. That of the consumer excludes joining the group."""
-    nodes, count = contender.shared(), int(_RECORDS * contender.scale)
+    nodes, count = contender.shared(), int(_RECORDS_OF_OTHERS * contender.scale)
     with nodes.topic() as topic:
         options = ("--bootstrap-server", nodes.bootstrap, "--topic", topic, "--num-records", count)
         written = _python(
@@ -75,9 +80,10 @@ def _cases(verbs: Sequence[str], size: int, keys: str = "keys") -> list[Case]:
     suffix = "" if keys == "keys" else " without keys"
     return [
         Case(
-            f"{library} {verb} {size} B{suffix}",
+            f"a Python client {verb} {size:,} B{suffix}",
             partial(_run, library=library, verb=verb, size=size, keys=keys),
             (Contender,),
+            library=_TITLES.get(library, library),
         )
         for verb in verbs
         for library in WORK
@@ -86,9 +92,8 @@ def _cases(verbs: Sequence[str], size: int, keys: str = "keys") -> list[Case]:
 
 CASES = [
     *_cases(("writes", "reads", "copies"), 100),
-    *_cases(("writes", "reads", "copies"), 100, "none"),
+    *_cases(("writes",), 100, "none"),
     *_cases(("writes", "reads", "copies"), 1_000),
-    *_cases(("writes", "reads", "copies"), 1_000, "none"),
     *(
         Case(f"event loop while ottla.client {verb} 100 B", partial(_loop_pause, verb=verb), (Contender,))
         for verb in ("writes", "reads", "copies")

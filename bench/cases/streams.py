@@ -7,7 +7,7 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from itertools import islice
@@ -25,13 +25,13 @@ from bench.cases.latency import percentiles
 from bench.contenders import Contender
 from bench.figures import CPU_PER_RECORD, RECORDS, TIME, Figures
 from bench.nodes import ROOT
-from bench.stream_apps import STEPS
+from bench.results import KAFKA, OURS
 from ottla.client import Admin
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 
-_JAVA = "Kafka Streams in Java"
-_TITLES = {"map": "map", "count": "count", "windows": "count per minute", "join": "join with a table"}
+_OTTLA, _AT_LEAST_ONCE, _JAVA = "ottla.streams", "ottla.streams at least once", "Kafka Streams in Java"
+_COLUMNS = {_OTTLA: OURS, _AT_LEAST_ONCE: OURS, _JAVA: KAFKA}
 _RECORDS, _KEYS = 2_000_000, 1_000
 _START_S, _WARM_UP_S, _MEASURED_S, _RESULT_S = 60, 8, 12, 120
 _KEPT = {"retention.ms": "-1"}
@@ -163,7 +163,7 @@ def _takeover(contender: Contender) -> Figures:
         nodes.create([f"{topic}-out"], configs=_KEPT)
         _write(nodes.bootstrap, topic, count, keys=count)
         results = _results(nodes.bootstrap, topic)
-        running = partial(_running, "ottla.streams", "count", nodes.bootstrap, topic)
+        running = partial(_running, _OTTLA, "count", nodes.bootstrap, topic)
         producer = Producer({"bootstrap.servers": nodes.bootstrap, "linger.ms": 0, "log_level": 0})
         producer.list_topics(topic)  # connects before the measurement
         with running(first) as owner:
@@ -209,28 +209,22 @@ def _results(bootstrap: str, topic: str) -> Iterator[int]:
         yield message.timestamp()[1]
 
 
-def _cases(libraries: Sequence[str]) -> list[Case]:
+def _cases(title: str, measure: Callable[..., Figures], *libraries: str, once: bool = False) -> list[Case]:
     return [
-        Case(f"{library}: {_TITLES[step]}", partial(_run, library=library, step=step), (Contender,))
-        for step in STEPS
-        for library in libraries
+        Case(
+            f"Streams: {title}", partial(measure, library=each), (Contender,), once, _COLUMNS.get(each, each)
+        )
+        for each in libraries
     ]
 
 
 CASES = [
-    *_cases(["ottla.streams", _JAVA, "Quix Streams", "Faust"]),
-    *(
-        Case(f"{library}: latency", partial(_latency, library=library), (Contender,))
-        for library in ("ottla.streams at least once", "ottla.streams", _JAVA)
-    ),
-    *(
-        Case(
-            f"{library}: start with 1 GB of state",
-            partial(_restart, library=library),
-            (Contender,),
-            once=True,
-        )
-        for library in ("ottla.streams", _JAVA)
-    ),
-    Case("ottla.streams: takeover by a standby", _takeover, (Contender,)),
+    *_cases("map", partial(_run, step="map"), _OTTLA, _JAVA, "Quix Streams", "Faust"),
+    *_cases("count", partial(_run, step="count"), _OTTLA, _JAVA, "Quix Streams", "Faust"),
+    *_cases("count per minute", partial(_run, step="windows"), _OTTLA, _JAVA, "Quix Streams"),
+    *_cases("join with a table", partial(_run, step="join"), _OTTLA, _JAVA, "Quix Streams"),
+    *_cases("a result, exactly once", _latency, _OTTLA, _JAVA),
+    *_cases("a result, at least once", _latency, _AT_LEAST_ONCE),
+    *_cases("start with 1 GB of state", _restart, _OTTLA, _JAVA, once=True),
+    Case("Streams: takeover by a standby", _takeover, (Contender,)),
 ]

@@ -1,29 +1,39 @@
-from bench.documents import sections
+from xml.etree import ElementTree
+
+from bench.chart import chart
+from bench.documents import sections, summary
 from bench.figures import CPU_PER_REQUEST, REQUESTS, Figure
-from bench.results import KAFKA, OURS, Results, Row, Summary
-
-BEFORE = "\n### Single requests\n\nold requests\n\n### Latency\n\nold latency\n\n"
-
-
-def results(figure: Figure, ours: float, kafka: float) -> Results:
-    by = {OURS: Summary.of([ours]), KAFKA: Summary.of([kafka])}
-    return Results("2026-01-01", "two cores", "make bench", 1, rows=[Row("Latency", "produce", figure, by)])
+from bench.results import CONFLUENT, KAFKA, OURS, Results, Row, Summary
+from bench.sizing import per_core
+from bench.standings import behind
 
 
-def test_sections_that_were_not_measured_keep_their_tables() -> None:
-    text = sections(results(CPU_PER_REQUEST, 1, 4), BEFORE)
-    assert text.startswith("### Single requests\n\nold requests\n\n### Latency\n\n| What |")
-    assert "old latency" not in text
-    assert "2026-01-01" in text
+def row(figure: Figure, ours: float, theirs: float, case: str = "produce", peer: str = KAFKA) -> Row:
+    return Row("Latency", case, figure, {OURS: Summary.of([ours]), peer: Summary.of([theirs])})
 
 
-def test_unchanged_results_do_not_change_the_page() -> None:
-    measured = results(CPU_PER_REQUEST, 1, 4)
-    text = sections(measured, BEFORE)
-    assert sections(measured, f"\n{text}\n") == text
+def results(*rows: Row) -> Results:
+    return Results("2026-01-01", "two cores", "make bench", 1, rows=[*rows])
 
 
-def test_a_ratio_is_bold_if_apache_kafka_is_better() -> None:
-    assert "| 0.50 |" in sections(results(CPU_PER_REQUEST, 1, 2), "")
-    assert "| **2.00** |" in sections(results(CPU_PER_REQUEST, 2, 1), "")
-    assert "| **0.50** |" in sections(results(REQUESTS, 1, 2), "")
+def test_a_ratio_is_bold_if_the_peer_is_better() -> None:
+    assert "| 0.50 |" in sections(results(row(CPU_PER_REQUEST, 1, 2)))
+    assert "| **2.00** |" in sections(results(row(CPU_PER_REQUEST, 2, 1, peer=CONFLUENT)))
+    assert "| **0.50** |" in sections(results(row(REQUESTS, 1, 2)))
+
+
+def test_the_cases_that_a_peer_wins_are_listed_with_the_largest_difference_first() -> None:
+    rows = [row(CPU_PER_REQUEST, 2, 1, "twice"), row(REQUESTS, 9, 1, "won"), row(REQUESTS, 1, 3, "a third")]
+    assert [each.case for each in behind(rows)] == ["a third", "twice"]
+    assert "in 2 of 3 cases" in summary(results(*rows))
+
+
+def test_a_core_serves_as_many_requests_as_fit_into_a_second() -> None:
+    ((_, rate),) = per_core([row(CPU_PER_REQUEST, 30, 1, "produce 100 B, 64 connections")])
+    assert rate == "33,000 /s"
+
+
+def test_the_bars_of_a_chart_are_as_long_as_their_costs() -> None:
+    drawn = ElementTree.fromstring(chart([("a < b", 2), ("c", 0.5)]))
+    long, short = (float(bar.attrib["width"]) for bar in drawn.findall("{*}rect"))
+    assert long == 4 * short

@@ -1,0 +1,32 @@
+"""Draws costs as bars in SVG, for pages with a light or a dark background."""
+
+from collections.abc import Sequence
+from html import escape
+
+_WIDTH, _LABELS, _BARS, _LINE = 720, 390, 270, 20
+_GREY, _BETTER, _WORSE = "#7c858e", "#14998f", "#d9822b"
+
+
+def chart(costs: Sequence[tuple[str, float]]) -> str:
+    """Return a bar for each label and cost. A cost is a multiple of the peer's, which is a line."""
+    unit = _BARS / max([1.0, *(cost for _, cost in costs)])
+    height, peer = _LINE * (len(costs) + 1) + 4, _LABELS + unit
+    bars = [_bar(label, cost, unit, _LINE * number) for number, (label, cost) in enumerate(costs, 1)]
+    lines = [
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {_WIDTH} {height}" width="{_WIDTH}" '
+        f'font-family="system-ui, sans-serif" font-size="12.5" fill="{_GREY}">',
+        f'<text x="{peer:.0f}" y="12" text-anchor="middle">the peer</text>',
+        *bars,
+        f'<path d="M{peer:.0f} 17V{height}" stroke="{_GREY}" stroke-dasharray="3 3"/>',
+        "</svg>",
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def _bar(label: str, cost: float, unit: float, top: int) -> str:
+    return (
+        f'<text x="{_LABELS - 10}" y="{top + 14}" text-anchor="end">{escape(label)}</text>'
+        f'<rect x="{_LABELS}" y="{top + 4}" width="{cost * unit:.1f}" height="12" rx="2" '
+        f'fill="{_WORSE if cost > 1 else _BETTER}"/>'
+        f'<text x="{_WIDTH - 4}" y="{top + 14}" text-anchor="end" font-weight="600">{cost:.2f}</text>'
+    )
