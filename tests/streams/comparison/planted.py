@@ -34,7 +34,7 @@ class PlantedBug(NamedTuple):
 
 def _late_records_make_aggregates_older() -> Plant:
     def add(self: Aggregation, found: Timestamped[Any] | None, value: Any, timestamp: int) -> Any:
-        return Timestamped(self.combine(self.initial() if found is None else found.value, value), timestamp)
+        return Timestamped(self.combine(self.initial() if found is None else found[0], value), timestamp)
 
     return instead(Aggregation, "add", add)
 
