@@ -32,6 +32,9 @@ class File(Protocol):
     def read_into(self, position: int, target: memoryview) -> int:
         """Read into `target` up to the end of the file. Return the number of bytes."""
 
+    def send(self, position: int, size: int, socket: int) -> int:
+        """Send up to `size` bytes to the descriptor of a non-blocking socket. Return their number."""
+
     def truncate(self, size: int) -> None: ...
 
     def modified_ms(self) -> int | None:

@@ -136,6 +136,9 @@ class MountedFile:
         target[: len(data)] = data
         return len(data)
 
+    def send(self, position: int, size: int, socket: int) -> int:
+        return 0  # the caller copies what is not sent
+
     def truncate(self, size: int) -> None:
         self._disk.truncate(self.path, size)
 

@@ -57,8 +57,8 @@ class Wire:
     def close(self) -> None:
         self.closed = True
 
-    def get_extra_info(self, name: str) -> tuple[str, int]:
-        return "127.0.0.1", 4_000
+    def get_extra_info(self, name: str) -> tuple[str, int] | None:
+        return ("127.0.0.1", 4_000) if name == "peername" else None
 
 
 class Script:

@@ -59,6 +59,8 @@ class Connection(asyncio.BufferedProtocol):
         self._unsent: list[Bytes] = []
         """Responses that are written by the next `flush`."""
         self._unsent_bytes = 0
+        self._plain_socket: int | None = None
+        """The descriptor of the socket. None with TLS, and in the simulator."""
         self._holds_response = False
         """Whether the node's `ResponseMemory` counts a large response of this connection."""
         self._is_starting = False
@@ -90,6 +92,8 @@ class Connection(asyncio.BufferedProtocol):
         self.transport = self._requests.transport = cast("asyncio.Transport", transport)
         if peer := transport.get_extra_info("peername"):
             self.client_host = java_text(peer[0])
+        if (socket := transport.get_extra_info("socket")) and not transport.get_extra_info("sslcontext"):
+            self._plain_socket = socket.fileno()
         try:
             self._pipeline.open_session(self)
         except Exception as fault:  # noqa: BLE001  an odd certificate costs one connection, not the node
@@ -175,6 +179,16 @@ class Connection(asyncio.BufferedProtocol):
     def held_bytes(self) -> int:
         """Memory of requests that are incomplete or not started yet."""
         return len(self._requests.buffer or b"")
+
+    def idle_socket(self) -> int | None:
+        """Return the socket's descriptor if the response to a fetch may be written to it now, else None.
+
+        Requests start only while no fetch is pending, and a fetch only after all earlier responses are ready.
+        """
+        transport = self.transport
+        if self._unsent or transport.is_closing() or transport.get_write_buffer_size():
+            return None
+        return self._plain_socket
 
     def check_activity(self) -> bool:
         """Return whether a request arrived since the last call, or is still pending.

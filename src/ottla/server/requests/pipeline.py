@@ -232,7 +232,7 @@ class RequestPipeline:
         if isinstance(response, FileBackedResponse):
             for error in response.errors:
                 counts.errors[error] += 1
-            return response.encode(header)
+            return counts.count_sent(*response.encode(header))
         count_errors(response, counts.errors)
         out = frame_class(_HEAD.pack(0, header.correlation_id))
         if header.version >= api.entry.flexible_from and header.key != _API_VERSIONS:

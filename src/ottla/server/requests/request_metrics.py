@@ -77,6 +77,11 @@ class RequestCounts:
 
         return response.then(record_response)
 
+    def count_sent(self, sent_bytes: int, rest: Bytes) -> Bytes:
+        """Count the first bytes of a response, which are sent already. Return the rest, to be recorded."""
+        self.response_bytes += sent_bytes
+        return rest
+
     def _record_time(self, local_time_s: float, remote_time_s: float, requests: int) -> None:
         self.local_time_s += local_time_s * requests
         self.remote_time_s += remote_time_s * requests

@@ -33,6 +33,9 @@ class MemoryFile:
         target[: len(data)] = data
         return len(data)
 
+    def send(self, position: int, size: int, socket: int) -> int:
+        return 0
+
     def truncate(self, size: int) -> None:
         content = self._disk.files[self.path]
         del content[size:]

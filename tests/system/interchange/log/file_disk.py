@@ -30,6 +30,9 @@ class RealFile:
     def read_into(self, position: int, target: memoryview) -> int:
         return os.preadv(self._fd, [target], position)
 
+    def send(self, position: int, size: int, socket: int) -> int:
+        return 0
+
     def truncate(self, size: int) -> None:
         os.ftruncate(self._fd, size)
 

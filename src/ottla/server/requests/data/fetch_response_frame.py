@@ -1,10 +1,10 @@
-"""Encodes fetch responses, with records that are read from the log files directly into the frame.
+"""Encodes fetch responses, with records that go from the log files directly into the socket or the frame.
 
 The generated message class would copy the records once more, which for 1 MiB is a third of the total cost.
 Therefore it encodes the response without records. For small responses the copy is cheaper.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable
 from struct import Struct
 from typing import NamedTuple
 
@@ -24,9 +24,9 @@ from ottla.server.core.log.partition_log import Slice
 from ottla.server.core.replication.fetch_sessions import FetchResult
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.current_leader import leader_endpoints, set_leaders
+from ottla.server.requests.data.large_frame import Part, send_or_copy, size_of
 
 _FLEXIBLE_FROM = 12
-_CORRELATION_AT = 4
 _HEAD = Struct(">ii")
 _INT32 = Struct(">i")
 COPIED_MAX = 16 * 1024
@@ -49,16 +49,16 @@ class FileBackedResponse(NamedTuple):
     response: FetchResponse
     slices: list[Slice | None]
     memory: FrameMemory
+    idle_socket: Callable[[], int | None]
+    """`Connection.idle_socket` of the client."""
     errors: list[ErrorCode]
     """The errors of partitions."""
 
-    def encode(self, header: RequestHeader) -> Bytes:
-        """Return the whole frame."""
+    def encode(self, header: RequestHeader) -> tuple[int, Bytes]:
+        """Return how many bytes of the frame are sent already, and the rest."""
         if sum([found.length for found in self.slices if found is not None]) <= COPIED_MAX:
-            return self._encode_with_copy(header)
-        frame = join_frame(*self._pieces(header), self.memory)
-        _INT32.pack_into(frame, _CORRELATION_AT, header.correlation_id)
-        return frame
+            return 0, self._encode_with_copy(header)
+        return send_or_copy(self._parts(header), self.idle_socket(), self.memory)
 
     def _encode_with_copy(self, header: RequestHeader) -> bytearray:
         slices = iter(self.slices)
@@ -74,13 +74,13 @@ class FileBackedResponse(NamedTuple):
         _INT32.pack_into(out, 0, len(out) - 4)
         return out
 
-    def _pieces(self, header: RequestHeader) -> tuple[list[tuple[bytearray, Slice]], bytearray]:
-        """Return the bytes before the records of each partition, and those after the last records."""
+    def _parts(self, header: RequestHeader) -> list[Part]:
+        """Return the frame as the slices with the records, and the bytes around them."""
         version = header.version
         flexible = version >= _FLEXIBLE_FROM
-        pieces: list[tuple[bytearray, Slice]] = []
+        parts: list[Part] = []
         topics, self.response.responses = self.response.responses, []
-        out = bytearray(9 if flexible else 8)
+        out = first = bytearray(9 if flexible else 8)
         self.response.write(out, version)
         # Remove the empty list of topics. In flexible versions tags follow it.
         end = out[-1:] if flexible else b""
@@ -99,12 +99,13 @@ class FileBackedResponse(NamedTuple):
                     # Remove the empty records, and write the length of the real ones.
                     del out[-(2 if flexible else 4) :]
                     _put_count(out, found.length, flexible)
-                    pieces.append((out, found))
+                    parts += out, found
                     out = bytearray(b"\0" if flexible else b"")
             if flexible:
                 out.append(0)
-        out += end
-        return pieces, out
+        parts.append(out + end)
+        _HEAD.pack_into(first, 0, size_of(parts) - 4, header.correlation_id)
+        return parts
 
 
 def _put_count(out: bytearray, count: int, flexible: bool) -> None:
@@ -112,23 +113,6 @@ def _put_count(out: bytearray, count: int, flexible: bool) -> None:
         put_unsigned_varint(out, count + 1)
     else:
         out += _INT32.pack(count)
-
-
-def join_frame(
-    pieces: Sequence[tuple[bytes | bytearray, Slice]], tail: bytes | bytearray, memory: FrameMemory
-) -> memoryview:
-    """Return the frame of `pieces`, each followed by its records, and `tail`. Sets the size of the frame."""
-    size = sum([len(head) + found.length for head, found in pieces]) + len(tail)
-    frame, at = memory.take(size), 0
-    for head, found in pieces:
-        frame[at : at + len(head)] = head
-        at += len(head)
-        got = found.file.read_into(found.position, frame[at : at + found.length])
-        assert got == found.length, "a planned slice is in its file"
-        at += found.length
-    frame[at:] = tail
-    _INT32.pack_into(frame, 0, size - 4)
-    return frame
 
 
 def build_fetch_response(
@@ -148,7 +132,7 @@ def build_fetch_response(
     errors = [result.error for result in results if result.error]
     if errors and context.version >= _LEADERS_FROM:
         _add_leaders(response, context)
-    return FileBackedResponse(response, slices, context.frame_memory, errors)
+    return FileBackedResponse(response, slices, context.frame_memory, context.connection.idle_socket, errors)
 
 
 def _add_leaders(response: FetchResponse, context: RequestContext) -> None:

@@ -27,7 +27,8 @@ from ottla.server.core.replication.fetch_sessions import (
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.fetch_params import fetch_params, fetched_partitions
-from ottla.server.requests.data.fetch_response_frame import COPIED_MAX, build_fetch_response, join_frame
+from ottla.server.requests.data.fetch_response_frame import COPIED_MAX, build_fetch_response
+from ottla.server.requests.data.large_frame import send_or_copy
 from ottla.server.requests.fast.template import AFTER_CORRELATION, MARKED, ResponseTemplate
 from ottla.server.requests.receive_buffers import SIZE_BYTES
 from ottla.server.requests.request_metrics import REQUESTS_PER_TIMING
@@ -177,7 +178,7 @@ class RepeatedFetch:
             response = build_fetch_response(context, INVALID_SESSION, results)
             for error in response.errors:
                 self._counts.errors[error] += 1
-            return response.encode(context.header)
+            return self._counts.count_sent(*response.encode(context.header))
         return self._encode(
             correlation,
             result.high_watermark,
@@ -201,7 +202,8 @@ class RepeatedFetch:
         if found is None:
             return head + size + tail
         if length > COPIED_MAX:
-            return join_frame([(head + size, found)], tail, self._context.frame_memory)
+            socket, memory = self._context.connection.idle_socket(), self._context.frame_memory
+            return self._counts.count_sent(*send_or_copy((head + size, found, tail), socket, memory))
         return b"".join((head, size, found.segment.file.read(found.position, length), tail))
 
     def _create_template(self) -> tuple[ResponseTemplate, bytes]:

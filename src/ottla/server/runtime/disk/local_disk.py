@@ -43,6 +43,9 @@ class LocalFile:
     def read_into(self, position: int, target: memoryview) -> int:
         return os.preadv(self._descriptors.get(self.path), [target], position)
 
+    def send(self, position: int, size: int, socket: int) -> int:
+        return os.sendfile(socket, self._descriptors.get(self.path), position, size)
+
     def truncate(self, size: int) -> None:
         os.ftruncate(self._descriptors.get(self.path), size)
 

@@ -1,0 +1,69 @@
+"""Sends a response frame with records: from the log files directly to the socket, or else as a copy.
+
+`sendfile` is used only for what the socket takes at once. The rest is copied in the same step, so no response
+keeps a file open, and a slow reader costs the same memory as without `sendfile`.
+
+The kernel sends from the page cache, as it does for Apache Kafka. Deleting or compacting a segment leaves
+these pages unchanged. A truncation may change the removed records in a response that is under way, but not
+its size. A follower then finds a wrong checksum or a newer epoch (`assigned_offsets.py`). Consumers get only
+committed records, which only an unclean election removes.
+"""
+
+import os
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Final
+
+from ottla.protocol.ports import Buffer
+from ottla.protocol.wire.frame_memory import FrameMemory
+from ottla.server.core.log.partition_log import Slice
+
+_SENDFILE_BYTES_MIN: Final = 128 * 1024
+"""Smaller slices are cheaper to copy."""
+Part = Buffer | Slice
+
+
+def size_of(parts: Sequence[Part]) -> int:
+    return sum([part.length if isinstance(part, Slice) else len(part) for part in parts])
+
+
+def send_or_copy(parts: Sequence[Part], socket: int | None, memory: FrameMemory) -> tuple[int, memoryview]:
+    """Send the first bytes of a frame. Return their number, and a copy of the rest. Raises OSError.
+
+    `socket` is the descriptor of a non-blocking socket on which this frame is next, or None to copy all.
+    """
+    sent = start = 0
+    for index, part in enumerate(parts):
+        if socket is not None and isinstance(part, Slice) and part.length >= _SENDFILE_BYTES_MIN:
+            head = _copy(parts[start:index], memory)
+            of_head, of_records = _send(head, part, socket)
+            sent, start = sent + of_head + of_records, index + 1
+            if of_records < part.length:
+                rest = part._replace(position=part.position + of_records, length=part.length - of_records)
+                return sent, _copy([head[of_head:], rest, *parts[start:]], memory)
+    return sent, _copy(parts[start:], memory)
+
+
+def _send(head: memoryview, records: Slice, socket: int) -> tuple[int, int]:
+    """Return how many bytes of `head`, and then of `records`, the socket has taken."""
+    of_head = of_records = 0
+    # The socket may be full or broken, or the file system lacks `sendfile`. If the error is a real one, the
+    # read of the rest or its write meets it again.
+    with suppress(OSError):
+        of_head = os.write(socket, head)
+        if of_head == len(head):
+            of_records = records.file.send(records.position, records.length, socket)
+    return of_head, of_records
+
+
+def _copy(parts: Sequence[Part], memory: FrameMemory) -> memoryview:
+    frame, at = memory.take(size_of(parts)), 0
+    for part in parts:
+        if isinstance(part, Slice):
+            size = part.file.read_into(part.position, frame[at : at + part.length])
+            assert size == part.length, "a planned slice is in its file"
+        else:
+            size = len(part)
+            frame[at : at + size] = part
+        at += size
+    return frame

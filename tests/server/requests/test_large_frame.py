@@ -1,0 +1,131 @@
+"""Records go from their file to a socket as far as it takes them at once, and the rest is copied."""
+
+import os
+import socket
+from collections.abc import Iterator
+from contextlib import closing, suppress
+from pathlib import Path
+from random import Random
+from types import SimpleNamespace
+from typing import Any, cast
+
+import pytest
+
+from ottla.protocol.ids import Offset
+from ottla.protocol.ports import File
+from ottla.protocol.wire.frame_memory import FrameMemory
+from ottla.server.core.log.partition_log import Slice
+from ottla.server.requests.data.large_frame import Part, send_or_copy
+from ottla.server.runtime.disk.local_disk import LocalDisk
+
+CONTENT = Random(1).randbytes(3_000_000)
+LARGE = 140_000
+Sockets = tuple[socket.socket, socket.socket]
+
+
+@pytest.fixture
+def file(tmp_path: Path) -> Iterator[File]:
+    with closing(LocalDisk(lambda path, error: None)) as disk:
+        opened = disk.open(str(tmp_path / "segment"))
+        opened.write(0, CONTENT)
+        yield opened
+
+
+@pytest.fixture
+def sockets() -> Iterator[Sockets]:
+    """The node's socket, which takes more than one large slice but not all of the file, and the client's."""
+    with (
+        socket.create_server(("127.0.0.1", 0)) as listener,
+        socket.create_connection(listener.getsockname()) as client,
+        listener.accept()[0] as node,
+    ):
+        node.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 200_000)
+        node.setblocking(False)
+        yield node, client
+
+
+def a_slice(file: File, position: int, length: int) -> Slice:
+    return Slice(cast("Any", SimpleNamespace(file=file)), position, length, Offset(1))
+
+
+def received(client: socket.socket, size: int) -> bytes:
+    return client.recv(size, socket.MSG_WAITALL) if size else b""
+
+
+def test_a_large_slice_is_not_copied(file: File, sockets: Sockets) -> None:
+    node, client = sockets
+    sent, rest = send_or_copy([b"head", a_slice(file, 7, LARGE), b"tail"], node.fileno(), FrameMemory())
+    assert (received(client, sent), rest) == (b"head" + CONTENT[7 : 7 + LARGE], b"tail")
+
+
+def test_a_small_slice_is_copied(file: File, sockets: Sockets) -> None:
+    sent, rest = send_or_copy([b"head", a_slice(file, 7, 20_000)], sockets[0].fileno(), FrameMemory())
+    assert (sent, rest) == (0, b"head" + CONTENT[7:20_007])
+
+
+@pytest.mark.parametrize(
+    "lengths",
+    [[2_000_000], [LARGE, 10, 2_000_000, 10, LARGE], [100_000] * 20 + [LARGE], [LARGE] * 20],
+    ids=["in the first slice", "in a later slice", "in small slices", "in one of many"],
+)
+def test_the_copy_continues_where_the_socket_was_full(
+    file: File, sockets: Sockets, lengths: list[int]
+) -> None:
+    node, client = sockets
+    parts: list[Part] = []
+    for position, length in enumerate(lengths):
+        parts += b"head", a_slice(file, position, length)
+    sent, rest = send_or_copy(parts, node.fileno(), FrameMemory())
+    assert sent
+    assert rest
+    expected = b"".join(b"head" + CONTENT[at : at + length] for at, length in enumerate(lengths))
+    assert received(client, sent) + rest == expected
+
+
+def test_everything_is_copied_for_a_full_socket(file: File, sockets: Sockets) -> None:
+    node, _ = sockets
+    node.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1)
+    with suppress(BlockingIOError):
+        while True:
+            node.send(CONTENT)
+    sent, rest = send_or_copy([b"head", a_slice(file, 0, LARGE)], node.fileno(), FrameMemory())
+    assert rest == (b"head" + CONTENT[:LARGE])[sent:]  # a late acknowledgement may have made a little room
+
+
+def test_the_error_of_a_broken_socket_is_left_to_its_transport(file: File, sockets: Sockets) -> None:
+    node, _ = sockets
+    node.shutdown(socket.SHUT_WR)
+    sent, rest = send_or_copy([b"head", a_slice(file, 0, LARGE)], node.fileno(), FrameMemory())
+    assert (sent, rest) == (0, b"head" + CONTENT[:LARGE])
+
+
+def test_the_error_of_a_file_is_raised(file: File, sockets: Sockets) -> None:
+    file.close()
+    os.remove(file.path)
+    os.mkdir(file.path)
+    with pytest.raises(IsADirectoryError):
+        send_or_copy([b"head", a_slice(file, 0, LARGE)], sockets[0].fileno(), FrameMemory())
+
+
+@pytest.mark.parametrize("change", ["closed", "deleted", "replaced"])
+def test_a_partly_sent_frame_does_not_need_its_file(file: File, sockets: Sockets, change: str) -> None:
+    node, client = sockets
+    sent, rest = send_or_copy([b"head", a_slice(file, 0, len(CONTENT))], node.fileno(), FrameMemory())
+    file.close()
+    if change != "closed":
+        os.remove(file.path)
+    if change == "replaced":
+        file.write(0, bytes(len(CONTENT)))
+    assert received(client, sent) + rest == b"head" + CONTENT
+
+
+def test_a_truncation_changes_neither_the_size_of_a_frame_nor_the_records_that_stay(
+    file: File, sockets: Sockets
+) -> None:
+    node, client = sockets
+    sent, rest = send_or_copy([b"head", a_slice(file, 0, len(CONTENT))], node.fileno(), FrameMemory())
+    file.truncate(50_000)
+    file.write(50_000, bytes(len(CONTENT)))
+    first = received(client, sent)
+    assert (len(first), first[:50_004]) == (sent, b"head" + CONTENT[:50_000])
+    assert rest == (b"head" + CONTENT)[sent:]
