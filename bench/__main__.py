@@ -6,7 +6,7 @@ import sys
 from contextlib import redirect_stdout
 
 from bench import documents, page
-from bench.budgets import short_of_kafka
+from bench.budgets import above_limits, short_of_kafka
 from bench.contenders import BUILT
 from bench.measuring import measure
 from bench.results import Results
@@ -29,7 +29,7 @@ def main() -> int:
             documents.update(results)
         for title, reason in (results.absent | results.failed).items():
             print(f"{title}: {reason}")
-        for verdict in short_of_kafka(results.rows):
+        for verdict in short_of_kafka(results.rows) + above_limits(results.rows):
             print(f"short of the budget: {verdict}")
         print(f"All figures, with charts: {PAGE}")
     if options.json:

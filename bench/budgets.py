@@ -29,11 +29,12 @@ YARDSTICKS: Mapping[str, tuple[type[BarePython], float, int]] = {
 
 
 class Verdict(NamedTuple):
-    """Result of one budget check. `found` and `budget` are multiples of the other contender's cost."""
+    """Result of one budget check. The unit `x` means multiples of the other contender's cost."""
 
     row: Row
     found: float
     budget: float
+    unit: str = "x"
 
     def holds(self, tolerated: float = 1) -> bool:
         if self.row.figure.more_is_better:
@@ -42,7 +43,8 @@ class Verdict(NamedTuple):
 
     def __str__(self) -> str:
         limit = "at least" if self.row.figure.more_is_better else "at most"
-        return f"{self.row.case}, {self.row.figure.name}: {self.found:.2f}x, budget {limit} {self.budget:g}x"
+        found, budget = f"{self.found:.2f}{self.unit}", f"{self.budget:g}{self.unit}"
+        return f"{self.row.case}, {self.row.figure.name}: {found}, budget {limit} {budget}"
 
 
 def judge(rows: Iterable[Row], budgets: Budgets, ratio: Callable[[Row], float | None]) -> Iterator[Verdict]:
@@ -57,6 +59,14 @@ def short_of_kafka(rows: Iterable[Row]) -> list[Verdict]:
     """Return the budgets relative to its peers that Ottla misses."""
     verdicts = judge(rows, BUDGETS["kafka"], lambda row: row.ratio(OURS, row.peer))
     return [verdict for verdict in verdicts if not verdict.holds()]
+
+
+def above_limits(rows: Iterable[Row]) -> list[Verdict]:
+    """Return the budgets in absolute figures that Ottla misses."""
+    verdicts = judge(rows, BUDGETS["absolute"], lambda row: row.by[OURS].median if OURS in row.by else None)
+    return [
+        verdict._replace(unit=f" {verdict.row.figure.unit}") for verdict in verdicts if not verdict.holds()
+    ]
 
 
 def least(row: Row, other: str) -> float | None:

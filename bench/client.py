@@ -1,6 +1,7 @@
 """A minimal blocking client, with little overhead of its own in measurements."""
 
 import socket
+from collections.abc import Sequence
 from typing import Any
 
 from ottla.net.connection import OPENED, ClientConnection
@@ -30,8 +31,12 @@ class BlockingClient:
 
     def exchange(self, frame: bytes) -> bytes:
         """Send a frame, including its size, and return the response frame without its size."""
-        self._socket.sendall(frame)
-        return self._read(int.from_bytes(self._read(4), "big"))
+        return self.exchange_all([frame])[0]
+
+    def exchange_all(self, frames: Sequence[bytes]) -> list[bytes]:
+        """Send all frames at once, and return their responses."""
+        self._socket.sendall(b"".join(frames))
+        return [self._read(int.from_bytes(self._read(4), "big")) for _ in frames]
 
     def close(self) -> None:
         self._socket.close()

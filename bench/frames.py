@@ -28,11 +28,14 @@ _OVERHEAD = 1_000
 """Bytes reserved for headers, so that a batch of 1 MiB stays below the maximum size."""
 
 
-def produce_frame(topic: str, value_bytes: int, acks: int = 1) -> bytes:
+def produce_frame(
+    topic: str, value_bytes: int, acks: int = 1, *, partition: int = 0, producer_id: int = -1
+) -> bytes:
     """Return a Produce frame with one record. Its timestamp is current, as retention deletes old records."""
     value = bytes(value_bytes - _OVERHEAD if value_bytes >= MIB else value_bytes)
-    batch = bytes(build_batch([Record(0, int(time.time() * 1_000), None, value)]))
-    data = PartitionProduceData(index=0, records=batch)
+    records, first = [Record(0, int(time.time() * 1_000), None, value)], -1 if producer_id < 0 else 0
+    batch = bytes(build_batch(records, producer_id=producer_id, producer_epoch=first, base_sequence=first))
+    data = PartitionProduceData(index=partition, records=batch)
     return _frame(
         ProduceRequest(
             acks=acks, timeout_ms=30_000, topic_data=[TopicProduceData(name=topic, partition_data=[data])]

@@ -77,13 +77,18 @@ class Nodes:
         return memory_mb(self._pids(), kind)
 
     def create(
-        self, names: Sequence[str], partitions: int = 1, configs: Mapping[str, str] = _NO_CONFIGS
+        self,
+        names: Sequence[str],
+        partitions: int = 1,
+        configs: Mapping[str, str] = _NO_CONFIGS,
+        *,
+        replicas: int | None = None,
     ) -> None:
-        """Create all topics in one request."""
+        """Create all topics in one request. By default each node has a replica of each partition."""
         if not self.knows_topics:
             return
         pairs = [CreatableTopicConfig(name=name, value=value) for name, value in configs.items()]
-        topics = [self._topic(name, partitions, pairs) for name in names]
+        topics = [self._topic(name, partitions, pairs, replicas) for name in names]
         with closing(self.client()) as client:
             response = client.ask(CreateTopicsRequest(topics=topics, timeout_ms=120_000))
         errors = [topic.error_message for topic in response.topics if topic.error_code]
@@ -124,13 +129,17 @@ class Nodes:
     def client(self) -> BlockingClient:
         return BlockingClient(self.port)
 
-    def _topic(self, name: str, partitions: int, configs: list[CreatableTopicConfig]) -> CreatableTopic:
-        """Place replicas on all nodes. Leaders rotate; the node at `port` leads the first partition."""
+    def _topic(
+        self, name: str, partitions: int, configs: list[CreatableTopicConfig], replicas: int | None
+    ) -> CreatableTopic:
+        """Place the replicas. Leaders rotate; the node at `port` leads the first partition."""
         if len(self.each) == 1:
             return CreatableTopic(name=name, num_partitions=partitions, replication_factor=1, configs=configs)
         ids = range(1, len(self.each) + 1)
         assignments = [
-            CreatableReplicaAssignment(partition_index=index, broker_ids=[*ids[turn:], *ids[:turn]])
+            CreatableReplicaAssignment(
+                partition_index=index, broker_ids=[*ids[turn:], *ids[:turn]][:replicas]
+            )
             for index in range(partitions)
             for turn in [index % len(ids)]
         ]

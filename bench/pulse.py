@@ -16,7 +16,7 @@ _TIMEOUT_MS = 300_000
 class Pulse(Repeated):
     """Repeats an operation in a thread while the `with` block runs."""
 
-    def __init__(self, beat: Callable[[], None]) -> None:
+    def __init__(self, beat: Callable[[], object]) -> None:
         """`beat` performs the operation and returns when it is acknowledged."""
         super().__init__(self._note, _PACE_S)
         self._beat = beat

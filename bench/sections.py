@@ -15,6 +15,7 @@ from bench.cases import (
     requests,
     security,
     shares,
+    size,
     start,
     streams,
     transactions,
@@ -36,6 +37,7 @@ SECTIONS: dict[str, list[Case]] = {
     "Security": security.CASES,
     "Logs": logs.CASES,
     "Three nodes": cluster.CASES,
+    "Size": size.CASES,
     "Growth": growth.CASES,
 }
 

@@ -1,6 +1,6 @@
-from bench.budgets import BUDGETS, Verdict, judge, least
+from bench.budgets import BUDGETS, Verdict, above_limits, judge, least
 from bench.contenders import BarePython
-from bench.figures import CPU_PER_REQUEST, REQUESTS, RESIDENT, Figure
+from bench.figures import CPU_PER_REQUEST, LOOP_PAUSE, REQUESTS, RESIDENT, Figure
 from bench.results import OURS, Row, Summary
 from bench.sections import SECTIONS
 
@@ -39,6 +39,12 @@ def test_a_budget_can_have_a_tolerance() -> None:
 
 def test_a_figure_without_a_budget_is_not_checked() -> None:
     assert not [*judge([row(RESIDENT, [9], [1])], {"CPU per request": {"produce": 3}}, beside_bare)]
+
+
+def test_an_absolute_budget_is_in_the_unit_of_its_figure() -> None:
+    title = "a new segment with 200,000 producer ids"
+    rows = [Row("", title, LOOP_PAUSE, {OURS: Summary.of([pause_ms])}) for pause_ms in (99, 101)]
+    assert [*map(str, above_limits(rows))] == [f"{title}, longest pause: 101.00 ms, budget at most 100 ms"]
 
 
 def test_every_budget_belongs_to_a_case() -> None:

@@ -13,7 +13,7 @@ from ottla.protocol.records.records import Record
 from ottla.protocol.wire.index import METADATA_RECORDS
 from ottla.protocol.wire.metadata_records import encode_metadata_record
 from ottla.server.core.log.producer_entry import BatchMetadata, ProducerEntry
-from ottla.server.core.log.producer_snapshots import encode
+from ottla.server.core.log.producer_snapshots import SnapshotContent
 from tests.cli.kafka.transcript import DATA
 from tests.server.core.metadata.histories import history
 
@@ -33,7 +33,9 @@ def main() -> None:
 def files() -> dict[str, bytes]:
     log = _log()
     entry = ProducerEntry(7, 2, 5, _TIME, 3, (BatchMetadata(9, 12, 2, _TIME),))
-    snapshot = encode([entry, ProducerEntry(8, 0)])
+    producers = SnapshotContent()
+    producers.update({7: entry, 8: ProducerEntry(8, 0)})
+    snapshot = bytes(producers.encode())
     return {
         f"odd/{_ZERO}.log": log,
         f"odd/{_ZERO}.index": _OFFSET.pack(2, 0) + _OFFSET.pack(5, 61),

@@ -3,6 +3,7 @@
 import asyncio
 import os
 from collections.abc import Callable, Coroutine
+from pathlib import Path
 from random import Random
 from typing import Any
 
@@ -118,4 +119,4 @@ def test_a_large_response_is_encrypted_with_tls(run: Run) -> None:
 
 def is_open(name: str) -> bool:
     """Return whether this process has a file open whose path contains `name`."""
-    return any(name in os.path.realpath(f"/dev/fd/{number}") for number in os.listdir("/dev/fd"))
+    return any(name in os.path.realpath(path) for path in Path("/dev/fd").iterdir())

@@ -1,6 +1,5 @@
 """Records go from their file to a socket as far as it takes them at once, and the rest is copied."""
 
-import os
 import socket
 from collections.abc import Iterator
 from contextlib import closing, suppress
@@ -55,12 +54,12 @@ def received(client: socket.socket, size: int) -> bytes:
 def test_a_large_slice_is_not_copied(file: File, sockets: Sockets) -> None:
     node, client = sockets
     sent, rest = send_or_copy([b"head", a_slice(file, 7, LARGE), b"tail"], node.fileno(), FrameMemory())
-    assert (received(client, sent), rest) == (b"head" + CONTENT[7 : 7 + LARGE], b"tail")
+    assert (received(client, sent), bytes(rest)) == (b"head" + CONTENT[7 : 7 + LARGE], b"tail")
 
 
 def test_a_small_slice_is_copied(file: File, sockets: Sockets) -> None:
     sent, rest = send_or_copy([b"head", a_slice(file, 7, 20_000)], sockets[0].fileno(), FrameMemory())
-    assert (sent, rest) == (0, b"head" + CONTENT[7:20_007])
+    assert (sent, bytes(rest)) == (0, b"head" + CONTENT[7:20_007])
 
 
 @pytest.mark.parametrize(
@@ -96,13 +95,13 @@ def test_the_error_of_a_broken_socket_is_left_to_its_transport(file: File, socke
     node, _ = sockets
     node.shutdown(socket.SHUT_WR)
     sent, rest = send_or_copy([b"head", a_slice(file, 0, LARGE)], node.fileno(), FrameMemory())
-    assert (sent, rest) == (0, b"head" + CONTENT[:LARGE])
+    assert (sent, bytes(rest)) == (0, b"head" + CONTENT[:LARGE])
 
 
 def test_the_error_of_a_file_is_raised(file: File, sockets: Sockets) -> None:
     file.close()
-    os.remove(file.path)
-    os.mkdir(file.path)
+    Path(file.path).unlink()
+    Path(file.path).mkdir()
     with pytest.raises(IsADirectoryError):
         send_or_copy([b"head", a_slice(file, 0, LARGE)], sockets[0].fileno(), FrameMemory())
 
@@ -113,7 +112,7 @@ def test_a_partly_sent_frame_does_not_need_its_file(file: File, sockets: Sockets
     sent, rest = send_or_copy([b"head", a_slice(file, 0, len(CONTENT))], node.fileno(), FrameMemory())
     file.close()
     if change != "closed":
-        os.remove(file.path)
+        Path(file.path).unlink()
     if change == "replaced":
         file.write(0, bytes(len(CONTENT)))
     assert received(client, sent) + rest == b"head" + CONTENT

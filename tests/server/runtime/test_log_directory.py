@@ -10,8 +10,8 @@ import pytest
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.protocol.uuid import Uuid
 from ottla.server.core.log.config import LogConfig
-from ottla.server.core.log.partition_log import exhaust
 from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.partitions.closing import CLOSING_LOGS_MAX
 from ottla.server.runtime.partitions.log_directories import LogDirectories
 from ottla.server.runtime.partitions.log_directory import LogDirectory
 from ottla.server.runtime.partitions.offset_file import OffsetFile
@@ -20,6 +20,7 @@ from tests.server.core.log.memory_disk import CountingEntropy, MemoryDisk
 
 NAME = TopicPartition("orders", 0)
 PATH = "/data/recovery-point-offset-checkpoint"
+CLEAN = "/data/.kafka_cleanshutdown"
 SMALL = LogConfig(segment_bytes=200)
 
 
@@ -37,6 +38,66 @@ def loaded(disk: MemoryDisk) -> LogDirectory:
     for _ in directory.load(at()):
         pass
     return directory
+
+
+def close(directory: LogDirectory, disk: MemoryDisk, high_watermarks: dict[TopicPartition, int]) -> int:
+    """Close the directory on a slow disk. Return the largest number of syncs at a time."""
+
+    async def run() -> int:
+        closing, most = asyncio.ensure_future(directory.close(1, high_watermarks)), 0
+        while not closing.done():
+            for _ in range(5):
+                await asyncio.sleep(0)
+            assert not (disk.syncs_under_way and disk.exists(CLEAN)), "the stop is marked as clean last"
+            for _ in range(disk.pending):
+                disk.run_one()
+                most = max(most, disk.syncs_under_way)
+        await closing
+        return most
+
+    return asyncio.run(run())
+
+
+def with_written_logs(disk: MemoryDisk, count: int) -> LogDirectory:
+    directory = a_directory(disk)
+    for index in range(count):
+        put(directory.create(TopicPartition("orders", index), b"t" * 16, at()), a_batch(b"x"))
+    return directory
+
+
+def test_a_stop_syncs_many_logs_at_a_time_but_not_all() -> None:
+    disk = MemoryDisk()
+    assert close(with_written_logs(disk, 100), disk, {}) == CLOSING_LOGS_MAX
+
+
+def test_a_clean_stop_has_synced_all_files_of_each_log() -> None:
+    disk = MemoryDisk()
+    close(with_written_logs(disk, 100), disk, {})
+    files = {path for path in disk.files if path.endswith((".log", "index", ".snapshot"))}
+    assert (len(files), set(disk.synced)) == (400, files)
+    assert set(disk.synced_dirs) == {"/data", *(f"/data/orders-{index}" for index in range(100))}
+    assert disk.exists("/data/orders-99/leader-epoch-checkpoint")
+    assert b"orders 99 1" in disk.read_all(PATH)
+    assert disk.exists(CLEAN)
+
+
+def test_a_stop_waits_for_the_sync_of_a_new_segment() -> None:
+    disk = MemoryDisk()
+    directory = with_written_logs(disk, 1)
+    log, _ = directory.loaded_log(NAME)
+    log.roll(at())
+    put(log, a_batch(b"y"))
+    close(directory, disk, {})
+    assert {path for path in disk.files if path.endswith((".log", "index", ".snapshot"))} <= set(disk.synced)
+
+
+def test_a_stop_is_not_clean_if_a_sync_fails() -> None:
+    disk = MemoryDisk()
+    directory = with_written_logs(disk, 3)
+    disk.sync_error = OSError("the disk has failed")
+    with pytest.raises(OSError, match="the disk has failed"):
+        close(directory, disk, {})
+    assert not disk.exists(CLEAN)
 
 
 @pytest.mark.parametrize("content", [bytes(64), b"\xff\xfe", b"0\n2\norders 0 1\n"])
@@ -60,7 +121,7 @@ def test_after_a_crash_a_topic_created_again_keeps_its_records(is_restarted: boo
     deleted = directory.create(NAME, b"t" * 16, at())
     put(deleted, a_batch(b"1", b"2", b"3"))
     deleted.advance_log_start(Offset(2))
-    exhaust(directory.close(1, {NAME: 3}, at()))
+    close(directory, disk, {NAME: 3})
     if is_restarted:
         directory = loaded(disk)
     directory.delete(NAME, at())
@@ -152,15 +213,17 @@ def test_other_tasks_run_between_the_logs_that_are_opened_after_a_clean_stop() -
     stopped, started = a_directory(disk), a_directory(disk)
     for partition in range(3):
         stopped.create(TopicPartition("orders", partition), b"t" * 16, at())
-    exhaust(stopped.close(1, {}, at()))
+    close(stopped, disk, {})
     loading = slow_directories(started).load(lambda name, topic_id: True)
     assert asyncio.run(seen_during(loading, lambda: len(started))) >= {1, 2}
 
 
 def test_other_tasks_run_between_the_logs_that_are_closed() -> None:
-    directory = a_directory(MemoryDisk())
-    logs = [directory.create(TopicPartition("orders", partition), b"t" * 16, at()) for partition in range(3)]
-    for log in logs:
-        put(log, a_batch(b"x"))
-    closing = slow_directories(directory).close(1, {}, at())
-    assert asyncio.run(seen_during(closing, lambda: sum(log.recovery_point for log in logs))) >= {1, 2}
+    disk = MemoryDisk()
+    closing = with_written_logs(disk, 100).close(1, {})
+
+    def count_closed() -> int:
+        disk.run_later()
+        return sum(path.endswith(".snapshot") for path in disk.files)
+
+    assert any(0 < count < 100 for count in asyncio.run(seen_during(closing, count_closed)))

@@ -83,9 +83,7 @@ class BrokerServer:
         self._fetchers.close()
         self._moves.close()
         if self._loaded:
-            await self._logs.close(
-                self.lifecycle.epoch, broker.partitions.high_watermarks(), self._node.platform.clock.now()
-            )
+            await self._logs.close(self.lifecycle.epoch, broker.partitions.high_watermarks())
         return is_confirmed
 
     def _report_progress(self, image: MetadataImage, delta: MetadataDelta) -> None:

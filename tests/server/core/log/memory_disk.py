@@ -67,6 +67,11 @@ class MemoryDisk:
         self.syncs_under_way = 0
         self._later: list[Callable[[], None]] = []
 
+    @property
+    def pending(self) -> int:
+        """Number of operations in the background."""
+        return len(self._later)
+
     def run_one(self) -> None:
         self._later.pop(0)()
 

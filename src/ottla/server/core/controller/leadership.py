@@ -16,20 +16,28 @@ from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.metadata.topics import Topic
 
 
-def change_of(
+def change_of(context: ControllerContext, topic: Topic, partition_id: int) -> PartitionChangeBuilder:
+    """Return a builder for a change of a partition."""
+    return _change_of(context, topic, partition_id, context.image.brokers.is_active, _min_isr(context, topic))
+
+
+def _min_isr(context: ControllerContext, topic: Topic) -> int | None:
+    return effective_min_isr(context, topic) if context.image.features.elr_enabled else None
+
+
+def _change_of(
     context: ControllerContext,
     topic: Topic,
     partition_id: int,
-    is_active: Callable[[int], bool] | None = None,
+    is_active: Callable[[int], bool],
+    min_isr: int | None,
 ) -> PartitionChangeBuilder:
-    """Return a builder for a change of a partition. `is_active` overrides brokers' states in the image."""
     image = context.image
     partition = topic.partitions[partition_id]
-    active = image.brokers.is_active if is_active is None else is_active
 
     def acceptable(broker_id: int) -> bool:
         broker, directory = image.brokers.get(broker_id), partition.directory(broker_id)
-        if not active(broker_id) or broker is None or directory is None:
+        if not is_active(broker_id) or broker is None or directory is None:
             return False
         return broker.has_online_directory(directory)
 
@@ -39,7 +47,7 @@ def change_of(
         partition_id,
         acceptable=acceptable,
         level=context.level,
-        min_isr=effective_min_isr(context, topic) if image.features.elr_enabled else None,
+        min_isr=min_isr,
         default_directory=lambda broker_id: default_directory(context, broker_id),
     )
 
@@ -78,13 +86,14 @@ def leader_and_isr_updates(
     for topic_id, of_topic in groupby(keys, attrgetter("topic_id")):
         topic = context.image.topics.topics[topic_id]
         election = Election.UNCLEAN if unclean_election_enabled(context, topic.name) else Election.ONLINE
+        min_isr = _min_isr(context, topic)
         for _, partition_id in of_topic:
             partition = topic.partitions[partition_id]
             if unclean_shutdown == NO_LEADER and _stays_offline(
                 partition, election, is_active, has_elr=has_elr
             ):
                 continue
-            change = change_of(context, topic, partition_id, is_active)
+            change = _change_of(context, topic, partition_id, is_active, min_isr)
             change.election = election
             if unclean_shutdown != NO_LEADER:
                 change.unclean_shutdown = (unclean_shutdown,)

@@ -67,13 +67,49 @@ class Flusher:
         if self.failure is not None:
             raise self.failure
         self._epochs.save()
-        for segment in self._segments.between(self.recovery_point, end_offset + 1):
-            for file in segment.files:
-                file.sync()
-        for file in self._snapshots:
+        for file in self._unsynced_files(end_offset):
             file.sync()
         for directory in self._names:
             self._disk.sync_dir(directory)
+        self._all_synced(end_offset)
+
+    def flush_all_later(self, end_offset: int, done: FlushCallback) -> None:
+        """Do what `flush_now` does in the background, then call `done`. The log must not change any more."""
+        files, names = self._unsynced_files(end_offset), [*self._names]
+
+        def save_epochs(error: OSError | None) -> None:
+            epochs = None if error else self._epochs.unsaved_content()
+            if epochs is None:
+                sync(error)
+            else:
+                self._disk.replace_later(self._epochs.path, epochs, sync)
+
+        def sync(error: OSError | None) -> None:
+            if error is None:
+                self._disk.sync_later(files, end, names)
+            else:
+                done(error)
+
+        def end(error: OSError | None) -> None:
+            if error is None:
+                self._all_synced(end_offset)
+            done(error)
+
+        if self._waiting:
+            self.flush(end_offset, save_epochs)  # the running sync has taken over some files
+        else:
+            save_epochs(self.failure)
+
+    def add_snapshot(self, snapshot: File | None) -> None:
+        """Include a snapshot of the producers in the next sync."""
+        if snapshot is not None:
+            self._snapshots.append(snapshot)
+
+    def _unsynced_files(self, end_offset: int) -> list[File]:
+        segments = self._segments.between(self.recovery_point, end_offset + 1)
+        return [*(file for segment in segments for file in segment.files), *self._snapshots]
+
+    def _all_synced(self, end_offset: int) -> None:
         assert end_offset >= self.recovery_point, "records on disk stay on disk"
         self._snapshots, self._names, self._limit = [], [], _NO_LIMIT
         self.recovery_point = end_offset
@@ -90,8 +126,7 @@ class Flusher:
         self.recovery_point = min(self.recovery_point, self._limit)
         if self._directory not in self._names:
             self._names.append(self._directory)
-        if snapshot is not None:
-            self._snapshots.append(snapshot)
+        self.add_snapshot(snapshot)
 
     def truncated(self, end_offset: int) -> None:
         """Called after a truncation. A running sync does not cover the records that replace the old ones."""

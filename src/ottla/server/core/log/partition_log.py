@@ -517,13 +517,21 @@ class PartitionLog(ReadableLog):
 
         Does nothing if the log has not changed since it was opened.
         """
-        if not self._flusher.has_changed(self.log_end_offset):
-            return
-        snapshot = self._producers.take_snapshot()
-        if snapshot is not None:
-            snapshot.sync()
+        if self._flusher.has_changed(self.log_end_offset):
+            self._complete_files()
+            self._flusher.flush_now(self.log_end_offset)
+
+    def close_later(self, done: Callable[[OSError | None], None]) -> None:
+        """Like `close`, but flush in the background and then call `done`. Raises OSError."""
+        if self._flusher.has_changed(self.log_end_offset):
+            self._complete_files()
+            self._flusher.flush_all_later(self.log_end_offset, done)
+        else:
+            done(None)
+
+    def _complete_files(self) -> None:
+        self._flusher.add_snapshot(self._producers.take_snapshot())
         self.segments.active.become_inactive()
-        self._flusher.flush_now(self.log_end_offset)
 
     def rename_for_deletion(self, now: Now) -> str:
         """Rename the folder, so that no later start loads it, and return its new path.

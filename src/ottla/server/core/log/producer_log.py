@@ -44,7 +44,7 @@ class ProducerLog:
         """Write a snapshot, unless there is one of this state. The caller must sync the file."""
         if self.end_offset <= self.snapshot_offset:
             return None
-        file = self.snapshots.write(self.end_offset, self.state.producers.values())
+        file = self.snapshots.write(self.end_offset, self.state.snapshot)
         assert self.snapshots.latest == self.end_offset, "no snapshot contains truncated records"
         self.snapshot_offset = self.end_offset
         return file

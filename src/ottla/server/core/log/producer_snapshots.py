@@ -5,20 +5,25 @@ one before is used.
 """
 
 from bisect import insort
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from struct import Struct
 
 from ottla.protocol.ports import File
+from ottla.protocol.records.batch import NO_SEQUENCE, NO_TIMESTAMP
 from ottla.protocol.records.crc32c import crc32c
 from ottla.protocol.wire.messages.producer_snapshot import ProducerEntry as Entry
 from ottla.protocol.wire.messages.producer_snapshot import ProducerSnapshot
 from ottla.protocol.wire.primitives import ProtocolError, Reader, UnsupportedVersion
 from ottla.server.core.log.log_folder import LogFolder
-from ottla.server.core.log.producer_entry import BatchMetadata, ProducerEntry
+from ottla.server.core.log.producer_entry import NO_OFFSET, BatchMetadata, ProducerEntry
 from ottla.server.core.log.segment_files import SNAPSHOT, offset_of
 
 _VERSION = 1
 _PREFIX = Struct(">hI")  # version and checksum, which covers what follows it
+_ENTRY = Struct(">qhiqiqiq")
+"""A `ProducerEntry` of the file. The generated class takes five times as long to write one."""
+_UNENCODED_MAX = 500
+_NO_BATCH = BatchMetadata(NO_SEQUENCE, NO_OFFSET, 0, NO_TIMESTAMP)
 _PRODUCERS_MAX = 100_000_000
 
 
@@ -43,11 +48,11 @@ class ProducerSnapshots:
         found = {offset_of(name) for name in names if name.endswith(SNAPSHOT)}
         self.offsets = sorted(offset for offset in found if offset is not None)
 
-    def write(self, offset: int, entries: Iterable[ProducerEntry]) -> File:
+    def write(self, offset: int, content: "SnapshotContent") -> File:
         """Write a snapshot at `offset`. The caller must sync the file."""
         assert not self._folder.is_deleted, "a deleted log gets no new snapshot"
         file = self._folder.disk.open(self._folder.file(offset, SNAPSHOT))
-        data = encode(entries)
+        data = content.encode()
         file.write(0, data)
         file.truncate(len(data))
         if offset not in self.offsets:
@@ -73,12 +78,45 @@ class ProducerSnapshots:
         assert self.latest is None, "no snapshot is left to load"
 
 
-def encode(entries: Iterable[ProducerEntry]) -> bytes:
-    snapshot = ProducerSnapshot(producer_entries=[_entry(entry) for entry in entries])
-    body = bytearray()
-    snapshot.write(body, _VERSION)
-    content = memoryview(body)[4:]
-    return _PREFIX.pack(_VERSION, crc32c(content)) + bytes(content)
+class SnapshotContent:
+    """The next snapshot of a log. Producers are encoded as they change, a few hundred at a time.
+
+    Encoding 200,000 producers for a new segment would block the node for a fifth of a second.
+    """
+
+    __slots__ = ("_changed", "_encoded")
+
+    def __init__(self) -> None:
+        self._encoded: dict[int, bytes] = {}
+        self._changed: dict[int, ProducerEntry] = {}
+        """Entries that are not encoded yet. A busy producer is encoded once for many batches."""
+
+    def update(self, entries: Mapping[int, ProducerEntry]) -> None:
+        """Add or replace the entries of these producer ids."""
+        self._changed.update(entries)
+        if len(self._changed) > _UNENCODED_MAX:
+            self._encode_changed()
+
+    def remove(self, producer_id: int) -> None:
+        self._encoded.pop(producer_id, None)
+        self._changed.pop(producer_id, None)
+
+    def encode(self) -> bytearray:
+        """Return the content of the file."""
+        self._encode_changed()
+        data = bytearray(_PREFIX.size) + len(self._encoded).to_bytes(4, "big")
+        for entry in self._encoded.values():
+            data += entry
+        _PREFIX.pack_into(data, 0, _VERSION, crc32c(memoryview(data)[_PREFIX.size :]))
+        return data
+
+    def _encode_changed(self) -> None:
+        for producer_id, epoch, coordinator_epoch, timestamp, start, batches in self._changed.values():
+            sequence, offset, delta, _ = batches[-1] if batches else _NO_BATCH
+            self._encoded[producer_id] = _ENTRY.pack(
+                producer_id, epoch, sequence, offset, delta, timestamp, coordinator_epoch, start
+            )
+        self._changed.clear()
 
 
 def decode(data: bytes) -> list[ProducerEntry]:
@@ -98,20 +136,6 @@ def decode(data: bytes) -> list[ProducerEntry]:
     except (ProtocolError, UnsupportedVersion) as damage:
         raise SnapshotDamaged(f"Snapshot failed schema validation: {damage}") from damage
     return [_producer(entry) for entry in snapshot.producer_entries]
-
-
-def _entry(producer: ProducerEntry) -> Entry:
-    last = producer.batches[-1] if producer.batches else None
-    return Entry(
-        producer_id=producer.producer_id,
-        epoch=producer.epoch,
-        last_sequence=producer.last_sequence,
-        last_offset=producer.last_data_offset,
-        offset_delta=last.offset_delta if last is not None else 0,
-        timestamp=producer.last_timestamp,
-        coordinator_epoch=producer.coordinator_epoch,
-        current_txn_first_offset=producer.transaction_start,
-    )
 
 
 def _producer(entry: Entry) -> ProducerEntry:

@@ -13,6 +13,7 @@ from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.producer_entry import NO_OFFSET, BatchMetadata, ProducerEntry
 from ottla.server.core.log.producer_rules import CompletedTransaction, after_data, after_marker
+from ottla.server.core.log.producer_snapshots import SnapshotContent
 
 
 class Staged:
@@ -44,6 +45,8 @@ class ProducerState:
     def __init__(self, partition: TopicPartition) -> None:
         self._partition = partition
         self.producers: dict[int, ProducerEntry] = {}
+        self.snapshot = SnapshotContent()
+        """Has the same entries as `producers`."""
         self._ongoing: dict[int, int] = {}
         self._unreplicated: dict[int, int] = {}
         self._first_attempts: dict[int, _Attempt] = {}
@@ -102,7 +105,7 @@ class ProducerState:
     def commit(self, staged: Staged) -> None:
         """Apply `staged` after the write."""
         assert self._ongoing.keys().isdisjoint(staged.started), "each transaction starts at its own offset"
-        self.producers.update(staged.entries)
+        self._update(staged.entries)
         self._ongoing.update(staged.started)
 
     def complete(self, completed: CompletedTransaction) -> None:
@@ -136,8 +139,8 @@ class ProducerState:
     def load(self, entries: Iterable[ProducerEntry]) -> None:
         """Load the entries of a snapshot."""
         assert not self.producers, "state is loaded into an empty one"
-        for entry in entries:
-            self.producers[entry.producer_id] = entry
+        self._update({entry.producer_id: entry for entry in entries})
+        for entry in self.producers.values():
             if entry.transaction_start != NO_OFFSET:
                 self._ongoing[entry.transaction_start] = entry.producer_id
 
@@ -146,10 +149,11 @@ class ProducerState:
         for entry in entries:
             own = self.producers.get(entry.producer_id) or ProducerEntry(entry.producer_id)
             if own.transaction_start == entry.transaction_start:
-                self.producers[entry.producer_id] = entry
+                self._update({entry.producer_id: entry})
 
     def clear(self) -> None:
         self.producers.clear()
+        self.snapshot = SnapshotContent()
         self._first_attempts.clear()
         self._ongoing.clear()
         self._unreplicated.clear()
@@ -167,7 +171,12 @@ class ProducerState:
         ]
         for producer_id in expired:
             del self.producers[producer_id]
+            self.snapshot.remove(producer_id)
         assert len(self._ongoing) <= len(self.producers), "producers with an open transaction don't expire"
+
+    def _update(self, entries: dict[int, ProducerEntry]) -> None:
+        self.producers.update(entries)
+        self.snapshot.update(entries)
 
     def _refuse_old_epoch(self, entry: ProducerEntry | None, header: BatchHeader) -> None:
         """Refuse a batch of a fenced producer."""

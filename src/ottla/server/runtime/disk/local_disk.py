@@ -70,7 +70,7 @@ class LocalDisk:
         self._descriptors = Descriptors(open_files.logs)
         self._on_failed_removal = on_failed_removal
         # Separate threads, so that the quorum never waits for a sync behind a long removal.
-        self._syncing = ThreadPoolExecutor(2, thread_name_prefix="sync")
+        self._syncing = ThreadPoolExecutor(8, thread_name_prefix="sync")
         self._removing = ThreadPoolExecutor(1, thread_name_prefix="remove")
         self._duplicates = Semaphore(open_files.syncs)
         """Counts the descriptors that syncs in the background may still take."""

@@ -178,10 +178,10 @@ class LogDirectories:
         epochs = {directory.previous_broker_epoch for directory in self._directories}
         return epochs.pop() or -1 if len(epochs) == 1 else -1
 
-    async def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int], now: Now) -> None:
+    async def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int]) -> None:
         """Close all directories. The next start recovers one that fails."""
         for directory in self._directories:
             try:
-                await self._run_in_slices(directory.close(broker_epoch, high_watermarks, now))
+                await directory.close(broker_epoch, high_watermarks)
             except OSError as error:
                 directory.fail("Error while closing logs", error)

@@ -5,8 +5,9 @@ points, log start offsets and high watermarks. A clean stop writes `.kafka_clean
 """
 
 import logging
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable
 from functools import partial
+from itertools import takewhile
 
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.protocol.now import Now
@@ -38,6 +39,7 @@ from ottla.server.core.log.loading import (
 )
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS
+from ottla.server.runtime.partitions.closing import close_logs
 from ottla.server.runtime.partitions.offset_file import OffsetFile
 
 _log = logging.getLogger("kafka.log.LogManager")
@@ -310,15 +312,9 @@ class LogDirectory:
         if self._cleaned_offsets.get(partition, 0) > log.segments.active.base_offset:
             self.set_cleaned_offset(partition, log.segments.active.base_offset)
 
-    def close(
-        self, broker_epoch: int, high_watermarks: dict[TopicPartition, int], now: Now
-    ) -> Iterator[None]:
-        """Close one log per step, and mark the clean stop, unless the disk has failed. Raises OSError."""
-        for log in self._logs.values():
-            if self.offline:
-                return
-            log.close(now)
-            yield
+    async def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int]) -> None:
+        """Close all logs, and mark the clean stop, unless the disk has failed. Raises OSError."""
+        await close_logs(takewhile(lambda _: not self.offline, self._logs.values()))
         if self.offline:
             return
         self.checkpoint_recovery_points()

@@ -1,0 +1,58 @@
+"""A snapshot has the current producers of its log, although they are encoded as they change."""
+
+import pytest
+
+from ottla.protocol.ids import Offset
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.producer_snapshots import decode
+from tests.server.core.log.a_log import FOLDER, a_batch, a_log, at, opened, put
+from tests.server.core.log.memory_disk import MemoryDisk
+
+COUNTS = pytest.mark.parametrize("count", [4, 1_200], ids=["few", "many"])
+
+
+def write(log: PartitionLog, producers: range, sequence: int = 0, ms: int = 0) -> None:
+    for each in producers:
+        put(log, a_batch(b"x", ms=ms, producer_id=each, producer_epoch=0, base_sequence=sequence))
+
+
+def snapshot_of(log: PartitionLog, disk: MemoryDisk) -> dict[int, int]:
+    """Start a new segment, and return the last sequence of each producer in its snapshot."""
+    entries = decode(disk.read_all(f"{FOLDER}/{log.roll(at()).base_offset:020}.snapshot"))
+    return {entry.producer_id: entry.last_sequence for entry in entries}
+
+
+@COUNTS
+def test_a_snapshot_has_the_last_batch_of_each_producer(count: int) -> None:
+    log = a_log(disk := MemoryDisk())
+    write(log, range(count))
+    write(log, range(1, count, 2), sequence=1)
+    assert snapshot_of(log, disk) == {each: each % 2 for each in range(count)}
+
+
+@COUNTS
+def test_a_snapshot_lacks_expired_producers(count: int) -> None:
+    log = a_log(disk := MemoryDisk())
+    write(log, range(count))
+    write(log, range(2), sequence=1, ms=1_000)
+    log.set_producer_expiration(500)
+    log.remove_expired_producers(at(1_000))
+    assert snapshot_of(log, disk) == {0: 1, 1: 1}
+
+
+@COUNTS
+def test_a_snapshot_lacks_truncated_producers(count: int) -> None:
+    log = a_log(disk := MemoryDisk())
+    write(log, range(count))
+    log.truncate_to(Offset(2), at())
+    assert snapshot_of(log, disk) == {0: 0, 1: 0}
+
+
+@COUNTS
+def test_a_snapshot_has_the_producers_from_before_a_restart(count: int) -> None:
+    log = a_log(disk := MemoryDisk())
+    write(log, range(count))
+    log.close(at())
+    log, _ = opened(disk, clean=True, recovery_point=count)
+    write(log, range(count, count + 1))
+    assert snapshot_of(log, disk) == dict.fromkeys(range(count + 1), 0)
