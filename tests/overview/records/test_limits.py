@@ -1,5 +1,6 @@
 """The speed of a search, and the memory for large records. `-rP` prints the figures."""
 
+import json
 import time
 import tracemalloc
 from collections.abc import Iterator
@@ -7,6 +8,8 @@ from collections.abc import Iterator
 import pytest
 
 from ottla.client.cluster import Cluster
+from ottla.client.schemas.as_json import from_json
+from ottla.client.schemas.schema import Schema
 from ottla.overview.records.decoding import Decoder
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import Selection, open_cursor
@@ -15,12 +18,22 @@ from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Search
 from ottla.testing import Kafka
 from ottla.testing.brokers import broker_process
-from tests.overview.records.test_decoding import AVRO, PROTOBUF, REGISTRY, masking, registered
+from tests.overview.records.test_decoding import REGISTRY, masking, value_of
+from tests.overview.records.test_shown_fields import showing
 from tests.overview.records.topics import PLAIN, read_all, with_cluster, write
 
 pytestmark = pytest.mark.proof
 _COUNT = 200_000
 _JSON = b'{"id":"p4711","name":"Ana Ruiz","pulse":72,"ward":"icu"}'
+_HL7 = b"MSH|^~\\&|ADT|NORTH|||20260101||ADT^A01|1|P|2.5.1\rPID|1||p4711||Ruiz^Ana||19800203|F\rPV1|1|I|ICU\r"
+_MASKS = ("none", "show", "mask")
+_TYPES = {"id": "string", "name": "string", "pulse": "int", "ward": ["null", "string"]}
+_FIELDS = [{"name": name, "type": type_} for name, type_ in _TYPES.items()]
+_MESSAGE = "message V { string id = 1; string name = 2; int32 pulse = 3; string ward = 4; }"
+_SCHEMAS = {
+    "Avro": Schema("AVRO", json.dumps({"type": "record", "name": "V", "fields": _FIELDS})),
+    "Protobuf": Schema("PROTOBUF", f'syntax = "proto3"; {_MESSAGE}'),
+}
 
 
 @pytest.fixture(scope="module")
@@ -30,17 +43,25 @@ def kafka() -> Iterator[Kafka]:
         yield running
 
 
-@pytest.mark.parametrize("text", ["p0815", "0815"])
-@pytest.mark.parametrize("kind", ["JSON", "Avro", "Protobuf", "masked"])
-def test_a_search_reads_enough_records_per_second_of_cpu(kafka: Kafka, kind: str, text: str) -> None:
-    schema = {"Avro": AVRO, "Protobuf": PROTOBUF}.get(kind)
-    topic, value = kafka.topic(6), registered(schema, "1980-02-03") if schema else _JSON
+def _value(kind: str) -> bytes:
+    if kind in _SCHEMAS:
+        return value_of(_SCHEMAS[kind], from_json(_SCHEMAS[kind], _JSON))
+    return _HL7 if kind == "HL7" else _JSON
+
+
+@pytest.mark.parametrize(("mask", "text"), [("none", "p0815"), *((each, "0815") for each in _MASKS)])
+@pytest.mark.parametrize("kind", ["JSON", "Avro", "Protobuf", "HL7"])
+def test_a_search_reads_enough_records_per_second_of_cpu(
+    kafka: Kafka, kind: str, mask: str, text: str
+) -> None:
+    topic, value = kafka.topic(6), _value(kind)
     write(kafka.bootstrap, topic, ((number % 6, value) for number in range(_COUNT)))
-    decoder, began_s = masking() if kind == "masked" else Decoder(Schemas(REGISTRY)), time.process_time()
+    masked = {"show": showing("id, pulse, MSH-9, PID-3, PV1-2"), "mask": masking("name, PID-5, PID-7")}
+    decoder, began_s = masked.get(mask, Decoder(Schemas(REGISTRY))), time.process_time()
     assert read_all(kafka.bootstrap, topic, Search(text), decoder=decoder) == ([], [])
     rate = _COUNT / (time.process_time() - began_s)
-    print(f"{kind}, {text}: {rate:,.0f} records per second of CPU")  # noqa: T201
-    assert rate >= (50_000 if (kind, text) == ("Avro", "0815") else 100_000)  # fastavro takes most of it
+    print(f"{kind}, {mask}, {text}: {rate:,.0f} records per second of CPU")  # noqa: T201
+    assert rate >= (100_000 if mask == "none" or kind == "JSON" else 45_000 if kind == "Avro" else 70_000)
 
 
 @pytest.mark.parametrize("compression", ["none", "zstd"])

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from decimal import Decimal
 from fractions import Fraction
 from functools import lru_cache
+from itertools import repeat
 from math import isfinite
 from typing import Any
 from urllib.parse import urljoin
@@ -81,16 +82,15 @@ def read_message(schema: Schema, content: bytes) -> Any:
 
 
 def read_messages(schema: Schema, contents: list[bytes]) -> list[Any]:
-    """Like `read_message`, and faster for neighbours of the same type."""
-    messages, indexes = [], None
+    """Like `read_message`, and faster if all have the same type."""
+    if not contents:
+        return []
+    path, size = read_indexes(contents[0])
+    if not all(map(bytes.startswith, contents[1:], repeat(contents[0][:size]))):
+        return [read_message(schema, each) for each in contents]
+    parse = GetMessageClass(message_at(parsed(schema).model.descriptor, path)).FromString
     try:
-        for content in contents:
-            if indexes is None or not content.startswith(indexes):
-                path, size = read_indexes(content)
-                indexes = content[:size]
-                parse = GetMessageClass(message_at(parsed(schema).model.descriptor, path)).FromString
-            messages.append(parse(content[size:]))
-        return messages
+        return [parse(each[size:]) for each in contents]
     except DecodeError:
         raise InvalidData("it is not valid Protobuf for its schema") from None
 

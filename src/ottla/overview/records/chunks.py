@@ -41,8 +41,8 @@ def weight(records: "list[RawRecord] | deque[RawRecord]") -> int:
     total = _RECORD_BYTES * len(records)
     for each in records:
         total += len(each.key or b"") + len(each.value or b"")
-        for name, value in each.headers:
-            total += _RECORD_BYTES + len(name) + len(value or b"")
+        if each.headers:
+            total += sum(_RECORD_BYTES + len(name) + len(value or b"") for name, value in each.headers)
     return total
 
 

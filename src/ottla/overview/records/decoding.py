@@ -8,6 +8,7 @@ import json as standard_json
 import re
 from collections.abc import Iterable
 from functools import lru_cache
+from itertools import repeat
 from typing import Any, Final, Literal, NamedTuple
 
 from msgspec import MsgspecError, Raw, json
@@ -151,17 +152,19 @@ class Decoder:
         try:
             if not isinstance(id_, int) or _plausible(id_) is None:
                 if mask and _HL7_START(values[0]):
-                    return mask.in_hl7(list(map(_hl7_text, values)))
+                    return mask.in_hl7(
+                        [each.decode() if each.isascii() else _hl7_text(each) for each in values]
+                    )
                 return mask.in_trees(list(map(decode_json, values))) if mask else None
-            if len({each[:start] for each in values}) > 1:
+            if not all(map(bytes.startswith, values, repeat(values[0][:start]))):
                 return None
             schema, contents = self._schemas.find(id_), [each[start:] for each in values]
             if schema.kind == "JSON":
                 return mask.in_trees(list(map(decode_json, contents))) if mask else None
-            if schema.kind == "PROTOBUF":
-                return digits_of(schema, contents) if needs_only_digits and not mask else None
-            trees = trees_of(schema, contents)
-            return mask.in_trees(trees, _to_json) if mask else _to_json(trees)
+            if needs_only_digits and not mask and (digits := digits_of(schema, contents)):
+                return digits
+            trees, encode = trees_of(schema, contents), _ENCODERS[schema.kind]
+            return mask.in_trees(trees, encode) if mask else encode(trees)
         except (Unmaskable, NoSchema, MsgspecError, ValueError, RecursionError, RegistryError):
             return None  # decoding each value gives the reason
 
@@ -207,8 +210,8 @@ class Decoder:
     def _registered(self, id_: int | str, data: bytes, start: int, mask: FieldMask | None) -> Content:
         schema, content = self._schemas.find(id_), data[start:]
         if schema.kind != "JSON":
-            tree = tree_of(schema, content)
-            text = mask.in_trees([tree], _to_json) if mask else _to_json(tree)
+            tree, encode = tree_of(schema, content), _ENCODERS[schema.kind]
+            text = mask.in_trees([tree], encode) if mask else encode(tree)
         elif mask:
             text = mask.in_trees([parsed(content)])
         else:
@@ -278,7 +281,7 @@ def as_text(data: bytes) -> str:
 
 
 def _has_header(records: list[RawRecord], header: str) -> bool:
-    return any(name == header for each in records for name, _ in each.headers)
+    return any(name == header for each in records if each.headers for name, _ in each.headers)
 
 
 def _plausible(id_: int | str | None) -> int | str | None:
@@ -292,7 +295,12 @@ def _id_in(record: RawRecord, header: str) -> int | str | None:
     return None
 
 
-_to_json: Any = standard_json.JSONEncoder(
+def _protobuf_json(tree: Any) -> str:
+    return json.encode(tree).decode()
+
+
+_avro_json: Any = standard_json.JSONEncoder(
     separators=(",", ":"), ensure_ascii=False, default=lambda each: each.decode("latin-1")
 ).encode
-"""Avro's JSON has bytes as Latin-1."""
+"""Avro's JSON has NaN, and bytes as Latin-1."""
+_ENCODERS: Final = {"AVRO": _avro_json, "PROTOBUF": _protobuf_json}

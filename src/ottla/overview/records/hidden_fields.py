@@ -84,6 +84,8 @@ class HiddenFields:
     def in_trees(self, trees: list[Any]) -> list[Any]:
         """Mask parsed values in place. Raises Unmaskable, RecursionError."""
         for tree in trees:
+            if type(tree) is dict and self._paths.rules:
+                continue
             for each in tree if type(tree) is list else (tree,):
                 if type(each) is not dict or not (self._paths.rules or is_hl7(each)):
                     raise Unmaskable  # the rules were written for something else

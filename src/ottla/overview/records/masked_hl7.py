@@ -3,16 +3,18 @@
 import re
 from collections.abc import Callable, Iterable
 from functools import lru_cache
+from itertools import repeat
 from operator import itemgetter
 from typing import Final
 
 from ottla.overview.records.mask_rules import MASK, PARTS_MAX, Places, Unmaskable
 from ottla.schemas.hl7.message import BLANKS
 
-_START: Final = re.compile(r"MSH([!-/:-@\[-`{-~])(?:(?!\1)[!-/:-@\[-`{-~]){2,5}\1").match
+_START: Final = re.compile(r"MSH([!-/:-@\[-`{-~])(?:(?!\1)[!-/:-@\[-`{-~]){2,5}(?=\1|[\r\n]|\Z)").match
 _SWALLOWED_SEGMENT: Final = re.compile(r"[\n\x0b\x1c][ \t]*[A-Z][A-Z0-9]{2}[^\w\s]").findall
 """Its fields would count as those of the segment before it."""
 _LINE_END: Final = re.compile(f"\r[{BLANKS}]*").sub
+_AROUND: Final = f"\ufeff{BLANKS}"
 
 _Edit = Callable[[str], str]
 
@@ -49,25 +51,32 @@ class Hl7Mask:
 
 def _checked(messages: list[str]) -> tuple[str, str]:
     """Return the beginning of each message, and all segments with CR between them. Raises Unmaskable."""
-    texts = [each.lstrip(f"\ufeff{BLANKS}").rstrip(BLANKS) for each in messages]
+    texts = [each.strip(_AROUND) for each in messages]
     if (found := _START(texts[0])) is None:
         raise Unmaskable
     start, separator, text = found[0], found[1], "\r".join(texts)
-    if "\n" in text or "\r\r" in text:
+    if "\n" in text or _odd_line(separator)(text):
         text = _LINE_END(
             "\r", "\r".join(each if "\r" in each else each.replace("\n", "\r") for each in texts)
         )
+        if _odd_line(separator)(text):
+            raise Unmaskable
     has_controls = "\n" in text or "\x0b" in text or "\x1c" in text
     if (
-        not all([each.startswith(start) for each in texts])  # noqa: C419  # a list is faster
+        not all(map(str.startswith, texts, repeat(start)))
         or text.count(start[:5]) != len(texts)
         or "\x1b" in text  # after an escape of ISO 2022, delimiters can be parts of characters
-        or re.search(rf"\r(?![A-Z][A-Z0-9]{{2}}(?:[{re.escape(separator)}\r]|\Z))", text)
         or (has_controls and any(each[-1] == separator for each in _SWALLOWED_SEGMENT(text)))
         or (len(text) > PARTS_MAX and sum(map(text.count, start[3:6] + "\r")) > PARTS_MAX)
     ):
         raise Unmaskable
     return start, text
+
+
+@lru_cache(10)
+def _odd_line(separator: str) -> Callable[[str], object]:
+    """Return a function that finds a line that is no segment."""
+    return re.compile(rf"\r(?![A-Z][A-Z0-9][A-Z0-9](?:[{re.escape(separator)}\r]|\Z))").search
 
 
 def _components(places: set[tuple[int, int]]) -> dict[int, set[int]]:
@@ -118,23 +127,16 @@ def _keeping(places: set[tuple[int, int]], first: int, delimiters: str) -> _Edit
                 fields[field] = repetition.join(map(pick_parts, fields[field].split(repetition)))
         return separator.join(fields).rstrip(separator)
 
-    kept = edit if partly else pick
-    if first == 1:
-        return kept
-    return lambda line: each + separator if (each := kept(line)).count(separator) == 1 else each
+    return edit if partly else pick
 
 
 def _picker(indexes: set[int], separator: str) -> _Edit:
     """Return a function that empties all other parts of a text. It does not reveal how many follow."""
     count = max(indexes) + 1
-    padding, get = (
-        separator * count,
-        itemgetter(*(each if each in indexes else -1 for each in range(count + 1))),
-    )
+    padding, get = [""] * count, itemgetter(*(each if each in indexes else -1 for each in range(count)), -1)
+    join = separator.join
 
     def pick(text: str) -> str:
-        parts = (text + padding).split(separator, count)
-        parts[-1] = ""
-        return separator.join(get(parts)).rstrip(separator)
+        return join(get(text.split(separator, count) + padding)).rstrip(separator)
 
     return pick

@@ -1,12 +1,12 @@
 """Converts between JSON and data with a registered schema. All calls can block."""
 
 import json
-import re
 import time
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from ottla.client.serde import RegistryError
+from ottla.overview.records.avro_numbers import AvroNumbers
 from ottla.overview.text import Text
 
 if TYPE_CHECKING:
@@ -79,24 +79,16 @@ def tree_of(schema: "Schema", content: bytes) -> Any:
             if _has_decimals(schema)
             else _avro(schema).decode(content)
         )
-    from google.protobuf import json_format
-
-    from ottla.client.schemas.as_json import read_message
-
-    message = read_message(schema, content)
-    try:
-        return json_format.MessageToDict(
-            message,
-            always_print_fields_with_no_presence=True,  # or a masked field would show whether it is 0
-            preserving_proto_field_name=True,
-            descriptor_pool=message.DESCRIPTOR.file.pool,
-        )
-    except (json_format.Error, TypeError, RecursionError):
-        raise ValueError("it can't be written as JSON") from None
+    return trees_of(schema, [content])[0]
 
 
 def trees_of(schema: "Schema", contents: list[bytes]) -> list[Any]:
-    """Return `tree_of` for each Avro value. Raises ValueError, RegistryError."""
+    """Return `tree_of` for each value. Raises ValueError, RegistryError."""
+    if schema.kind == "PROTOBUF":
+        from ottla.client.schemas.as_json import read_messages
+        from ottla.overview.records.protobuf_trees import as_trees
+
+        return as_trees(read_messages(schema, contents))
     if _has_decimals(schema):
         return [avro_tree(schema, each, has_labels=False) for each in contents]
     return _avro(schema).decode_all(contents)
@@ -117,17 +109,25 @@ def _has_decimals(schema: "Schema") -> bool:
 
 
 def digits_of(schema: "Schema", contents: list[bytes]) -> str | None:
-    """Return a text with all digits of the JSON of Protobuf values, except for the default value 0.
+    """Return a text with all digits of Avro values, or None if they must be decoded.
 
-    Protobuf writes its text format in C, and JSON in Python. Return None for a schema with types whose digits
-    differ in the two. Raises ValueError, RegistryError.
+    Raises ValueError, RegistryError.
     """
-    from ottla.client.schemas.as_json import read_messages
-
-    text = " ".join([schema.text, *(each for _, each in schema.dependencies())])
-    if re.search(r"(?i)\b(float|double|bytes|google)\b", text):
+    if schema.kind != "AVRO" or (found := _avro_numbers(schema)) is None:
         return None
-    return " ".join([text, *map(str, read_messages(schema, contents))])
+    names, numbers = found
+    return f"{names} {numbers.of(contents)} {b' '.join(contents).decode('latin-1')}"
+
+
+@lru_cache(1_000)
+def _avro_numbers(schema: "Schema") -> tuple[str, AvroNumbers] | None:
+    """The text has the names of fields and symbols."""
+    from ottla.client.schemas.avro_bounds import needs_check
+    from ottla.client.schemas.schema import parsed
+
+    if _has_decimals(schema) or needs_check(root := parsed(schema).model):
+        return None
+    return " ".join([schema.text, *(each for _, each in schema.dependencies())]), AvroNumbers(root)
 
 
 def type_name(schema: "Schema", content: bytes) -> str:

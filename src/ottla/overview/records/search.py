@@ -1,7 +1,8 @@
 """Finds texts in records as people see them: decoded and masked, and regardless of case."""
 
 import re
-from itertools import groupby
+from itertools import chain, groupby
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
@@ -9,12 +10,14 @@ from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER
 from ottla.overview.records.decoding import Content, Decoder, as_text
 from ottla.overview.records.display import unescaped
 from ottla.overview.text import Text
+from ottla.protocol.records.records import Header
 
 _AFTER_NAME: Final = re.compile(r'":\s*')
 _LETTER: Final = re.compile(r"(?i)[^\W\d_estz]")
 _PUNCTUATION: Final = re.compile(r'[][{}":,\\]')
 _WORDS: Final = " null true false nan -infinity"
 _FEW: Final = 4
+_HEADERS: Final = attrgetter("headers")
 
 
 class Search(NamedTuple):
@@ -49,7 +52,7 @@ class _Needle:
         return False
 
     def is_in_json(self, text: str) -> bool:
-        return self.is_in(text) or ("\\" in text and self.is_in(unescaped(text)))
+        return self.is_in(text) or (("\\u" in text or "\\/" in text) and self.is_in(unescaped(text)))
 
     def may_be_in(self, parts: list[bytes]) -> bool:
         """Return False only if no part has the needle, in any spelling."""
@@ -81,7 +84,13 @@ class Matcher:
 
     def matching(self, records: list[RawRecord]) -> list[RawRecord]:
         found = []
-        for decoder, run in groupby(records, self._topic_decoder.of):
+        has_origins = any(map(_HEADERS, records))
+        runs = (
+            groupby(records, self._topic_decoder.of)
+            if has_origins
+            else [(self._topic_decoder, iter(records))]
+        )
+        for decoder, run in runs:
             self._decoder = decoder
             found += self._matching(list(run))
         return found
@@ -116,7 +125,7 @@ class Matcher:
             return self._decoded_candidates(needle, records, keys=keys, values=values)
         parts = [each.key for each in records if each.key] if keys else []
         parts += [each.value for each in records if each.value] if values else []
-        headers = {header for each in records for header in each.headers}
+        headers = _all_headers(records)
         ids = {data or b"" for name, data in headers if name in (KEY_HEADER, VALUE_HEADER)}
         if keys and values:
             parts += [part for name, data in headers for part in (name.encode(), data or b"")]
@@ -149,7 +158,7 @@ class Matcher:
                 else needle.is_in(text)
             ):
                 return records
-        headers = {header for each in records for header in each.headers} if keys and values else ()
+        headers = _all_headers(records) if keys and values else ()
         is_found = any(
             needle.is_in(each[0]) or self._is_in(needle, decoder.header(*each))
             for each in decoder.listed(headers)
@@ -196,6 +205,10 @@ class Matcher:
         if content.format == "masked":
             return False
         return needle.is_in_json(content.text) if content.is_json else needle.is_in(content.text)
+
+
+def _all_headers(records: list[RawRecord]) -> set[Header]:
+    return set(chain.from_iterable(map(_HEADERS, records)))
 
 
 def _packed(text: str) -> set[bytes]:

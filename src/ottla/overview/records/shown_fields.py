@@ -36,11 +36,14 @@ class _Field:
         if type(tree) is dict:
             if not self.below:
                 return MASK
-            return {
-                name: value if field.is_listed and type(value) not in _CONTAINERS else field.kept(value)
-                for name, value in tree.items()
-                if (field := self.below.get(name))
-            }
+            kept = {}
+            for name, field in self.below.items():
+                if name in tree:
+                    value = tree[name]
+                    kept[name] = (
+                        value if field.is_listed and type(value) not in _CONTAINERS else field.kept(value)
+                    )
+            return kept
         if type(tree) is list:
             return list(map(self.kept, tree))
         return tree if self.is_listed or tree is None else MASK
@@ -76,9 +79,11 @@ class ShownFields:
         """Return the listed parts of parsed values. Raises Unmaskable, RecursionError."""
         if not _CONTAINERS.issuperset(map(type, trees)):
             raise Unmaskable
-        if self._hl7 is None:
-            return list(map(self._root.kept, trees))
-        return [self._in_hl7_json(each) if is_hl7(each) else self._root.kept(each) for each in trees]
+        kept = self._root.kept
+        return [
+            self._in_hl7_json(each) if self._hl7 and "segments" in each and is_hl7(each) else kept(each)
+            for each in trees
+        ]
 
     def in_hl7(self, messages: list[str]) -> str:
         """Return the listed parts of messages as one text. Raises Unmaskable."""
