@@ -134,6 +134,20 @@ groups:
             Consumers with read_committed can't read beyond its first record. `ottla transactions` names its
             producer. Restart this producer, which aborts the transaction, and lower its transaction.timeout.ms.
 
+      # The same transaction has held a partition for longer than any that a coordinator knows.
+      - alert: OttlaTransactionHanging
+        expr: >-
+          ottla_transactions_held_offset == ottla_transactions_held_offset offset 5m
+          unless on (job) ottla_transactions_oldest_age_seconds > 240
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A transaction hangs in {{ $labels.topic }}-{{ $labels.partition }} at offset {{ $value | printf \"%.0f\" }}."
+          description: >-
+            No running coordinator knows it, so no timeout ends it. Consumers with read_committed can't read beyond
+            it, and compaction stops there. If a broker is down, start it first. Otherwise `ottla explain` prints
+            the command that aborts the transaction.
+
       # The next two rules need the metrics of the console, or those of a lag exporter.
       - alert: OttlaGroupBehind
         expr: max by (job, group) (kafka_consumergroup_group_lag_seconds) > 300

@@ -10,6 +10,8 @@ from typing import Any
 
 import pytest
 
+from ottla.client import TopicPartition
+from ottla.client.blocking import Admin
 from ottla.console.access.audit import user_name
 from ottla.console.config import ConsoleConfig
 from ottla.console.routes import all_pages
@@ -52,8 +54,8 @@ def status_of(visitor: Visitor, page: Page) -> int:
     return (visitor.get if page.method == "GET" else visitor.post)(path).status
 
 
-def allow(root: Visitor, operation: str, topic: str) -> None:
-    acl = {"resource_type": "TOPIC", "pattern_type": "LITERAL", "host": "*", "permission_type": "ALLOW"}
+def allow(root: Visitor, operation: str, topic: str, type_: str = "TOPIC") -> None:
+    acl = {"resource_type": type_, "pattern_type": "LITERAL", "host": "*", "permission_type": "ALLOW"}
     assert (
         root.post("/access/acls", **acl, principal="ana", operation=operation, resource_name=topic).status
         == 303
@@ -90,6 +92,18 @@ def test_messages_need_the_permission_to_read(stranger: Visitor, guarded: Guarde
     assert [each.status for each in pages] == [403, 403, 403]
     assert all("Kafka permissions: Read (Topic)" in each.text for each in pages)
     assert audit()[-1]["error"] == "TOPIC_AUTHORIZATION_FAILED"
+
+
+def test_a_lag_of_one_that_a_user_may_not_read_is_called_uncertain(
+    stranger: Visitor, guarded: Guarded
+) -> None:
+    guarded[0].produce(topic := guarded[0].topic(), b"private")
+    with Admin(bootstrap_servers=guarded[0].bootstrap) as admin:
+        admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 0})
+    allow(root := logged_in(stranger, "root"), "DESCRIBE", topic)
+    allow(root, "DESCRIBE", topic, "GROUP")
+    assert "just the marker" in logged_in(stranger, "ana").get(f"/groups/{topic}").text
+    assert "just the marker" not in root.get(f"/groups/{topic}").text
 
 
 def test_a_change_has_the_permissions_of_its_user(stranger: Visitor, guarded: Guarded, audit: Audit) -> None:
@@ -288,10 +302,10 @@ def test_the_tokens_of_one_user_do_not_fill_the_console(kafka: Kafka) -> None:
 def test_a_name_that_no_login_checks_is_not_in_the_trail(visitor: Visitor, audit: Audit) -> None:
     visitor.post("/login", name="root", password="any")
     assert audit()[-1]["user"] == "ANONYMOUS"
-    assert user_name(Credentials("root", "any", subject="CN=ana"), is_verified=False) == "CN=ana"
+    assert user_name(Credentials("root", "any", subject="CN=ana"), is_verified=False, claim="sub") == "CN=ana"
 
 
-def test_a_login_ends_with_its_token(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_token_names_its_user_and_ends_the_login(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KAFKA_OPTS", allowing(tmp_path / "keys"))
     provider, (plain, controller, sasl) = IdentityProvider(), free_ports(3)
     listeners = f"PLAINTEXT://127.0.0.1:{plain},CONTROLLER://127.0.0.1:{controller},LOGIN://127.0.0.1:{sasl}"
@@ -302,15 +316,19 @@ def test_a_login_ends_with_its_token(tmp_path: Path, monkeypatch: pytest.MonkeyP
         "controller_quorum_bootstrap_servers": f"127.0.0.1:{controller}",
         "listener_security_protocol_map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LOGIN:SASL_PLAINTEXT",
         "sasl_enabled_mechanisms": "OAUTHBEARER",
+        "sasl_oauthbearer_sub_claim_name": "email",
     }
     module = "org.apache.kafka.common.security.plain.PlainLoginModule"
     keys = {
         "kafka.security.protocol": "SASL_PLAINTEXT",
         "kafka.sasl.mechanism": "PLAIN",
         "kafka.sasl.jaas.config": f'{module} required username="a" password="b";',
+        "sasl.oauthbearer.sub.claim.name": "email",
+        "audit.file": str(tmp_path / "audit"),
     }
     with broker(**config), console(f"127.0.0.1:{sasl}", keys) as visitor:
-        visitor.post("/login", token=provider.new_token())
+        visitor.post("/login", token=provider.new_token(email="ana@ward.example"))
+        assert '"user": "ana@ward.example"' in (tmp_path / "audit").read_text()
         assert visitor.get("/topics").status == 200
         monkeypatch.setattr("ottla.console.access.tokens.wall_ms", lambda: (time.time() + 601) * 1000)
         assert visitor.get("/topics").status == 401

@@ -153,7 +153,7 @@ def test_a_user_who_may_only_describe_sees_the_lag_but_not_its_age_and_changes_n
         Admin(bootstrap_servers=kafka.bootstrap) as admin,
     ):
         topic = kafka.topic()
-        kafka.produce(topic, b"waits")
+        kafka.produce(topic, b"waits", b"waits")
         for group in ("ward", "secret"):
             admin.alter_group_offsets(group, {TopicPartition(topic, 0): 0})
         ana = Visitor(root.url)
@@ -162,7 +162,7 @@ def test_a_user_who_may_only_describe_sees_the_lag_but_not_its_age_and_changes_n
         for kind, name in (("TOPIC", topic), ("GROUP", "ward")):
             root.post("/access/acls", **acl, operation="DESCRIBE", resource_type=kind, resource_name=name)
         ana.post("/login", name="ana", password="secret")
-        wait_until(lambda: "It has no members, and 1 record waits." in ana.get("/groups/ward").text)
+        wait_until(lambda: "It has no members, and 2 records wait." in ana.get("/groups/ward").text)
         assert (
             "secret"
             not in ana.get("/groups").text + ana.get("/metrics").html + ana.get(f"/topics/{topic}/why").text

@@ -29,6 +29,7 @@ DEFAULTS: Final = {
     "schema.registry.url": "",
     "access.control.allow.origin": "",
     "rest.password.file": "",
+    "sasl.oauthbearer.sub.claim.name": "sub",
     "rest.behind.proxy": "false",
     "proxy.addresses": "",
 }
@@ -58,6 +59,8 @@ class ConsoleConfig:
     audit_topic: str
     allowed_origins: list[str]
     password_file: Path | None
+    user_claim: str
+    """The claim of a token that names its user."""
     is_behind_proxy: bool
     proxies: list[Network]
     masks: Masks
@@ -90,6 +93,7 @@ class ConsoleConfig:
             audit_topic=keys["audit.topic"],
             allowed_origins=names(keys["access.control.allow.origin"]),
             password_file=Path(text) if (text := keys["rest.password.file"]) else None,
+            user_claim=keys["sasl.oauthbearer.sub.claim.name"],
             is_behind_proxy=flag(keys, "rest.behind.proxy"),
             proxies=_proxies(keys["proxy.addresses"]),
             masks=_masks(keys),

@@ -19,6 +19,7 @@ from ottla.console.watching.watcher import Watcher, Watchers
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Request, Response
+from ottla.web.users import Credentials
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -80,11 +81,14 @@ class Visit:
         self.config = console.config
         self.parts = {key: name_in_path(part) for key, part in request.parts.items()}
         self.query = dict(request.parameters)
-        self.user_name = user_name(request.credentials, is_verified=console.verifies_names)
+        self.user_name = self.name_of(request.credentials)
         """Empty if the console has no login."""
         self.templates = console.templates_for(request.headers)
         self.url = self.templates.url
         self.audited: tuple[str, Mapping[str, object]] | None = None
+
+    def name_of(self, credentials: Credentials) -> str:
+        return user_name(credentials, is_verified=self.console.verifies_names, claim=self.config.user_claim)
 
     @cached_property
     def watcher(self) -> Watcher:

@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from math import inf
 from typing import Final, NamedTuple
 
@@ -16,7 +15,7 @@ from ottla.overview.brokers import FAILURES, Brokers, call_once, known_offsets, 
 from ottla.overview.findings import NotFound, Suggestion
 from ottla.overview.group_coordinator import CoordinatedGroup, Member, Position, groups_of
 from ottla.overview.text import Text
-from ottla.protocol.errors import KafkaError
+from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition
 
 OFFSETS_TOPIC: Final = "__consumer_offsets"
@@ -38,6 +37,8 @@ class Progress(NamedTuple):
     """The age of the first record that is not processed yet."""
     start: int | None = None
     """The log start offset. It is fetched only if the group is not at the end."""
+    may_be_marker: bool = False
+    """Whether the lag is one offset that the user may not read. A transaction's marker would be no lag."""
 
     @property
     def first(self) -> int:
@@ -49,6 +50,10 @@ class Progress(NamedTuple):
         if written_ms is None:
             return self._replace(lag=0, behind_ms=0)
         return self._replace(behind_ms=max(0, now_ms - written_ms))
+
+    def unreadable(self) -> "Progress":
+        """Note that the user may not read the topic."""
+        return self._replace(behind_ms=None, may_be_marker=True) if self.lag == 1 else self
 
 
 class GroupProgress(NamedTuple):
@@ -238,8 +243,13 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
         if each.lag == 0:
             partitions[name] = each._replace(behind_ms=0)
         elif each.lag and each.behind_ms is None and each.end is not None and can_read:
-            with suppress(KafkaError):  # such as for a topic that the user may not read
+            try:
                 written_ms = await time_of_record(cluster, leader, name, each.first, each.end)
+            except AuthorizationFailed:
+                partitions[name] = each.unreadable()
+            except KafkaError:  # the age stays unknown
+                continue
+            else:
                 partitions[name] = each.aged(written_ms, now_ms)
     return group._replace(partitions=partitions)
 

@@ -115,7 +115,8 @@ class LagTimes:
             return progress._replace(behind_ms=0 if progress.lag == 0 else None)
         if (read := self._reads.get((name, progress.first))) is not None:
             return progress.aged(read.written_ms, now_ms)
-        return progress._replace(behind_ms=self._estimate_ms(name, progress.first, progress.end, now_ms))
+        aged = progress._replace(behind_ms=self._estimate_ms(name, progress.first, progress.end, now_ms))
+        return aged.unreadable() if name.topic in self._denied_ms else aged
 
     def _estimate_ms(self, name: TopicPartition, offset: int, end_now: int, now_ms: int) -> int | None:
         later_ms, later_end = now_ms, end_now

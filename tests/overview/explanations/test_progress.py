@@ -2,8 +2,9 @@
 
 from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
 from ottla.overview.explanations.explanation import Explanation
+from ottla.overview.explanations.group_facts import GroupFacts
 from ottla.overview.explanations.movement import LONG_WATCH_MS, Movements, moved
-from ottla.overview.explanations.progress import GroupFacts, explain_progress
+from ottla.overview.explanations.progress import explain_progress
 from ottla.overview.findings import Severity
 from ottla.overview.group_coordinator import Member
 from ottla.overview.groups import GroupProgress, GroupsState, Progress
@@ -38,6 +39,11 @@ def test_an_earlier_commit_does_not_show_that_a_group_still_advances() -> None:
 def test_records_with_a_timestamp_in_the_future_wait_like_others() -> None:
     assert answer({0: Progress(1, 5, 4, (), 0)}).cause == "no-members"
     assert answer(dict.fromkeys((0, 60), Progress(1, 5, 4, READER, 0))).cause == "member-stuck"
+
+
+def test_a_member_is_not_called_stuck_at_an_offset_that_may_be_a_marker() -> None:
+    found = answer(dict.fromkeys((0, 600), Progress(1, 2, 1, READER).unreadable()))
+    assert (found.severity, "just the marker" in found.evidence[0]) == (None, True)
 
 
 def test_consumers_that_assign_partitions_themselves_advance_while_they_commit() -> None:

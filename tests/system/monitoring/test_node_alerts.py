@@ -1,5 +1,6 @@
 """Failures of one node and its clients make their alerts fire."""
 
+import asyncio
 import signal
 import subprocess
 import time
@@ -9,9 +10,11 @@ from pathlib import Path
 
 import pytest
 
+from ottla.cli.main import run
 from ottla.client import TopicPartition
 from ottla.client.blocking import Admin, Producer
 from ottla.protocol.errors import ErrorCode
+from tests.cli.test_explain import hang_a_transaction
 from tests.support.console import console
 from tests.support.oracle.ports import free_ports
 from tests.support.repeated import Repeated
@@ -72,6 +75,17 @@ def test_a_transaction_that_stays_open_raises_an_alert(tmp_path: Path) -> None:
             producer.send("vitals", b"72")
             prometheus.expect("OttlaTransactionOpenTooLong")
         prometheus.expect_none_of("OttlaTransactionOpenTooLong")
+
+
+def test_a_hanging_transaction_raises_an_alert_until_it_is_aborted(tmp_path: Path) -> None:
+    with watched(tmp_path, "transaction.partition.verification.enable=false") as (node, prometheus):
+        assert node.create("vitals") == ErrorCode.NONE
+        bootstrap = f"127.0.0.1:{node.port}"
+        asyncio.run(hang_a_transaction(bootstrap, "vitals"))
+        prometheus.expect("OttlaTransactionHanging")
+        place = "--topic", "vitals", "--partition", "0", "--start-offset", "0"
+        assert run(["transactions", "--bootstrap-server", bootstrap, "abort", *place]) == 0
+        prometheus.expect_none_of("OttlaTransactionHanging")
 
 
 def test_a_task_that_keeps_failing_raises_an_alert(tmp_path: Path) -> None:

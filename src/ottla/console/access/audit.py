@@ -78,14 +78,15 @@ async def open_audit_trail(config: ConsoleConfig) -> AsyncIterator[AuditTrail]:
         yield AuditTrail(config, producer)
 
 
-def user_name(credentials: Credentials, *, is_verified: bool) -> str:
+def user_name(credentials: Credentials, *, is_verified: bool, claim: str) -> str:
     """Return the name for the trail.
 
     `is_verified` says whether the login has checked the password or the token. If not, they prove no name.
     """
     if not is_verified:
         return credentials.subject
-    return str(token_claims(credentials).get("sub", credentials.name or credentials.subject))
+    claims = token_claims(credentials)
+    return str(claims.get(claim) or claims.get("sub") or credentials.name or credentials.subject)
 
 
 def _append(config: ConsoleConfig, text: str) -> None:

@@ -4,7 +4,6 @@ from contextlib import suppress
 from http import HTTPStatus
 from typing import Final
 
-from ottla.console.access.audit import user_name
 from ottla.console.access.cookies import set_cookie
 from ottla.console.rendering.templates import static_files
 from ottla.console.visit import Page, Visit
@@ -32,7 +31,7 @@ async def log_in(visit: Visit) -> Response:
         if error.status != HTTPStatus.UNAUTHORIZED:
             raise
         raise HttpError(HTTPStatus.FORBIDDEN, Text("The name, the password or the token is wrong.")) from None
-    visit.user_name = user_name(credentials, is_verified=visit.console.verifies_names)
+    visit.user_name = visit.name_of(credentials)
     await visit.audit("login")
     return _back(visit, _ticket_cookie(visit, visit.console.tickets.issue(credentials)))
 
@@ -40,7 +39,7 @@ async def log_in(visit: Visit) -> Response:
 async def log_out(visit: Visit) -> Response:
     if credentials := visit.console.tickets.credentials(visit.request.headers):
         visit.console.end_login(visit.request.headers)
-        visit.user_name = user_name(credentials, is_verified=visit.console.verifies_names)
+        visit.user_name = visit.name_of(credentials)
         with suppress(HttpError):  # it is logged, and must not keep anybody logged in
             await visit.audit("logout")
     return visit.redirect(visit.url(), headers=_ticket_cookie(visit, ""))

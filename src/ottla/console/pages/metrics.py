@@ -29,7 +29,7 @@ def _families(snapshot: Snapshot) -> Iterator[Family]:
     yield gauge(
         "kafka_consumergroup_lag",
         "Records that the group has not processed.",
-        _of_groups(snapshot, "consumergroup", lambda at: at.lag),
+        _of_groups(snapshot, "consumergroup", lambda at: None if at.may_be_marker else at.lag),
     )
     yield gauge(
         "kafka_consumergroup_current_offset",

@@ -9,8 +9,9 @@ from ottla.client.core.cluster_view import ClusterView
 from ottla.client.ports import wall_ms
 from ottla.overview.brokers import Brokers, probe_brokers
 from ottla.overview.explanations.explanation import Explanation, command, explain_command, worst_first
+from ottla.overview.explanations.group_facts import GroupFacts
 from ottla.overview.explanations.movement import SHORT_WATCH_MS, Movements, moved
-from ottla.overview.explanations.progress import GroupFacts, explain_progress
+from ottla.overview.explanations.progress import explain_progress
 from ottla.overview.explanations.rebalances import RECENT_MS, explain_rebalances, fetch_histories
 from ottla.overview.explanations.replica_facts import add_configs, fetch_replica_facts, unhealthy_among
 from ottla.overview.explanations.replicas import describe_replicas, explain_replicas, refuses_writes

@@ -116,9 +116,11 @@ def test_a_transaction_is_open_and_hides_its_records_until_it_ends(kafka: Kafka,
         producer.flush()
         scrape = Scrape(address)
     assert (scrape("ottla_transactions_open"), scrape(hidden, topic=topic, partition=0)) == (1, 1)
+    assert scrape("ottla_transactions_held_offset", topic=topic, partition=0) == 0
     assert 0 < scrape.total("ottla_transactions_oldest_age_seconds") < 120
     wait_until(lambda: Scrape(address)("ottla_transactions_open"), equals=0)
     assert Scrape(address)(hidden, topic=topic, partition=0) == 0
+    assert Scrape(address)("ottla_transactions_held_offset", topic=topic, partition=0) is None
 
 
 def test_a_single_node_leads_the_quorum_and_all_partitions(kafka: Kafka, address: str) -> None:

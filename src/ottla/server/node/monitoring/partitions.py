@@ -12,6 +12,7 @@ from ottla.server.runtime.partitions.partition import Partition
 async def families(broker: Broker, slices: Slices) -> list[Family]:
     partitions, replicas = list[Partition](), partial(_replication_factor, broker)
     topics = list(broker.partitions.traffic)  # listing all partitions at once would take too long
+    held = list[Partition]()
     leaders = under_replicated = under_min_isr = 0
     async for some in slices.batches(each for topic in topics for each in broker.partitions.of_topic(topic)):
         partitions += some
@@ -20,6 +21,8 @@ async def families(broker: Broker, slices: Slices) -> list[Family]:
                 leaders += 1
                 under_replicated += len(partition.leader.isr) < replicas(partition)
                 under_min_isr += _is_under_min_isr(partition)
+                if not partition.log.is_deleted and _hidden_records(partition):
+                    held.append(partition)
     manager, each = "kafka_server_replicamanager_", partial(_samples, partitions)
     return [
         gauge(f"{manager}partitioncount", "Replicas on this broker.", len(partitions)),
@@ -41,6 +44,11 @@ async def families(broker: Broker, slices: Slices) -> list[Family]:
             "kafka_cluster_partition_laststableoffsetlag",
             "Records that open transactions hide from read_committed consumers.",
             each(_hidden_records),
+        ),
+        gauge(
+            "ottla_transactions_held_offset",
+            "The last stable offset of a partition in which an open transaction hides records.",
+            _samples(held, lambda partition: partition.last_stable_offset),
         ),
         gauge("kafka_log_log_size", "Bytes of a replica.", each(lambda partition: partition.log.size)),
     ]

@@ -1,0 +1,93 @@
+"""Causes that stop a whole group: its coordinator, its topics, or a rebalance."""
+
+from collections.abc import Iterator
+
+from ottla.client.core.admin.groups import GroupState
+from ottla.overview.explanations.explanation import Explanation, command
+from ottla.overview.explanations.group_facts import (
+    LATE_MS,
+    SHOWN_PARTITIONS,
+    GroupFacts,
+    answer_about,
+    see_members,
+    see_partition,
+)
+from ottla.overview.explanations.rebalances import is_rebalancing
+from ottla.overview.findings import Severity, Suggestion
+from ottla.overview.phrases import duration_text, listed
+from ottla.overview.text import Text
+
+
+def explain_undescribed(facts: GroupFacts) -> Explanation:
+    error = Text("The coordinator answered: {error}", error=facts.group.error)
+    explanation = answer_about(
+        facts,
+        "not-described",
+        Severity.UNTIDY,
+        Text("That is unknown, because its coordinator did not describe the group."),
+        [],
+        Suggestion(Text("To see what is wrong:"), command("cluster", facts.bootstrap)),
+    )
+    return explanation._replace(evidence=(error,))
+
+
+def group_causes(facts: GroupFacts) -> Iterator[Explanation]:
+    group = facts.group
+    if facts.refusing_shard is not None and group.members:
+        answer = Text(
+            "It can't commit offsets or rebalance: {partition}, which stores the group, has fewer replicas "
+            "in sync than min.insync.replicas.",
+            partition=str(facts.refusing_shard),
+        )
+        yield answer_about(
+            facts,
+            "commits-refused",
+            Severity.BAD,
+            answer,
+            [],
+            see_partition(facts, facts.refusing_shard),
+        )
+    if facts.missing_topics:
+        answer = Text(
+            "Members subscribe to topics that do not exist, or that you may not see: {topics}.",
+            topics=listed(facts.missing_topics),
+        )
+        create = Suggestion(
+            Text("Correct the name, or create the topic:"),
+            command("topics", facts.bootstrap, "--create", "--topic", facts.missing_topics[0]),
+        )
+        severity = Severity.UNTIDY if group.partitions else Severity.BAD
+        yield answer_about(facts, "topic-missing", severity, answer, [], create)
+    elif group.listing.state is GroupState.NOT_READY:
+        answer = Text(
+            "Its topics are not ready: one is missing, or topics that are joined differ in their number of "
+            "partitions. The log of the application says which."
+        )
+        topics = Suggestion(Text("To see the topics:"), command("topics", facts.bootstrap))
+        yield answer_about(facts, "topics-not-ready", Severity.BAD, answer, [], topics)
+    if is_rebalancing(group):
+        yield _rebalancing(facts)
+
+
+def _rebalancing(facts: GroupFacts) -> Explanation:
+    group, last = facts.group, facts.group.listing.last_rebalance
+    evidence = [
+        Text(
+            "{client} on {host} must still give up {partitions}.",
+            client=each.name,
+            host=each.host.lstrip("/"),
+            partitions=listed(held),
+        )
+        for each in group.member_details
+        if each.target is not None and (held := sorted(set(each.assignment) - set(each.target)))
+    ][:SHOWN_PARTITIONS]
+    duration_ms = max(map(facts.standstill_ms, group.partitions), default=0)
+    if last is not None:
+        duration_ms = max(0, facts.now_ms - last.since_ms)
+        evidence.append(Text("The rebalance began {age} ago.", age=duration_text(duration_ms)))
+    answer = Text(
+        "It is rebalancing. The coordinator waits for a busy member for up to its max.poll.interval.ms, "
+        "and for one that has vanished until its session times out."
+    )
+    severity = Severity.BAD if duration_ms >= LATE_MS else Severity.UNTIDY
+    return answer_about(facts, "rebalancing", severity, answer, evidence, see_members(facts))

@@ -1,0 +1,87 @@
+"""What is known about a group that may not advance, and the parts that all answers about it share."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from ottla.overview.explanations.explanation import Explanation, command, explain_command
+from ottla.overview.explanations.movement import Movement
+from ottla.overview.explanations.rebalances import members_command, state_of
+from ottla.overview.explanations.transactions import Blocker
+from ottla.overview.findings import Severity, Suggestion
+from ottla.overview.groups import GroupProgress, Progress
+from ottla.overview.phrases import duration_text, joined
+from ottla.overview.text import Text
+from ottla.protocol.ids import TopicPartition
+
+LATE_MS: Final = 60_000
+"""A record that has waited for a shorter time is no problem: Streams applications commit every 30 s."""
+SHOWN_PARTITIONS: Final = 5
+Partitions = Sequence[TopicPartition]
+
+
+@dataclass(frozen=True, slots=True)
+class GroupFacts:
+    """What is known about a group and its partitions."""
+
+    group: GroupProgress
+    now_ms: int
+    bootstrap: str
+    movement: Movement | None
+    offline: frozenset[TopicPartition]
+    missing_topics: Sequence[str]
+    blockers: Mapping[TopicPartition, tuple[int, Blocker]]
+    """The last stable offset of partitions with an open transaction, and that transaction."""
+    refusing_shard: TopicPartition | None
+    """The group's partition of `__consumer_offsets`, if it has too few replicas in sync."""
+
+    def standstill_ms(self, name: TopicPartition) -> int:
+        progress = self.group.partitions[name]
+        return 0 if self.movement is None else self.movement.standstill_ms(name, progress, self.now_ms)
+
+
+def answer_about(
+    facts: GroupFacts,
+    cause: str,
+    severity: Severity | None,
+    answer: Text,
+    evidence: Sequence[Text],
+    *suggestions: Suggestion,
+) -> Explanation:
+    name = facts.group.listing.id
+    question = Text("Why does the group {group} not advance?", group=name)
+    if severity is None:
+        question = Text("Does the group {group} advance?", group=name)
+    return Explanation(cause, severity, question, answer, (*evidence, state_of(facts.group)), suggestions)
+
+
+def position_texts(facts: GroupFacts, names: Partitions) -> list[Text]:
+    return [_position(name, facts.group.partitions[name]) for name in names[:SHOWN_PARTITIONS]]
+
+
+def _position(name: TopicPartition, progress: Progress) -> Text:
+    text = Text(
+        "{partition}: committed offset {committed}; end offset {end}.",
+        partition=str(name),
+        committed=Text("none") if progress.committed is None else progress.committed,
+        end="?" if progress.end is None else progress.end,
+    )
+    if progress.may_be_marker:
+        return joined(text, Text("You may not read this offset. It can be just the marker of a transaction."))
+    if not progress.behind_ms:
+        return text
+    return joined(text, Text("The next record is {age} old.", age=duration_text(progress.behind_ms)))
+
+
+def see_members(facts: GroupFacts) -> Suggestion:
+    return Suggestion(Text("To see the members:"), members_command(facts.group, facts.bootstrap))
+
+
+def watch_lag(facts: GroupFacts) -> Suggestion:
+    return Suggestion(
+        Text("To watch the lag:"), command("groups", facts.bootstrap, facts.group.listing.id, "--watch")
+    )
+
+
+def see_partition(facts: GroupFacts, name: TopicPartition) -> Suggestion:
+    return Suggestion(Text("To find out why:"), explain_command(facts.bootstrap, "partition", name))

@@ -1,0 +1,115 @@
+"""Causes in the log of a partition: no leader, a missing offset, or an open transaction."""
+
+from ottla.client.core.admin.groups import GroupType
+from ottla.overview.explanations.explanation import Explanation, command
+from ottla.overview.explanations.group_facts import (
+    GroupFacts,
+    Partitions,
+    answer_about,
+    position_texts,
+    see_partition,
+    watch_lag,
+)
+from ottla.overview.explanations.rebalances import group_tool
+from ottla.overview.explanations.transactions import explain_blocker
+from ottla.overview.findings import Severity, Suggestion
+from ottla.overview.groups import Progress
+from ottla.overview.phrases import joined, listed
+from ottla.overview.text import Text
+from ottla.protocol.ids import TopicPartition
+
+
+def explain_offline(facts: GroupFacts, names: Partitions) -> Explanation:
+    answer = Text("It can't read {partitions}: there is no leader that answers.", partitions=listed(names))
+    severity = Severity.BAD if facts.group.members else Severity.UNTIDY
+    return answer_about(
+        facts,
+        "partition-offline",
+        severity,
+        answer,
+        position_texts(facts, names),
+        see_partition(facts, names[0]),
+    )
+
+
+def _reset(facts: GroupFacts, name: TopicPartition, text: Text, *target: object) -> Suggestion:
+    group = facts.group
+    option = "--input-topic" if group.listing.type is GroupType.STREAMS else "--topic"
+    scope = "--group", group.listing.id, option, f"{name.topic}:{name.partition}"
+    return Suggestion(
+        text, command(group_tool(group), facts.bootstrap, "--reset-offsets", *scope, *target, "--dry-run")
+    )
+
+
+def _to_earliest(facts: GroupFacts, name: TopicPartition) -> Suggestion:
+    text = Text("To continue with the oldest record, stop the members and reset the offset. To preview that:")
+    return _reset(facts, name, text, "--to-earliest")
+
+
+def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
+    answer = Text(
+        "Records of {partitions} were deleted before the group read them. Consumers continue where "
+        "auto.offset.reset says, and fail if it is none.",
+        partitions=listed(names),
+    )
+    positions = [facts.group.partitions[name] for name in names]
+    start = Text(
+        "{partition} now starts at offset {start}.", partition=str(names[0]), start=positions[0].start
+    )
+    severity = Severity.RISKY if facts.group.members else Severity.UNTIDY
+    if all(each.first - 1 == each.committed for each in positions):
+        severity = Severity.UNTIDY
+        answer = Text(
+            "One offset of {partitions} was deleted before the group read it. If producers use transactions, "
+            "that was only a marker. Consumers continue where auto.offset.reset says.",
+            partitions=listed(names),
+        )
+    evidence = [*position_texts(facts, names), start]
+    if facts.group.listing.type is GroupType.SHARE:
+        answer = Text(
+            "Records of {partitions} were deleted before the group read them. It continues with the oldest "
+            "record.",
+            partitions=listed(names),
+        )
+        return answer_about(facts, "records-deleted", severity, answer, evidence, watch_lag(facts))
+    return answer_about(facts, "records-deleted", severity, answer, evidence, _to_earliest(facts, names[0]))
+
+
+def explain_beyond_end(facts: GroupFacts, names: Partitions) -> Explanation:
+    answer = Text(
+        "Its offset is beyond the end of {partitions}: the log was truncated, or a wrong offset was "
+        "committed. The group can miss new records.",
+        partitions=listed(names),
+    )
+    return answer_about(
+        facts,
+        "offset-beyond-end",
+        Severity.RISKY,
+        answer,
+        position_texts(facts, names),
+        _to_earliest(facts, names[0]),
+    )
+
+
+def waits_for_transaction(facts: GroupFacts, name: TopicPartition, progress: Progress) -> bool:
+    """The group is at the last stable offset, or before the marker of the previous transaction."""
+    if name not in facts.blockers or not progress.lag or progress.end is None:
+        return False
+    stable, blocker = facts.blockers[name]
+    is_late = explain_blocker(blocker, facts.now_ms, facts.bootstrap).severity is not None
+    return is_late and stable - 1 <= progress.end - progress.lag <= stable
+
+
+def explain_blocked(facts: GroupFacts, names: Partitions) -> Explanation:
+    why = explain_blocker(facts.blockers[names[0]][1], facts.now_ms, facts.bootstrap)
+    answer = joined(
+        Text("It has read {partitions} up to an open transaction.", partitions=listed(names)), why.answer
+    )
+    return answer_about(
+        facts,
+        why.cause,
+        why.severity,
+        answer,
+        [*position_texts(facts, names), *why.evidence],
+        *why.suggestions,
+    )

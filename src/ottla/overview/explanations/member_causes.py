@@ -1,0 +1,119 @@
+"""Causes in the members of a group: there are none, none has a partition, or one is stuck."""
+
+from ottla.overview.explanations.explanation import Explanation, command
+from ottla.overview.explanations.group_facts import (
+    LATE_MS,
+    GroupFacts,
+    Partitions,
+    answer_about,
+    position_texts,
+    see_members,
+)
+from ottla.overview.explanations.movement import LONG_WATCH_MS, Movement
+from ottla.overview.explanations.rebalances import is_rebalancing
+from ottla.overview.findings import Severity, Suggestion
+from ottla.overview.groups import Progress
+from ottla.overview.phrases import duration_text, listed
+from ottla.overview.text import Text
+from ottla.protocol.ids import TopicPartition
+
+
+def is_unread(facts: GroupFacts, name: TopicPartition, progress: Progress) -> bool:
+    """Consumers that assign partitions themselves, as those of Flink do, commit without being members."""
+    group, movement = facts.group, facts.movement
+    has_moved = movement is not None and movement.last.processed > movement.first.processed
+    commits = not group.listing.protocol_type and has_moved and facts.standstill_ms(name) < LONG_WATCH_MS
+    return bool(progress.lag) and not group.members and not commits
+
+
+def explain_no_members(facts: GroupFacts, names: Partitions) -> Explanation:
+    answer = Text(
+        "It has no members, and {n} record waits.|It has no members, and {n} records wait.",
+        n=sum(facts.group.partitions[name].lag or 0 for name in names),
+    )
+    check = Suggestion(
+        Text("Start its consumers. If they run, check that they can connect with their configuration:"),
+        (
+            "doctor",
+            facts.bootstrap.partition(",")[0],
+            "--group",
+            facts.group.listing.id,
+            "--topic",
+            names[0].topic,
+        ),
+    )
+    evidence = position_texts(facts, names)
+    if not facts.group.listing.protocol_type:
+        evidence.append(Text("Consumers that assign partitions themselves can read without being members."))
+    return answer_about(facts, "no-members", Severity.UNTIDY, answer, evidence, check)
+
+
+def explain_unowned(facts: GroupFacts, names: Partitions) -> Explanation:
+    read = {name.topic for each in facts.group.member_details for name in each.assignment}
+    if all(name.topic not in read for name in names):
+        answer = Text(
+            "No member reads {topics} any more, but the group still has offsets there.",
+            topics=listed(sorted({name.topic for name in names})),
+        )
+        return answer_about(
+            facts,
+            "topic-abandoned",
+            Severity.UNTIDY,
+            answer,
+            position_texts(facts, names),
+            see_members(facts),
+        )
+    names = [name for name in names if name.topic in read]
+    answer = Text(
+        "No member reads {partitions}. Members notice new partitions only after metadata.max.age.ms, "
+        "and a custom assignor can leave partitions out.",
+        partitions=listed(names),
+    )
+    restart = Suggestion(Text("Restart one member: that starts a rebalance."))
+    return answer_about(
+        facts, "no-owner", Severity.RISKY, answer, position_texts(facts, names), restart, see_members(facts)
+    )
+
+
+def is_stuck(movement: Movement | None, name: TopicPartition, progress: Progress, now_ms: int) -> bool:
+    """Return whether a member has a partition, but has not moved past a record that is late."""
+    if movement is None or not progress.readers or progress.may_be_marker:
+        return False
+    standstill_ms = movement.standstill_ms(name, progress, now_ms)
+    waited_ms = max(standstill_ms, progress.behind_ms or 0)  # a timestamp can be in the future
+    return standstill_ms >= movement.patience_ms and waited_ms >= LATE_MS
+
+
+def stands_still(facts: GroupFacts, name: TopicPartition, progress: Progress) -> bool:
+    has_other_cause = facts.refusing_shard is not None or is_rebalancing(facts.group)
+    return not has_other_cause and is_stuck(facts.movement, name, progress, facts.now_ms)
+
+
+def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:
+    first = facts.group.partitions[names[0]]
+    owner = first.readers[0]
+    standstill_ms = min(map(facts.standstill_ms, names))
+    severity = Severity.BAD if standstill_ms >= LONG_WATCH_MS else Severity.RISKY
+    answer = Text(
+        "The member {client} on {host} has {partition}, but commits nothing. It may fail on the next record "
+        "again and again, wait for another system, commit rarely, or have stopped within its session "
+        "timeout.",
+        client=owner.name,
+        host=owner.host.lstrip("/"),
+        partition=str(names[0]),
+    )
+    where = "--topic", names[0].topic, "--partition", names[0].partition, "--offset", first.first
+    show = Suggestion(
+        Text("Read the log of that member. To see the next record:"),
+        command("console-consumer", facts.bootstrap, *where, "--max-messages", 1),
+    )
+    evidence = [standstill_text(facts, names), *position_texts(facts, names)]
+    return answer_about(facts, "member-stuck", severity, answer, evidence, show)
+
+
+def standstill_text(facts: GroupFacts, names: Partitions) -> Text:
+    return Text(
+        "The offset of {partitions} has not moved for at least {duration}.",
+        partitions=listed(names),
+        duration=duration_text(min(map(facts.standstill_ms, names))),
+    )

@@ -1,0 +1,82 @@
+"""How a group advances if nothing stops it: it is caught up, waits for a commit, or is too slow."""
+
+from ottla.client.core.admin.groups import GroupType
+from ottla.overview.explanations.explanation import Explanation
+from ottla.overview.explanations.group_facts import (
+    LATE_MS,
+    GroupFacts,
+    Partitions,
+    answer_about,
+    position_texts,
+    watch_lag,
+)
+from ottla.overview.explanations.member_causes import standstill_text
+from ottla.overview.explanations.movement import SHORT_WATCH_MS
+from ottla.overview.findings import Severity, Suggestion
+from ottla.overview.phrases import duration_text, joined, listed
+from ottla.overview.text import Text
+
+
+def explain_pace(facts: GroupFacts) -> Explanation:
+    group = facts.group
+    lagging = sorted(
+        (name for name, each in group.partitions.items() if each.lag),
+        key=lambda name: -(group.partitions[name].lag or 0),
+    )
+    if lagging:
+        return _behind(facts, lagging)
+    uncommitted = [
+        name
+        for name, each in group.partitions.items()
+        if each.committed is None and (each.end or 0) > each.first
+    ]
+    if uncommitted:
+        answer = Text(
+            "That is unknown: it has committed no offset for {partitions}. Its members have just started, "
+            "never commit, or began at the end because auto.offset.reset is latest.",
+            partitions=listed(uncommitted),
+        )
+        return answer_about(
+            facts, "no-commits", None, answer, position_texts(facts, uncommitted), watch_lag(facts)
+        )
+    return answer_about(facts, "caught-up", None, Text("No record waits for it."), [], watch_lag(facts))
+
+
+def _behind(facts: GroupFacts, lagging: Partitions) -> Explanation:
+    group, movement = facts.group, facts.movement
+    waiting = Text("{n} record waits.|{n} records wait.", n=group.lag or 0)
+    evidence = position_texts(facts, lagging)
+    if movement is None or movement.last.processed == movement.first.processed:
+        answer = joined(waiting, Text("No commit was seen yet. That is normal for up to a minute."))
+        return answer_about(facts, "waiting", None, answer, evidence, watch_lag(facts))
+    duration_ms, processed, written = (
+        last - first for first, last in zip(movement.first, movement.last, strict=True)
+    )
+    evidence.insert(
+        0,
+        Text(
+            "In {duration} the group processed {processed} records, and {written} were written.",
+            duration=duration_text(duration_ms),
+            processed=processed,
+            written=written,
+        ),
+    )
+    if written <= processed or (group.behind_ms or 0) < LATE_MS:
+        if resting := [name for name in lagging if facts.standstill_ms(name) >= SHORT_WATCH_MS]:
+            answer = joined(
+                waiting, standstill_text(facts, resting), Text("That is normal for up to a minute.")
+            )
+            return answer_about(facts, "waiting", None, answer, evidence, watch_lag(facts))
+        return answer_about(
+            facts, "advancing", None, joined(Text("Yes."), waiting), evidence, watch_lag(facts)
+        )
+    can_grow = group.listing.type is GroupType.SHARE or len(group.member_details) < len(group.partitions)
+    advice = (
+        Text("Start more members, or make processing faster.")
+        if can_grow
+        else Text("More members would get no partition. Make processing faster, or add partitions.")
+    )
+    answer = joined(Text("It advances, but more slowly than producers write."), waiting)
+    return answer_about(
+        facts, "too-slow", Severity.RISKY, answer, evidence, Suggestion(advice), watch_lag(facts)
+    )
