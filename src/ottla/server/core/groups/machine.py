@@ -6,6 +6,7 @@ from typing import Any, Final, NamedTuple
 
 from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch, Ticket
 from ottla.protocol.now import Now
+from ottla.protocol.wire.messages.offset_commit_key import OffsetCommitKey
 from ottla.protocol.wire.messages.offset_commit_value import OffsetCommitValue
 from ottla.server.core.groups.apply import apply, apply_marker, skip_to
 from ottla.server.core.groups.classic.rebalance import prepare_rebalance, renew_session
@@ -34,6 +35,11 @@ class GroupMachine(NamedTuple):
     """The cluster metadata that decisions may use."""
 
     # Loading
+
+    @property
+    def overwriting_types(self) -> frozenset[int]:
+        """Only offsets: the records of a group depend on each other."""
+        return frozenset({OffsetCommitKey.KEY})
 
     def initial_state(self, offset: int) -> GroupsState:
         """Return the state before the first record, which is at `offset` or later."""

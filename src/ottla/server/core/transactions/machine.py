@@ -5,6 +5,7 @@ from typing import Any, NamedTuple
 
 from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch, Ticket, TopicPartition
 from ottla.protocol.now import Now
+from ottla.protocol.wire.messages.transaction_log_key import TransactionLogKey
 from ottla.server.core.state_machine.decision import NO_TICKET, Command, Event
 from ottla.server.core.transactions.config import TransactionsConfig
 from ottla.server.core.transactions.context import TransactionsContext
@@ -36,6 +37,11 @@ class TransactionMachine(NamedTuple):
     """Returns a producer id that was never used. Raises ApiError if none is available yet."""
 
     # Loading
+
+    @property
+    def overwriting_types(self) -> frozenset[int]:
+        """Each record has the whole state of its transactional id."""
+        return frozenset({TransactionLogKey.KEY})
 
     def initial_state(self, offset: int) -> TransactionsState:
         """Return the state before the first record."""

@@ -23,6 +23,10 @@ class CoordinatorMachine(Machine[State, Soft, Record], Protocol[State, Soft, Rec
     It is a value without state. All partitions of the internal topic share it.
     """
 
+    @property
+    def overwriting_types(self) -> frozenset[int]:
+        """Types of records whose value makes earlier values of the key irrelevant. Loading may skip those."""
+
     def initial_state(self, offset: int) -> State:
         """Return the state before the first record, which is at `offset` or later."""
 

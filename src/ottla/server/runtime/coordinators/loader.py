@@ -3,17 +3,18 @@
 from collections.abc import Iterator
 from typing import Any, Generic, TypeVar
 
-from ottla.protocol.records.batch import BatchHeader, batches
+from ottla.protocol.records.batch import NO_TIMESTAMP, BatchHeader, batches
 from ottla.protocol.records.control import ControlType, control_type
 from ottla.protocol.records.invalid_record import (
     CorruptBatch,
     InvalidRecord,
     UnsupportedCompression,
 )
-from ottla.protocol.records.records import Record, records
+from ottla.protocol.records.records import Record, record_bytes, span_lists
 from ottla.protocol.wire.coordinator_records import UnknownRecordType
 from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
 from ottla.server.core.state_machine.decision import IllegalReplay
+from ottla.server.core.state_machine.replay_queue import Queued, ReplayQueue
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorMachine
 from ottla.server.runtime.partitions.partition import Partition
 
@@ -30,7 +31,8 @@ BAD_LOG = (
 """Errors of a log that can't be replayed. Loading it again would fail, too."""
 RECORDS_PER_STEP = 500
 """About ten milliseconds."""
-_READ_BYTES_MAX = 1 << 20
+_READ_BYTES_MAX = 128 * 1024
+"""One step finds the keys of about 2,000 records."""
 
 
 class CoordinatorLoader(Generic[State]):
@@ -42,7 +44,7 @@ class CoordinatorLoader(Generic[State]):
         self._machine, self._partition = machine, partition
         self._read_bytes = min(buffer_bytes, _READ_BYTES_MAX)
         self.end_offset = partition.log.log_start_offset
-        """Everything before this offset is in `state`."""
+        """Everything before this offset has been read."""
         self.state = machine.initial_state(self.end_offset)
         self.committed_state = self.state
         """The state at the high watermark that the partition had when loading began."""
@@ -56,30 +58,39 @@ class CoordinatorLoader(Generic[State]):
         Raises one of `BAD_LOG`.
         """
         committed_end = self._partition.high_watermark
-        for header, record in self._records():
+        queue = ReplayQueue(self._machine.overwriting_types, committed_end)
+        while self.end_offset < self._partition.log.log_end_offset:
+            self._read(queue)
+            if self.end_offset < self._partition.log.log_end_offset:
+                yield
+            if queue.is_full or self.end_offset >= self._partition.log.log_end_offset:
+                yield from self._replay_all(queue.pop_all(), committed_end)
+
+    def _read(self, queue: ReplayQueue) -> None:
+        log = self._partition.log  # another one after a move to another directory
+        start, end = self.end_offset, log.log_end_offset
+        found = log.read(start, self._read_bytes, end_offset=end, min_one_message=True)
+        data = found.file.read(found.position, found.length)
+        for position, header in batches(data):
+            if header.record_count:
+                content = record_bytes(data, position, header)
+                for spans in span_lists(content, header.record_count):
+                    queue.add(header, content, spans, start)
+                self.record_count += header.record_count
+        # Compaction may have removed everything up to the end.
+        self.end_offset = found.next_offset if found.length else end
+
+    def _replay_all(self, records: list[Queued], committed_end: int) -> Iterator[None]:
+        for count, (header, offset, key, value) in enumerate(records, 1):
             try:
-                self.state = self._replay(header, record)
+                self.state = self._replay(header, Record(offset, NO_TIMESTAMP, key, value))
             except UnknownRecordType:
                 self.unknown_count += 1
-            if record.offset < committed_end:
+            if offset < committed_end:
                 self.committed_state = self.state
-            self.record_count += 1
-            if self.record_count % RECORDS_PER_STEP == 0:
+            if count % RECORDS_PER_STEP == 0:
                 yield
-
-    def _records(self) -> Iterator[tuple[BatchHeader, Record]]:
-        while self.end_offset < self._partition.log.log_end_offset:
-            log = self._partition.log  # another one after a move to another directory
-            start, end = self.end_offset, log.log_end_offset
-            found = log.read(start, self._read_bytes, end_offset=end, min_one_message=True)
-            data = found.file.read(found.position, found.length)
-            for position, header in batches(data):
-                for record in records(data, position, header):
-                    if record.offset >= start:
-                        yield header, record
-            # Compaction may have removed everything up to the end.
-            self.end_offset = found.next_offset if found.length else end
-            self.state = self._machine.skip_to(self.state, self.end_offset)
+        self.state = self._machine.skip_to(self.state, self.end_offset)
 
     def _replay(self, header: BatchHeader, record: Record) -> State:
         if not header.is_control:

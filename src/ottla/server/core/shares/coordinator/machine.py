@@ -24,6 +24,11 @@ class ShareMachine(NamedTuple):
 
     # Loading
 
+    @property
+    def overwriting_types(self) -> frozenset[int]:
+        """None: an update builds on the records before it."""
+        return frozenset()
+
     def initial_state(self, offset: int) -> ShareState:
         """Return the state before the first record, which is at `offset` or later."""
         return ShareState(next_offset=offset)
