@@ -69,11 +69,12 @@ def when_verified(
 def is_in_transaction(
     transactional_id: str | None, producer: ProducerIdAndEpoch, partition: Partition, context: RequestContext
 ) -> bool:
-    """Return whether a batch of `producer` can be appended immediately, without a check."""
-    return (
-        transactional_id is not None
-        and _is_open(partition.log.producer(producer.id), producer)
-        and not context.broker.transaction_verifier.is_verifying(producer)
+    """Return whether a batch of `producer` can be appended immediately, without waiting for a check."""
+    verifier, entry = context.broker.transaction_verifier, partition.log.producer(producer.id)
+    if transactional_id is None or entry is None or verifier.is_verifying(producer):
+        return False
+    return _is_open(entry, producer) or verifier.has_added(
+        transactional_id, producer, partition.topic_partition
     )
 
 

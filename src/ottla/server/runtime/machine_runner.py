@@ -135,16 +135,20 @@ class MachineRunner(Generic[State, Soft, Record]):
 
     def read(self, command: Command[Any, Response]) -> Deferred[Response]:
         """Run a command that changes nothing on the committed state. It does not wait for replicas."""
-        state, soft = self.state, self.soft
-        if self._earlier:
-            _, state, soft = self._earlier[0]
-        elif self._batch is not None:
-            state, soft = self._batch.state_before, self._batch.soft_before
+        state, soft = self.committed_states()
         self._last_ticket += 1
         decision = self.machine.decide(state, soft, command, Ticket(self._last_ticket), self._clock.now())
         assert not decision.records, "a command that reads writes no records"
         ((_, response),) = decision.responses
         return settled(response)
+
+    def committed_states(self) -> tuple[State, Soft]:
+        """Return the durable and the soft state before the first decision that is not committed."""
+        if self._earlier:
+            return self._earlier[0][1:]
+        if self._batch is not None:
+            return self._batch.state_before, self._batch.soft_before
+        return self.state, self.soft
 
     def post(self, event: Event[Any]) -> None:
         """Process `event`, and retry later if the append fails. Does nothing if the runner is closed."""

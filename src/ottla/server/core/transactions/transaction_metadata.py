@@ -55,6 +55,10 @@ class TransactionMetadata(NamedTuple):
         """Whether the outcome is decided, but not all partitions have a marker yet."""
         return self.status in (Status.PREPARE_COMMIT, Status.PREPARE_ABORT)
 
+    def is_open_for(self, producer: ProducerIdAndEpoch, partition: TopicPartition) -> bool:
+        """Return whether `producer` may write to `partition` in this transaction."""
+        return self.status is Status.ONGOING and self.producer == producer and partition in self.partitions
+
     @property
     def next_producer(self) -> ProducerIdAndEpoch:
         """The producer as it is after the current transaction."""

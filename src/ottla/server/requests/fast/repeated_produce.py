@@ -3,13 +3,15 @@
 A producer of one partition sends the same bytes before each batch: version, client id, acks, topic and
 partition. The connection keeps these bytes with the partition and a template of the response. A repeat then
 costs one comparison, without decoding and encoding. Repeats that arrive together are appended with one write.
+The partition may differ too, within its topic, because librdkafka sends a request for each partition.
 
 All other requests take the general path in `apis/data/produce.py`: those before version 7 (without zstd),
-with several partitions or acks=0, the first of a transaction, those that the partition refuses, and those
-whose records take long to check.
+with several partitions or acks=0, those that must wait for a transaction coordinator, those that the
+partition refuses, and those whose records take long to check.
 """
 
 from collections.abc import Sequence
+from functools import partial
 from struct import Struct
 
 from ottla.protocol.authorization import Operation, Resource, ResourceType
@@ -48,6 +50,8 @@ _CLIENT = Origin.CLIENT  # reading an enum member costs as much as a call
 _FLEXIBLE_FROM, _ZSTD_FROM = 9, 7
 _ATTRIBUTES_LOW_BYTE = 22
 _INT32 = Struct(">i").unpack_from
+_INDEX_BYTES = 4
+_NO_ERROR = b"\0\0"
 _TAGS = b"\0\0\0"
 """The last bytes of a flexible request: no tags for the partition, the topic and the request."""
 
@@ -70,12 +74,12 @@ class RepeatedProduce:
         "_counts",
         "_flexible",
         "_frame_bytes_max",
-        "_named",
         "_parts",
         "_prefix",
         "_records_at",
         "_template",
         "_timeout_ms",
+        "_topic",
         "_transactional_id",
         "acks",
         "partition",
@@ -102,7 +106,7 @@ class RepeatedProduce:
         self._authorizer = context.authorizer
         self._acl_version = 0 if self._authorizer is None else self._authorizer.version
         topic = request.topic_data[0]
-        self._named = topic.name, topic.topic_id, topic.partition_data[0].index
+        self._topic = topic.name, topic.topic_id
         self._template: ResponseTemplate | None = None
         """The template of the response, or None until the first repeat, because many requests have none."""
 
@@ -111,14 +115,30 @@ class RepeatedProduce:
 
         Return the position of the next request, and the response.
         """
-        first = self.repeat(data, start)
+        first = self.repeat(data, start) or self._repeat_in_other_partition(data, start)
         if first is None:
             return start, None
         started_s = self._clock.mono_s()
         now = self._clock.now_at(started_s)
-        if first[2] == len(data):
+        if first[2] == len(data) or len(run := self._run(data, first)) == 1:
             return self.append(start, first, now, started_s)
-        return self._append_run(start, self._run(data, first), now, started_s)
+        return self._append_run(start, run, now, started_s)
+
+    def _repeat_in_other_partition(self, data: memoryview, start: int) -> Repeat | None:
+        """Change to the partition of the request at `start`, if nothing else differs. Return the repeat."""
+        if start + self._records_at >= len(data):
+            return None
+        prefix = self._parts(data, start)[3]
+        if prefix == self._prefix or prefix[:-_INDEX_BYTES] != self._prefix[:-_INDEX_BYTES]:
+            return None
+        (index,) = _INT32(prefix, len(prefix) - _INDEX_BYTES)
+        partition, _ = self._context.broker.partitions.find_leader(*self._topic, index)
+        if partition is None:
+            return None
+        self.partition, self._prefix = partition, prefix
+        if self._template is not None:
+            self._template.set_before_numbers(prefix[-_INDEX_BYTES:] + _NO_ERROR)
+        return self.repeat(data, start)
 
     def response(
         self, correlation: bytes, first: int, append_time: int, now: Now, request_bytes: int, started_s: float
@@ -137,14 +157,16 @@ class RepeatedProduce:
     ) -> Deferred[ResponseFrame]:
         deadline_ms = now.mono_ms + self._timeout_ms
         deferred = self.partition.wait_committed(self.partition.log.log_end_offset, deadline_ms, now)
-        return deferred.then(lambda error: self._check_commit(response, correlations, error))
+        return deferred.then(partial(self._check_commit, self.partition, response, correlations))
 
-    def _check_commit(self, response: bytes, correlations: list[bytes], error: ErrorCode) -> bytes:
+    def _check_commit(
+        self, partition: Partition, response: bytes, correlations: list[bytes], error: ErrorCode
+    ) -> bytes:
         """Return `response`, or other responses if the records were not committed in time."""
         if not error.value:
             return response
         self._counts.errors[error] += len(correlations)
-        return self._error_frames(correlations, error)
+        return self._error_frames(partition, correlations, error)
 
     def append(
         self, start: int, repeat: Repeat, now: Now, started_s: float
@@ -219,14 +241,14 @@ class RepeatedProduce:
         return correlation, batch, after
 
     def _is_in_transaction(self, batch: memoryview) -> bool:
-        """Return whether the partition already has records of the same transaction."""
+        """Return whether the partition is known to be part of the batch's transaction."""
         header = read_header(batch)
         producer = ProducerIdAndEpoch(header.producer_id, header.producer_epoch)
         return is_in_transaction(self._transactional_id, producer, self.partition, self._context)
 
-    def _error_frames(self, correlations: list[bytes], error: ErrorCode) -> bytes:
+    def _error_frames(self, partition: Partition, correlations: list[bytes], error: ErrorCode) -> bytes:
         """Return a response with `error` for each request."""
-        refused = self._encode(error, -1, -1, -1)
+        refused = self._encode(partition, error, -1, -1, -1)
         responses = bytearray()
         for correlation in correlations:
             refused[CORRELATION_AT:AFTER_CORRELATION] = correlation
@@ -234,13 +256,13 @@ class RepeatedProduce:
         return bytes(responses)
 
     def _create_template(self) -> ResponseTemplate:
-        self._template = ResponseTemplate(self._encode(ErrorCode.NONE, *MARKED))
+        self._template = ResponseTemplate(self._encode(self.partition, ErrorCode.NONE, *MARKED))
         return self._template
 
-    def _encode(self, error: ErrorCode, offset: int, append_time: int, log_start: int) -> bytearray:
-        name, topic_id, index = self._named
+    def _encode(self, partition: Partition, error: ErrorCode, offset: int, append_time: int, log_start: int) -> bytearray:
+        name, topic_id = self._topic
         result = PartitionProduceResponse(
-            index=index,
+            index=partition.topic_partition.partition,
             error_code=error,
             base_offset=offset,
             log_append_time_ms=append_time,

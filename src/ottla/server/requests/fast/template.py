@@ -28,6 +28,10 @@ class ResponseTemplate:
         self._pack = Struct(f">i4s{len(self._before)}sqqq{len(self._after)}s").pack
         self._size = len(frame) - 4
 
+    def set_before_numbers(self, data: bytes) -> None:
+        """Overwrite the bytes that come directly before the numbers."""
+        self._before = self._before[: -len(data)] + data
+
     def filled(self, correlation: bytes, first: int, second: int, third: int, *, more: int = 0) -> bytes:
         """Return the frame with these numbers. `more` bytes will follow it."""
         return self._pack(self._size + more, correlation, self._before, first, second, third, self._after)

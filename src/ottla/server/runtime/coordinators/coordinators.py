@@ -88,6 +88,11 @@ class Coordinators(Generic[Config]):
         """Like `submit`, for a command that changes nothing. It sees only committed changes."""
         return self._read(self.partition_for(key), command)
 
+    def committed_state(self, key: str) -> Any:
+        """Return the committed state of the responsible coordinator, or None if it is not loaded here."""
+        runner = self._find(self.partition_for(key))
+        return None if isinstance(runner, ErrorCode) else runner.committed_states()[0]
+
     def read_all(self, command: Command[Any, Response]) -> Deferred[list[Response]]:
         """Like `read`, on all coordinators of this broker. Responses are ordered by partition."""
         if self._is_closed:

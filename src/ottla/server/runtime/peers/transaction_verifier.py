@@ -30,6 +30,7 @@ from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.core.transactions.add_partitions import AddPartitions, VerifyPartitions
 from ottla.server.core.transactions.config import TransactionsConfig
+from ottla.server.core.transactions.state import TransactionsState
 from ottla.server.runtime.coordinators.coordinators import Coordinators
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.loop.tasks import Tasks
@@ -98,6 +99,15 @@ class TransactionVerifier:
     def is_verifying(self, producer: ProducerIdAndEpoch) -> bool:
         """Return whether a request of this producer still waits for its result."""
         return producer in self._queues
+
+    def has_added(self, transactional_id: str, producer: ProducerIdAndEpoch, partition: TopicPartition) -> bool:
+        """Return whether this broker is the coordinator, and has added `partition` to an ongoing transaction.
+
+        The committed state is enough: markers are only written after the end of the transaction is committed.
+        """
+        state: TransactionsState | None = self._transactions.committed_state(transactional_id)
+        transaction = None if state is None else state.transactions.get(transactional_id)
+        return transaction is not None and transaction.is_open_for(producer, partition)
 
     def verify(
         self,
