@@ -20,7 +20,7 @@ from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinato
 from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKey, UpdateFeaturesRequest
 from ottla.server.core.metadata.delta import Change
 from ottla.server.core.security.authorizer import StandardAuthorizer
-from tests.server.requests.node_in_process import Client, RunningNode, a_frame, a_node, decoded
+from tests.server.requests.node_in_process import Client, RunningNode, a_frame, a_node, called_files, decoded
 from tests.support.waiting import wait_until_async
 
 API = "consumer_group_heartbeat"
@@ -151,5 +151,36 @@ def test_a_repeat_is_refused_when_the_protocol_is_disabled() -> None:
             assert services is not None, "the node has started"
             await wait_until_async(lambda: not services.image().features.get("group.version"))
             assert (await beat(client, epoch)).error_code == ErrorCode.UNSUPPORTED_VERSION
+
+    asyncio.run(run())
+
+
+def test_a_heartbeat_with_another_epoch_is_not_decoded_and_is_judged_by_that_epoch() -> None:
+    async def run() -> None:
+        async with a_member() as (_, client, epoch):
+            await beat(client, epoch)
+            with called_files() as files:
+                errors = [(await beat(client, each)).error_code for each in (epoch + 5, epoch)]
+            assert errors == [ErrorCode.FENCED_MEMBER_EPOCH, ErrorCode.NONE]
+            assert "server/requests/group_protocols.py" not in files
+
+    asyncio.run(run())
+
+
+def test_a_heartbeat_with_the_epoch_of_a_new_member_is_checked_again() -> None:
+    async def run() -> None:
+        async with a_member() as (_, client, epoch):
+            await beat(client, epoch)
+            assert (await beat(client, 0)).error_code == ErrorCode.INVALID_REQUEST
+
+    asyncio.run(run())
+
+
+def test_a_heartbeat_of_another_member_is_no_repeat() -> None:
+    async def run() -> None:
+        async with a_member() as (_, client, epoch):
+            await beat(client, epoch)
+            other = ConsumerGroupHeartbeatRequest(group_id="readers", member_id="other", member_epoch=epoch)
+            assert (await client.ask(API, 1, other)).error_code == ErrorCode.UNKNOWN_MEMBER_ID
 
     asyncio.run(run())

@@ -3,14 +3,16 @@
 Most heartbeats of a group member report nothing new, so they are the same bytes, except for the correlation
 id. The connection keeps these bytes and the last response. If the next request is equal, it is not decoded:
 the coordinator only processes the heartbeat again. If its answer is equal too, no response is encoded.
+After a change in a group, all its consumers send a new epoch, which takes this path too.
 """
 
 from collections.abc import Callable
 from functools import partial
 from struct import Struct
-from typing import Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
-from ottla.protocol.wire.primitives import Bytes
+from ottla.protocol.wire.primitives import Bytes, Reader
+from ottla.server.core.groups.modern.member_assignment import JOINING
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.fast.template import AFTER_CORRELATION, CORRELATION_AT
@@ -18,6 +20,10 @@ from ottla.server.requests.receive_buffers import SIZE_BYTES
 from ottla.server.requests.request_metrics import REQUESTS_PER_TIMING
 from ottla.server.requests.waiting_responses import ResponseFrame
 
+if TYPE_CHECKING:
+    from ottla.server.core.groups.consumer.heartbeat import ConsumerHeartbeat
+
+_EPOCH: Final = Struct(">i")
 REPEATED_BYTES_MAX: Final = 1024
 """Longer heartbeats report something new, and would hold memory until the next one."""
 Answer = TypeVar("Answer")
@@ -66,7 +72,9 @@ class RepeatedHeartbeat(Generic[Answer]):
         if end > len(data):
             return start, None
         before, correlation, after = self._parts.unpack_from(data, start)
-        if after != self._after or before != self._before or self._current_versions() != self._versions:
+        if before != self._before or self._current_versions() != self._versions:
+            return start, None
+        if after != self._after and not self._change_to(after):
             return start, None
         counts, clock = self._counts, self._context.clock
         started_s = 0.0 if counts.requests % REQUESTS_PER_TIMING else clock.mono_s()
@@ -77,6 +85,11 @@ class RepeatedHeartbeat(Generic[Answer]):
         response = self._encode(correlation, answer.available)
         counts.record_repeat(response, end - start - SIZE_BYTES, started_s)
         return end, response
+
+    def _change_to(self, after: bytes) -> bool:
+        """Become the request with these bytes after its correlation id. Return whether it is possible."""
+        del after
+        return False
 
     def _current_versions(self) -> tuple[object, ...]:
         """Return the versions of the permissions and of the features, on which the response depends."""
@@ -93,3 +106,35 @@ class RepeatedHeartbeat(Generic[Answer]):
             self._answer = answer
             self._encoded = bytes(frame[:CORRELATION_AT]), bytes(frame[AFTER_CORRELATION:])
         return frame
+
+
+class RepeatedConsumerHeartbeat(RepeatedHeartbeat[Answer]):
+    """The last ConsumerGroupHeartbeat of one connection. The next one may have another epoch."""
+
+    __slots__ = ("_command",)
+
+    def __init__(
+        self,
+        frame: memoryview,
+        context: RequestContext,
+        command: "ConsumerHeartbeat",
+        respond: Callable[[Answer], Any],
+    ) -> None:
+        super().__init__(frame, context, self._submission(command, context), respond)
+        self._command = command
+
+    def _change_to(self, after: bytes) -> bool:
+        source = Reader(self._after, self._context.header.body_at - AFTER_CORRELATION)
+        for _ in ("group id", "member id"):
+            source.compact_string()
+        at, end = source.at, source.at + _EPOCH.size
+        (epoch,) = _EPOCH.unpack_from(after, at)
+        if epoch <= JOINING or after[:at] != self._after[:at] or after[end:] != self._after[end:]:
+            return False
+        self._after = after
+        self._submit = self._submission(self._command._replace(member_epoch=epoch), self._context)
+        return True
+
+    @staticmethod
+    def _submission(command: "ConsumerHeartbeat", context: RequestContext) -> Callable[[], Deferred[Any]]:
+        return partial(context.broker.groups.submit, command.group_id, command)

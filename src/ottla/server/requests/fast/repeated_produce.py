@@ -259,7 +259,9 @@ class RepeatedProduce:
         self._template = ResponseTemplate(self._encode(self.partition, ErrorCode.NONE, *MARKED))
         return self._template
 
-    def _encode(self, partition: Partition, error: ErrorCode, offset: int, append_time: int, log_start: int) -> bytearray:
+    def _encode(
+        self, partition: Partition, error: ErrorCode, offset: int, append_time: int, log_start: int
+    ) -> bytearray:
         name, topic_id = self._topic
         result = PartitionProduceResponse(
             index=partition.topic_partition.partition,

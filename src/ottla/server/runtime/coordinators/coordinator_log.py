@@ -22,6 +22,8 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition
 
 Record = TypeVar("Record")
+_Encoded = tuple[bytes, bytes | None]
+"""Key and value of a record."""
 _log = logging.getLogger("ottla.coordinators")
 _RECORD_OVERHEAD_MAX = 32
 """Largest size of a record without its key and value: seven numbers of variable length."""
@@ -82,18 +84,18 @@ class CoordinatorLog(Generic[Record]):
         The records that are written for a producer have batches of their own.
         """
         for producer, of_producer in groupby(records, self._machine.producer_of):
-            content: list[LogRecord] = []
+            content: list[_Encoded] = []
             for record in of_producer:
                 if isinstance(record, TransactionMarker):
                     yield _marker_batch(record, wall_ms), record.transaction_version
                 else:
-                    content.append(LogRecord(0, wall_ms, *self._machine.encode(record)))
+                    content.append(self._machine.encode(record))
             for batch in _split(content, self._partition.log.config.max_message_bytes):
-                yield self._build(batch, producer), TV_0
+                yield self._build(batch, producer, wall_ms), TV_0
 
-    def _build(self, content: Sequence[LogRecord], producer: ProducerIdAndEpoch) -> bytearray:
+    def _build(self, content: Sequence[_Encoded], producer: ProducerIdAndEpoch, wall_ms: int) -> bytearray:
         return build_batch(
-            [record._replace(offset=offset) for offset, record in enumerate(content)],
+            [LogRecord(offset, wall_ms, key, value) for offset, (key, value) in enumerate(content)],
             compression=self._codec,
             producer_id=producer.id,
             producer_epoch=producer.epoch,
@@ -112,11 +114,11 @@ def _marker_batch(marker: TransactionMarker, wall_ms: int) -> bytearray:
     )
 
 
-def _split(content: Sequence[LogRecord], size_max: int) -> Iterator[Sequence[LogRecord]]:
+def _split(content: Sequence[_Encoded], size_max: int) -> Iterator[Sequence[_Encoded]]:
     """Divide records into as few batches as their size allows."""
     start, size = 0, HEADER_SIZE
-    for at, record in enumerate(content):
-        record_size = len(record.key or b"") + len(record.value or b"") + _RECORD_OVERHEAD_MAX
+    for at, (key, value) in enumerate(content):
+        record_size = len(key) + len(value or b"") + _RECORD_OVERHEAD_MAX
         if at > start and size + record_size > size_max:
             yield content[start:at]
             start, size = at, HEADER_SIZE

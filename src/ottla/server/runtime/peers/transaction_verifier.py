@@ -100,8 +100,10 @@ class TransactionVerifier:
         """Return whether a request of this producer still waits for its result."""
         return producer in self._queues
 
-    def has_added(self, transactional_id: str, producer: ProducerIdAndEpoch, partition: TopicPartition) -> bool:
-        """Return whether this broker is the coordinator, and has added `partition` to an ongoing transaction.
+    def has_added(
+        self, transactional_id: str, producer: ProducerIdAndEpoch, partition: TopicPartition
+    ) -> bool:
+        """Return whether a coordinator on this broker has added `partition` to an ongoing transaction.
 
         The committed state is enough: markers are only written after the end of the transaction is committed.
         """

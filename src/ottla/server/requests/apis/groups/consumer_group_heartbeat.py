@@ -33,7 +33,7 @@ from ottla.server.core.groups.modern.member_assignment import (
 from ottla.server.core.state_machine.decision import Refused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.fast.repeated_heartbeat import REPEATED_BYTES_MAX, RepeatedHeartbeat
+from ottla.server.requests.fast.repeated_heartbeat import REPEATED_BYTES_MAX, RepeatedConsumerHeartbeat
 from ottla.server.requests.group_protocols import supports_consumer_protocol
 from ottla.server.requests.permission_log import TRACE
 from ottla.server.requests.permissions import check_group, permitted_topics
@@ -74,12 +74,11 @@ def _log_refusal(
 
 def remember(
     frame: memoryview, request: ConsumerGroupHeartbeatRequest, context: RequestContext
-) -> RepeatedHeartbeat[HeartbeatResponse | Refused] | None:
+) -> RepeatedConsumerHeartbeat[HeartbeatResponse | Refused] | None:
     """Return the heartbeat of a member for the fast path."""
     if request.member_epoch <= JOINING or len(frame) > REPEATED_BYTES_MAX:
         return None
-    submit = partial(context.broker.groups.submit, request.group_id, _command(request, context))
-    return RepeatedHeartbeat(frame, context, submit, _response)
+    return RepeatedConsumerHeartbeat(frame, context, _command(request, context), _response)
 
 
 def _check(request: ConsumerGroupHeartbeatRequest, context: RequestContext) -> None:

@@ -1,0 +1,112 @@
+"""Produce requests for other partitions of a topic, and the first of a transaction, take the fast path."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+import pytest
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.messages.end_txn_request import EndTxnRequest
+from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
+from ottla.sim.checkers.whole_node import partitions_of
+from tests.server.requests.node_in_process import (
+    Client,
+    a_frame,
+    a_node,
+    a_produce_request,
+    called_files,
+    decoded,
+)
+from tests.server.requests.transactional_producer import add_partition, new_producer_id, produce
+
+GENERAL_PATH = "server/requests/apis/data/produce.py"
+
+
+async def places(client: Client, version: int, topic_id: bytes, *indexes: int) -> list[tuple[int, int]]:
+    """Send a request for each partition with one write. Return partition and offset of each response."""
+    requests = [a_produce_request(topic_id, index) for index in indexes]
+    for request in requests:
+        request.topic_data[0].name = "topic"
+    client.send(b"".join(a_frame("produce", version, request) for request in requests))
+    responses = [decoded(await client.receive(), "produce", version) for _ in indexes]
+    results = [response.responses[0].partition_responses[0] for response in responses]
+    return [(result.index, result.base_offset) for result in results]
+
+
+@pytest.mark.parametrize("version", [7, 9, 13])
+def test_each_batch_goes_to_the_partition_that_its_request_names(version: int) -> None:
+    async def run() -> None:
+        async with a_node() as node, node.connection() as client:
+            topic_id = await node.create_topic("topic", partitions=3)
+            await places(client, version, topic_id, 0)
+            with called_files() as files:
+                found = await places(client, version, topic_id, 1, 2, 2, 0, 1)
+            assert found == [(1, 0), (2, 0), (2, 1), (0, 1), (1, 1)]
+            assert GENERAL_PATH not in files
+
+    asyncio.run(run())
+
+
+def test_a_partition_that_does_not_exist_gets_no_batch() -> None:
+    async def run() -> None:
+        async with a_node() as node, node.connection() as client:
+            topic_id = await node.create_topic("topic")
+            assert await places(client, 13, topic_id, 0, 1, -1, 0) == [(0, 0), (1, -1), (-1, -1), (0, 1)]
+
+    asyncio.run(run())
+
+
+def test_a_request_for_another_topic_is_no_repeat() -> None:
+    async def run() -> None:
+        async with a_node() as node, node.connection() as client:
+            first, second = [await node.create_topic(name, partitions=2) for name in ("first", "second")]
+            await places(client, 13, first, 0)
+            await places(client, 13, second, 1)
+            written = {each.topic_partition for each in partitions_of(node.node) if each.log.log_end_offset}
+            assert written == {("first", 0), ("second", 1)}
+
+    asyncio.run(run())
+
+
+@asynccontextmanager
+async def after_a_transaction() -> AsyncIterator[tuple[Client, int]]:
+    """Yield the connection and the id of a producer that has committed one batch."""
+    async with a_node(transaction_state_log_num_partitions="1") as node, node.connection() as client:
+        await node.create_topic("t")
+        producer_id = await new_producer_id(client)
+        await add_partition(client, producer_id)
+        assert await produce(client, 9, producer_id, 0) is ErrorCode.NONE
+        end = EndTxnRequest(transactional_id="x", producer_id=producer_id, committed=True)
+        assert not (await client.ask("end_txn", 3, end)).error_code
+        yield client, producer_id
+
+
+def test_the_first_batch_of_the_next_transaction_is_a_repeat() -> None:
+    async def run() -> None:
+        async with after_a_transaction() as (client, producer_id):
+            await add_partition(client, producer_id)
+            with called_files() as files:
+                assert await produce(client, 9, producer_id, 1) is ErrorCode.NONE
+            assert GENERAL_PATH not in files
+
+    asyncio.run(run())
+
+
+def test_a_repeat_after_the_end_of_its_transaction_is_refused() -> None:
+    async def run() -> None:
+        async with after_a_transaction() as (client, producer_id):
+            assert await produce(client, 9, producer_id, 1) is ErrorCode.INVALID_TXN_STATE
+
+    asyncio.run(run())
+
+
+def test_a_repeat_of_a_fenced_producer_is_refused() -> None:
+    async def run() -> None:
+        async with after_a_transaction() as (client, producer_id):
+            successor = InitProducerIdRequest(transactional_id="x", transaction_timeout_ms=60_000)
+            epoch = (await client.ask("init_producer_id", 4, successor)).producer_epoch
+            await add_partition(client, producer_id, epoch)
+            assert await produce(client, 9, producer_id, 1) is ErrorCode.INVALID_PRODUCER_EPOCH
+
+    asyncio.run(run())
