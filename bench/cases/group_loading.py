@@ -18,12 +18,12 @@ from ottla.protocol.wire.messages.alter_partition_reassignments_request import (
 )
 from ottla.protocol.wire.messages.elect_leaders_request import ElectLeadersRequest, TopicPartitions
 from ottla.protocol.wire.messages.list_groups_request import ListGroupsRequest
+from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.messages.offset_commit_request import (
     OffsetCommitRequest,
     OffsetCommitRequestPartition,
     OffsetCommitRequestTopic,
 )
-from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.messages.offset_commit_response import OffsetCommitResponse
 
 _OFFSETS, _GROUPS, _PARTITIONS = 200_000, 100, 10

@@ -39,6 +39,7 @@ _PLACE = Struct(">qii").pack_into
 _BASE_OFFSET, _LEADER_EPOCH, _CRC = Struct(">q"), Struct(">i"), Struct(">I")
 _ATTRIBUTES, _MAX_TIMESTAMP = Struct(">h"), Struct(">q")
 _LEADER_EPOCH_AT, MAGIC_AT, _CRC_AT, ATTRIBUTES_AT, _MAX_TIMESTAMP_AT = 12, 16, 17, 21, 35
+_STAMP, _BASE_TIMESTAMP_AT = Struct(">qqqh"), 27
 _SIZE_MIN = 14  # the minimum in format 0: Kafka checks the size before the format
 _LENGTH_MIN = HEADER_SIZE - LOG_OVERHEAD
 _SEQUENCE_MAX = 0x7FFFFFFF
@@ -222,6 +223,14 @@ def set_max_timestamp(
     _ATTRIBUTES.pack_into(buffer, position + ATTRIBUTES_AT, attributes)
     _MAX_TIMESTAMP.pack_into(buffer, position + _MAX_TIMESTAMP_AT, max_timestamp)
     seal(buffer, position, header.size)
+
+
+def stamped(batch: bytes, timestamp: int, producer_id: int, producer_epoch: int) -> bytearray:
+    """Return a copy of a batch with one record, with another timestamp and producer."""
+    copy = bytearray(batch)
+    _STAMP.pack_into(copy, _BASE_TIMESTAMP_AT, timestamp, timestamp, producer_id, producer_epoch)
+    seal(copy, 0, len(copy))
+    return copy
 
 
 def seal(buffer: bytearray | memoryview, position: int, size: int) -> None:

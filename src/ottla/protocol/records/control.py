@@ -5,17 +5,20 @@ message. Unknown types must be skipped.
 """
 
 from enum import IntEnum
+from functools import lru_cache
 from struct import Struct, error
 from typing import NamedTuple
 
 from ottla.protocol.ports import Buffer
-from ottla.protocol.records.batch import BatchHeader
+from ottla.protocol.records.batch import NO_TIMESTAMP, BatchHeader, stamped
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.invalid_record import InvalidRecord
-from ottla.protocol.records.records import Record, records
+from ottla.protocol.records.records import Record, record_bytes, spans
 
 _KEY = Struct(">hh")
 _MARKER = Struct(">hi")
+_MARKERS_CACHED = 256
+"""The record of a marker has only the outcome and the epoch of the coordinator, so few are different."""
 
 
 class ControlType(IntEnum):
@@ -74,9 +77,15 @@ class EndTransactionMarker(NamedTuple):
 
 def end_transaction(buffer: Buffer, position: int, header: BatchHeader) -> EndTransactionMarker | None:
     """Return the marker in a control batch, or None if compaction has removed it. Raises InvalidRecord."""
-    record = next(records(buffer, position, header), None)
-    if record is None:
+    if header.record_count == 0:
         return None
+    return _decode_marker(record_bytes(buffer, position, header), header.record_count)
+
+
+@lru_cache(maxsize=_MARKERS_CACHED)
+def _decode_marker(data: bytes, count: int) -> EndTransactionMarker:
+    span = next(spans(data, count))
+    record = Record(0, NO_TIMESTAMP, span.key_in(data), span.value_in(data))
     kind = control_type(record)
     if kind not in (ControlType.ABORT, ControlType.COMMIT):
         raise InvalidRecord(f"Invalid control record type for end transaction marker {kind.name}")
@@ -95,8 +104,11 @@ def build_end_transaction(
     committed: bool, *, producer_id: int, producer_epoch: int, coordinator_epoch: int, timestamp: int
 ) -> bytearray:
     """Return a batch with a transaction marker. The log assigns its offset."""
+    return stamped(_marker_batch(committed, coordinator_epoch), timestamp, producer_id, producer_epoch)
+
+
+@lru_cache(maxsize=_MARKERS_CACHED)
+def _marker_batch(committed: bool, coordinator_epoch: int) -> bytes:
     kind = ControlType.COMMIT if committed else ControlType.ABORT
-    record = Record(0, timestamp, control_key(kind), _MARKER.pack(0, coordinator_epoch))
-    return build_batch(
-        [record], producer_id=producer_id, producer_epoch=producer_epoch, transactional=True, control=True
-    )
+    record = Record(0, 0, control_key(kind), _MARKER.pack(0, coordinator_epoch))
+    return bytes(build_batch([record], transactional=True, control=True))
