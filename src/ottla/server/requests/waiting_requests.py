@@ -58,12 +58,16 @@ class WaitingRequests:
         If bytes are waiting already, these are `data`. `may_start` is whether nothing but its missing bytes
         delays the request at `start`.
         """
+        if start == len(data):
+            self.clear()
+            self._resume_reading()
+            return
         rest, size = data[start:], frame_size(data, start)
         if start or self.buffer is None:
-            buffer = self._buffers.hold(rest, SIZE_BYTES + size) if rest else None
+            buffer = self._buffers.hold(rest, SIZE_BYTES + size)
             self.clear()
             self.buffer, self.size = buffer, len(rest)
-        if _is_complete(rest):
+        if len(rest) >= SIZE_BYTES + size:
             self._pause_reading()
         elif size <= SMALL_BYTES_MAX:
             self._resume_reading()

@@ -126,11 +126,14 @@ def test_everything_acknowledged_is_there_after_a_restart() -> None:
     in_virtual_time(story)
 
 
-def test_loading_does_not_block_the_event_loop() -> None:
+@pytest.mark.parametrize(
+    ("partitions", "metadata"), [(2 * RECORDS_PER_STEP, ""), (1, "x" * 500)], ids=["applied", "skipped"]
+)
+def test_loading_does_not_block_the_event_loop(partitions: int, metadata: str) -> None:
     async def story(host: CoordinatorHost) -> None:
-        partition = await load_partition(host)
+        partition = await load_partition(host, host.partition(PARTITION_OF_G, max_message_bytes=100_000))
         for offset in range(2 * RECORDS_PER_STEP):
-            host.groups.submit("g", commits(offset))
+            host.groups.submit("g", commits(offset, partition=offset % partitions, metadata=metadata))
         await asyncio.sleep(0.1)
         host.groups.resign(PARTITION_OF_G)
         host.groups.elect(host.lead(partition.log, high_watermark=partition.high_watermark), LeaderEpoch(1))

@@ -45,8 +45,10 @@ class GroupsContext(Context[LogEntry, Soft]):
 
     def setting(self, group_id: str, setting: GroupSetting) -> int:
         """Return the value of a setting for a group, which may override it."""
-        group = ConfigResource(ConfigResourceType.GROUP, group_id)
-        return setting.value(self.image.configs.value(group, setting.key))
+        configs, group = self.image.configs, ConfigResource(ConfigResourceType.GROUP, group_id)
+        if group not in configs.resources:
+            return setting.default
+        return setting.value(configs.value(group, setting.key))
 
     def keep(self, group: ClassicGroup) -> None:
         """Store the changed group in the soft state."""
