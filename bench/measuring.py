@@ -14,6 +14,7 @@ from bench.comparison import Comparison
 from bench.contenders import ApacheKafka, Contender, Kfake, Physical, build, limits
 from bench.results import Results
 from bench.table import table
+from ottla.net.open_files import raise_open_files_limit
 
 KINDS = (Contender, ApacheKafka, Kfake, Physical)
 
@@ -23,6 +24,7 @@ def measure(
 ) -> Results:
     """Measure all sections. After each section, print its table and write the results to the file `keep`."""
     build()
+    raise_open_files_limit()  # the load generator inherits it, and opens thousands of connections
     with tempfile.TemporaryDirectory(prefix="bench-") as name:
         directory = Path(name)
         results = Results(
