@@ -78,6 +78,12 @@ def test_a_reset_applies_the_preview_although_more_was_written(
     assert (entry["action"], entry["offsets"]) == ("group.reset", {f"{name}-0": [4, 10]})
 
 
+def test_a_reset_is_not_taken_for_progress(visitor: Visitor, name: str) -> None:
+    assert visitor.post(f"/groups/{name}/offsets", plan=f"{name}:0:4:5").status == 303
+    assert visitor.post(f"/groups/{name}/offsets", plan=f"{name}:0:5:6").status == 303
+    assert "It has no members, and 4 records wait." in visitor.get(f"/groups/{name}").text
+
+
 def test_a_preview_is_void_once_the_group_has_moved(visitor: Visitor, admin: Admin, name: str) -> None:
     plan = plan_of(visitor.get(f"/groups/{name}/offsets", to="earliest"))
     admin.alter_group_offsets(name, {TopicPartition(name, 0): 5})

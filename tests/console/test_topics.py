@@ -15,7 +15,7 @@ def test_the_page_of_a_topic_counts_its_messages(visitor: Visitor, kafka: Kafka)
 
 def test_a_setting_shows_its_source_and_its_meaning(visitor: Visitor, kafka: Kafka) -> None:
     shown = visitor.get(f"/topics/{kafka.topic(retention_ms=3 * 86_400_000)}/settings")
-    assert "retention.ms 259200000 3 d this topic" in shown.text
+    assert "retention.ms 259200000 (3 d) this topic" in shown.text
 
 
 def test_looking_at_an_unknown_topic_does_not_create_it(visitor: Visitor) -> None:

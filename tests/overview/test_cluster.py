@@ -39,7 +39,7 @@ def test_a_finding_names_controllers_that_are_down_and_how_many_more_can_fail() 
     [finding] = findings(controllers(3))
     assert finding.severity is Severity.RISKY
     assert finding.what == (
-        "Controllers down: 3 (c3:9093). The cluster needs 2 of its 3 controllers: no more can fail."
+        "Down: controller 3 (c3:9093). The cluster needs 2 of its 3 controllers: no more can fail."
     )
     [finding] = findings(controllers(3, count=5))
     assert finding.severity is Severity.UNTIDY

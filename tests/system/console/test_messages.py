@@ -162,6 +162,18 @@ def test_masked_hl7_shows_its_other_fields_by_name_also_in_spanish(
 
 
 @pytest.mark.proof
+def test_a_topic_with_a_list_of_fields_shows_only_these(page: Page, kafka: Kafka, topic: str) -> None:
+    with console(kafka.bootstrap, {"show.*": "patient.id, pulse, MSH-9, PV1-3"}) as visitor:
+        page.goto(f"{visitor.url}/topics/{topic}/messages")
+        expect(page.get_by_text("Only these fields appear here")).to_be_visible()
+        expect(page.get_by_role("main")).not_to_contain_text("Jane")
+        check_page(page, "messages-listed-fields")
+        page.goto(f"{visitor.url}/topics/{topic}/messages/1/0")
+        expect(page.get_by_role("row", name="PV1-3")).to_have_text("PV1-3locationICU^2^7")
+        check_page(page, "message-listed-fields")
+
+
+@pytest.mark.proof
 def test_a_large_export_ends_early_and_says_so(page: Page, url: str, kafka: Kafka) -> None:
     kafka.produce(topic := kafka.topic(), *[b"a"] * 5_001)
     page.goto(f"{url}/topics/{topic}/messages")

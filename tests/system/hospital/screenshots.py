@@ -31,29 +31,38 @@ _PAGES = {
 _IN_DOCS = ("board", "overview", "map", "messages", "group")
 _HISTORY_S = 55
 """Charts and pulses have filled their width by then."""
+_STOPPED_S = 35
 
 
-def take(page: Page, name: str, url: str) -> None:
+def visit(page: Page, name: str, url: str) -> None:
     page.goto(url, wait_until="networkidle" if "messages" in url else "load")
     page.wait_for_timeout(1_500 * (name == "board"))
-    if name in _IN_DOCS:
-        page.screenshot(path=ROOT / f"docs/images/{name}.png")
-    check_page(page, f"hospital-{name}")
 
 
 def take_all(page: Page, hospital: Hospital) -> None:
+    """The pictures for the docs come first, because billing stops for only a minute and checks are slow."""
+    urls = {"board": hospital.board} | {name: hospital.console + path for name, path in _PAGES.items()}
     Visitor(hospital.console).get("/")
     time.sleep(_HISTORY_S / 2)
     hospital.run("second-pharmacy")
     time.sleep(_HISTORY_S / 2)
-    take(page, "board", hospital.board)
-    hospital.run("stop-billing")
-    for name, path in _PAGES.items():
-        take(page, name, hospital.console + path)
-    hospital.run("kill-broker")
-    wait_until(lambda: "is down" in Visitor(hospital.console).get("/").text, interval_s=1)
+    for name in _IN_DOCS:
+        if name == "group":
+            hospital.run("stop-billing")
+            time.sleep(_STOPPED_S)
+        visit(page, name, urls[name])
+        page.screenshot(path=ROOT / f"docs/images/{name}.png")
+    for name, url in urls.items():
+        visit(page, name, url)
+        check_page(page, f"hospital-{name}")
     for name in ("overview", "topic"):
-        take(page, f"{name}-without-a-broker", hospital.console + _PAGES[name])
+        wait_until(
+            lambda: "No problems" in Visitor(hospital.console).get("/").text, timeout_s=180, interval_s=1
+        )
+        hospital.run("kill-broker")
+        wait_until(lambda: "is down" in Visitor(hospital.console).get("/").text, interval_s=1)
+        visit(page, name, urls[name])
+        check_page(page, f"hospital-{name}-without-a-broker")
 
 
 if __name__ == "__main__":

@@ -57,6 +57,7 @@ async def reset(visit: Visit) -> Response:
     await visit.audit("group.reset", group=name, offsets=offsets)
     await check_identity(visit, {each.partition.topic for each in moves})
     await apply_reset(visit.cluster, name, moves)
+    visit.watcher.groups.forget(name)
     await visit.watcher.refresh()
     notice = Text(
         "The offset of {n} partition is reset.|The offsets of {n} partitions are reset.", n=len(moves)

@@ -133,7 +133,9 @@ def _row(visit: Visit, group: GroupProgress) -> GroupRow:
     listed = group.listing
     kind = _KINDS.get(listed.type, _KINDS[GroupType.CLASSIC])
     is_other = group.members is None and group.error is None
-    return GroupRow(listed.id, group, listed.protocol_type if is_other else kind, *_state(visit, group))
+    return GroupRow(
+        listed.id, group, listed.protocol_type.capitalize() if is_other else kind, *_state(visit, group)
+    )
 
 
 def _state(visit: Visit, group: GroupProgress) -> tuple[str, str]:

@@ -22,7 +22,9 @@ async def show_overview(visit: Visit) -> Response:
             topics,
             key=lambda name: (history.latest("rate", name) or 0, history.latest("size", name) or 0),
         ),
-        furthest=nlargest(_TOP, snapshot.groups.values(), key=lambda group: group.lag or 0),
+        furthest=nlargest(
+            _TOP, snapshot.groups.values(), key=lambda group: -1 if group.lag is None else group.lag
+        ),
     )
 
 

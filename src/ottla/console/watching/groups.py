@@ -14,6 +14,11 @@ class GroupTracker:
         self.watched = Watched(GroupsState([], is_one=False, now_ms=0), {})
         self._lag_times = LagTimes()
 
+    def forget(self, group: str) -> None:
+        """Call this after a reset of offsets, which would otherwise look like progress."""
+        state, movements = self.watched
+        self.watched = Watched(state, {name: each for name, each in movements.items() if name != group})
+
     async def poll(self, cluster: Cluster) -> GroupsState:
         """Raises KafkaError."""
         state = await self._lag_times.added_to(cluster, await fetch_groups(cluster, None))

@@ -73,7 +73,7 @@ def _controllers(state: ClusterState) -> Iterator[Finding]:
         yield Finding(
             Severity.UNTIDY if spare else Severity.RISKY,
             Text(
-                "Controllers down: {names}. The cluster needs {majority} of its {all} controllers: {margin}",
+                "Down: controller {names}. The cluster needs {majority} of its {all} controllers: {margin}",
                 names=names,
                 majority=majority,
                 all=len(controllers),
