@@ -5,7 +5,6 @@
 
 services:
   console:
-    image: ottla
     build: .
     container_name: console
     hostname: console

@@ -26,7 +26,6 @@ x-broker: &broker
 
 services:
   certificates:
-    image: ottla
     build: .
     volumes: ["secrets:/etc/kafka/secrets"]
     command:

@@ -5,8 +5,8 @@
 # Without volumes, `docker-compose down` deletes the data; `stop` and `start` keep it. Add compose.durable.yaml to
 # keep it in volumes.
 
+# No `image:` here: Docker fails if it builds one tag for several services at the same time.
 x-node: &node
-  image: ottla
   build: .
 
 x-variables: &variables

@@ -108,7 +108,7 @@ class ComposedCluster:
         return str(self.services[name].get("image", "")).partition(":")[0]
 
     def _is_node(self, name: str) -> bool:
-        return self._image(name) == "ottla" and "command" not in self.services[name]
+        return self.services[name].get("build") == "." and "command" not in self.services[name]
 
     def _dependencies(self, name: str) -> set[tuple[str, str]]:
         needs = self.services[name].get("depends_on", [])
