@@ -65,7 +65,7 @@ services:
   postgres:
     image: postgres:15
     restart: unless-stopped
-    command: [postgres, --wal_level=logical, --max_slot_wal_keep_size=1GB]
+    command: [postgres, --wal_level=logical, --max_slot_wal_keep_size=1GB, --wal_recycle=off]
     volumes: ["postgres:/var/lib/postgresql/data"]
     healthcheck: {<<: *probe, test: [CMD, pg_isready, --host=localhost, --username=hospital]}
     environment: {POSTGRES_USER: hospital, POSTGRES_PASSWORD: secret}

@@ -17,7 +17,7 @@ import pytest
 
 from tests.cli.kafka.our_tools import output_of
 from tests.docs import systemctl
-from tests.docs.page import Block
+from tests.docs.page import Block, blocks
 from tests.docs.page_runner import PageRunner
 from tests.docs.sections import Sections
 from tests.docs.test_pages import checkout
@@ -94,6 +94,14 @@ def test_systemd_accepts_the_units(tmp_path: Path) -> None:
     assert "ottla" not in done.stderr  # an unknown key is only a warning
 
 
+def test_a_backup_is_not_unpacked_over_newer_files(tmp_path: Path) -> None:
+    (tmp_path / "var/lib/ottla/broker-1").mkdir(parents=True)
+    (tmp_path / "var/lib/ottla/broker-1/newer.log").touch()
+    (restore,) = (each.text for each in blocks(ROOT / "docs/operating.md") if "tar -x" in each.text)
+    command = ["sh", "-c", "node=broker-1\n" + systemctl.below(tmp_path, restore)]
+    assert "Not restored" in subprocess.run(command, capture_output=True, text=True).stdout
+
+
 @pytest.mark.proof
 def test_no_record_is_lost_in_any_procedure(machine: Machine) -> None:
     start(machine)
@@ -155,7 +163,9 @@ def back_up_and_restore(machine: Machine) -> None:
     for node in NODES:
         machine.destroy(node)
     for node in NODES:
-        machine.page.run("Restore", node=node)
+        machine.page.run("Restore", 0, node=node)
+        with (machine.root / f"etc/ottla/{node}.properties").open("a") as file:
+            file.write(machine.page.blocks["Restore"][1].text)
         machine.page.run("Back up", 2, node=node)
     machine.wait_until_whole()
 

@@ -104,14 +104,18 @@ def page(tmp_path: Path) -> Iterator[Sections]:
 
 def test_a_tombstone_erases_only_its_key_from_a_compacted_topic(node: Node, page: Sections) -> None:
     node.create("patients", "compact")
-    node.send("patients", ("P-1", NAME), ("P-2", OTHER))
+    node.send("patients", ("urn:P-1", NAME), ("P-2", OTHER))
     assert node.has("patients")
-    page.run("Compacted topics", brokers=node.address, topic="patients", key="P-1")
+    page.run("Compacted topics", brokers=node.address, topic="patients", key="urn:P-1")
     wait_until(partial(holders, node.data), equals=[])
     assert node.has("patients", OTHER)
     assert node.has("patients", "P-1")
     assert "No file has the name" in page.run("Check it", name=f"'{NAME}'", folders=node.data)
     assert "patients-0" in page.run("Check it", name=f"'{OTHER}'", folders=node.data)
+
+
+def test_a_folder_that_cannot_be_read_is_not_reported_as_clean(page: Sections, tmp_path: Path) -> None:
+    assert "No file has the name" not in page.run("Check it", name="Ana", folders=tmp_path / "missing")
 
 
 def test_deleted_records_stay_in_the_newest_segment_until_it_expires(node: Node, page: Sections) -> None:

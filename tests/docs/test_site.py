@@ -66,6 +66,10 @@ def test_the_site_builds_without_warnings(site: Path) -> None:
     assert (site / "tutorial/index.html").exists()
 
 
+def test_a_checklist_has_boxes(site: Path) -> None:
+    assert "[ ]" not in (site / "production/index.html").read_text(encoding="utf-8")
+
+
 def test_each_page_is_in_the_navigation_of_its_language() -> None:
     spanish = [f"{name}.es.md" for section in PROJECT["extra"]["spanish"] for name, _ in section["pages"]]
     assert sorted(pages_of(PROJECT["nav"]) + spanish) == sorted(each.name for each in ROOT.glob("docs/*.md"))

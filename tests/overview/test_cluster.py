@@ -46,6 +46,12 @@ def test_a_finding_names_controllers_that_are_down_and_how_many_more_can_fail() 
     assert finding.what.endswith("needs 3 of its 5 controllers: 1 more can fail.")
 
 
+def test_a_quorum_is_at_risk_until_a_removed_controller_is_added_again() -> None:
+    [finding] = findings(controllers(count=2))
+    assert (finding.severity, "needs both" in finding.what) == (Severity.RISKY, True)
+    assert findings(controllers(count=1)) == findings(controllers(count=3)) == []
+
+
 def test_a_suggested_command_names_the_cluster() -> None:
     [finding] = findings(cluster(leader=2))
     assert finding.suggestion is not None

@@ -9,6 +9,7 @@ import pytest
 
 from tests.support.console import Visitor
 from tests.support.http_calls import call
+from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 from tests.system.e2e.compose_files import read_services
 from tests.system.e2e.composed import ComposedCluster, composed
@@ -18,6 +19,13 @@ from tests.system.hospital.running import EXAMPLE, is_served
 def test_only_this_machine_can_reach_the_published_ports() -> None:
     ports = [port for each in read_services([EXAMPLE / "compose.yaml"]).values() for port in each["ports"]]
     assert {port.split(":")[0] for port in ports} == {"127.0.0.1"}
+
+
+def test_no_tag_is_built_for_two_services() -> None:
+    """Docker builds all services at the same time, and then fails with "already exists"."""
+    for files in ([EXAMPLE / "compose.yaml"], list(ROOT.glob("compose*.yaml"))):
+        tags = [each["image"] for each in read_services(files).values() if {"build", "image"} <= each.keys()]
+        assert len(tags) == len(set(tags))
 
 
 def test_change_capture_has_the_same_converters_and_router_as_polling() -> None:

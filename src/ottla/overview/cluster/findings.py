@@ -81,6 +81,12 @@ def _controllers(state: ClusterState) -> Iterator[Finding]:
             ),
             Suggestion(Text("Start the controllers that are down.")),
         )
+    elif len(controllers) == 2:
+        yield Finding(
+            Severity.RISKY,
+            Text("Only two controllers have a vote, and the cluster needs both."),
+            Suggestion(Text("Start a third, and give it a vote with add-controller.")),
+        )
 
 
 def _bootstrap_option(state: ClusterState) -> tuple[str, str]:

@@ -17,7 +17,7 @@ from ottla.server.core.raft.batches import InvalidBatch
 from ottla.server.core.raft.core import RaftCore
 from ottla.server.core.raft.election_state import QUORUM_STATE_FILE, QuorumStateError
 from ottla.server.core.raft.events import RequestFailed, ResponseReceived, ShutdownRequested, Started
-from ottla.server.core.raft.replica import Identity
+from ottla.server.core.raft.replica import DivergedHistory, Identity
 from ottla.server.core.raft.snapshot_recovery import InconsistentSnapshots
 from ottla.server.core.raft.voters import Address, ReplicaKey, VoterSet
 from ottla.server.core.raft.voters import Node as Peer
@@ -126,6 +126,12 @@ def build_replica(node: "Node", meta: MetaProperties) -> QuorumReplica:
 def _failure_text(error: Exception) -> str:
     if isinstance(error, UnsupportedVersion):
         return f"{METADATA_TOPIC}-0 holds records that this version does not know. {error}"
+    if isinstance(error, DivergedHistory):
+        return (
+            f"{error}. This node and the controllers have different histories. Were only some nodes restored "
+            "from a backup, or was a second controller formatted with --standalone? Stop all nodes, and copy "
+            "their directories before you repair them."
+        )
     if isinstance(error, StorageError):
         return str(error)
     if not isinstance(error, OSError):

@@ -20,7 +20,7 @@ from ottla.server.core.raft.effects import (
     ShutdownCompleted,
 )
 from ottla.server.core.raft.events import ShutdownRequested, Ticked
-from ottla.server.core.raft.replica import InconsistentQuorum
+from ottla.server.core.raft.replica import DivergedHistory
 from ottla.server.core.raft.roles.follower import Follower
 from ottla.server.core.raft.roles.prospective import Prospective
 from ottla.server.core.raft.roles.resigned import Resigned
@@ -190,7 +190,7 @@ def test_a_request_can_t_make_its_receiver_the_leader() -> None:
 def test_a_response_with_a_second_leader_of_the_epoch_stops_the_node() -> None:
     replica, fetch = a_follower(leader_id=2, epoch=4)
     told = fetch_response(3, 4, error_code=ErrorCode.FENCED_LEADER_EPOCH)
-    with pytest.raises(InconsistentQuorum, match="inconsistent with current leader 2 and epoch 4"):
+    with pytest.raises(DivergedHistory, match="inconsistent with current leader 2 and epoch 4"):
         replica.respond(fetch, told)
 
 

@@ -33,7 +33,7 @@ from ottla.server.core.raft.effects import (
 from ottla.server.core.raft.events import Fsynced, RequestFailed, ResponseReceived, Started, Ticked
 from ottla.server.core.raft.log_view import LogView
 from ottla.server.core.raft.positions import EpochAndOffset
-from ottla.server.core.raft.replica import InconsistentQuorum
+from ottla.server.core.raft.replica import DivergedHistory, InconsistentQuorum
 from ottla.server.core.raft.snapshots import snapshot_content
 from ottla.server.core.raft.voter_history import VoterHistory
 from tests.server.core.raft.replica_in_memory import (
@@ -133,7 +133,7 @@ def test_committed_records_are_never_truncated() -> None:
         replica, fetch, fetch_response(records=batch(0, "a") + batch(1, "b"), high_watermark=2)
     )
     diverging = fetch_messages.EpochEndOffset(epoch=1, end_offset=1)
-    with pytest.raises(InconsistentQuorum, match="truncation to offset 1, which is below the current high"):
+    with pytest.raises(DivergedHistory, match="truncation to offset 1, which is below the current high"):
         replica.respond(fetch, fetch_response(diverging_epoch=diverging))
 
 

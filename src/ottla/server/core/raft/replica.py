@@ -43,6 +43,10 @@ class InconsistentQuorum(Exception):
     """A peer contradicts this replica, which Raft rules out. The node must stop, as in Kafka."""
 
 
+class DivergedHistory(InconsistentQuorum):
+    """A peer has another history of the quorum, as after a restore of only some nodes."""
+
+
 class Identity(NamedTuple):
     """Values that do not change while the node runs."""
 

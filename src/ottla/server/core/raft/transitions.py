@@ -16,7 +16,7 @@ from ottla.server.core.raft.control_records import (
 from ottla.server.core.raft.effects import DiscardSnapshot, LeaderChanged, LogMessage, LostLeadership
 from ottla.server.core.raft.election import EpochElection
 from ottla.server.core.raft.leader_log import append_as_leader
-from ottla.server.core.raft.replica import InconsistentQuorum, Replica, State
+from ottla.server.core.raft.replica import DivergedHistory, Replica, State
 from ottla.server.core.raft.roles.candidate import Candidate
 from ottla.server.core.raft.roles.follower import Follower
 from ottla.server.core.raft.roles.leader import Leader
@@ -194,7 +194,7 @@ def is_consistent(replica: Replica, leader_id: int | None, epoch: int) -> bool:
 def _check_consistent(replica: Replica, leader_id: int | None, epoch: int) -> None:
     state = replica.state
     if not is_consistent(replica, leader_id, epoch):
-        raise InconsistentQuorum(
+        raise DivergedHistory(
             f"Received request or response with leader {leader_id} and epoch {epoch} which is inconsistent "
             f"with current leader {state.leader_id} and epoch {state.epoch}"
         )

@@ -15,7 +15,7 @@ from ottla.server.core.raft.effects import (
     TruncateTo,
 )
 from ottla.server.core.raft.positions import EpochAndOffset
-from ottla.server.core.raft.replica import InconsistentQuorum, Replica
+from ottla.server.core.raft.replica import DivergedHistory, Replica
 from ottla.server.core.raft.roles.follower import FetchingSnapshot, Follower
 from ottla.server.core.raft.rpcs.envelope import (
     PARTITION,
@@ -99,7 +99,7 @@ def _truncate(replica: Replica, diverging: EpochAndOffset) -> None:
     agree = own.epoch == diverging.epoch or not diverging.epoch
     offset = min(own.offset, diverging.offset) if agree else own.offset
     if offset < (replica.high_watermark or 0):
-        raise InconsistentQuorum(
+        raise DivergedHistory(
             f"The leader requested truncation to offset {offset}, which is below the current high watermark "
             f"{replica.high_watermark}"
         )
