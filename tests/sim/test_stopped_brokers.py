@@ -23,6 +23,23 @@ def test_no_record_is_lost_if_the_last_broker_that_stopped_returns_with_an_empty
     in_a_cluster(check)
 
 
+def test_an_empty_disk_does_not_lead_after_all_brokers_were_killed() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        await cluster.produce(100)
+        last, *others = cluster.brokers
+        for machine in (*others, last):
+            machine.kill()
+            await asyncio.sleep(12)
+        last.disk.wipe()
+        last.format(cluster.members.cluster_id, standalone=False)
+        for machine in (*others, last):
+            await machine.start()
+        await asyncio.sleep(5)
+        assert [replica_at(each).log.end_of_records() for each in others] == [100, 100]
+
+    in_a_cluster(check)
+
+
 def test_a_broker_that_was_stopped_cleanly_gets_replicas_of_new_topics() -> None:
     async def check(cluster: SmallCluster) -> None:
         await cluster.brokers[0].stop()

@@ -56,10 +56,14 @@ class AssignReplicasToDirs(NamedTuple):
         partition = topic.partitions.get(key.partition_id)
         if partition is None:
             return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        if self.request.broker_id not in partition.replicas:
+        broker_id = self.request.broker_id
+        if broker_id not in partition.replicas:
             return ErrorCode.NOT_LEADER_OR_FOLLOWER
         change = change_of(context, topic, key.partition_id)
-        change.directories[self.request.broker_id] = directory
+        change.directories[broker_id] = directory
+        broker, old = context.image.brokers.get(broker_id), partition.directory(broker_id)
+        if broker is not None and old is not None and not broker.has_online_directory(old):
+            change.lost_disk = (broker_id,)
         record = change.build()
         if record is not None:
             records.append(record)

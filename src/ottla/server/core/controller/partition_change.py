@@ -67,6 +67,7 @@ class PartitionChangeBuilder:
         self.recovery_state = partition.leader_recovery_state
         self.directories = dict(zip(partition.replicas, partition.directories, strict=True))
         self.unclean_shutdown: Replicas = ()
+        self.lost_disk: Replicas = ()
         self._acceptable, self._default_directory = acceptable, default_directory
         self._level, self._min_isr, self._elr_enabled = level, min_isr, min_isr is not None
         self._elr = partition.elr
@@ -181,6 +182,9 @@ class PartitionChangeBuilder:
         if record.leader == NO_LEADER and not self.partition.last_known_elr:
             record.last_known_elr = [self.partition.leader]
         elif record.leader >= 0 and self.partition.last_known_elr:
+            record.last_known_elr = []
+        elif self.lost_disk and self.lost_disk == self.partition.last_known_elr and len(self.replicas) > 1:
+            # Kafka would elect this empty replica, and the others would delete all their records.
             record.last_known_elr = []
 
     def _set_assignment(self, record: PartitionChangeRecord) -> None:
