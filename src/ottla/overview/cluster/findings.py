@@ -158,7 +158,9 @@ def _recovery(state: ClusterState, offline: Iterable[TopicPartition]) -> Suggest
             Text("A broker with all records runs, but its disk may have failed. To find out:"),
             explain_command(state.bootstrap, "partition", lost[0]),
         )
-    advice = Text("Start the brokers that are down, but stop any with a new disk. None is known to have all records.")
+    advice = Text(
+        "Start the brokers that are down, but stop any with a new disk. None is known to have all records."
+    )
     if holders:
         advice = Text("Start broker {ids}, which has all records if its disk is intact.", ids=one_of(holders))
     text = Text("{advice} To elect another replica and lose the newest records:", advice=advice)
