@@ -83,10 +83,7 @@ def test_a_partition_without_a_leader_comes_first_with_the_brokers_to_restart() 
     [
         ((2,), "Start broker 2, which has all records"),
         ((2, 1), "Start broker 1 or 2, which has all records"),
-        (
-            (),
-            "Start the brokers that are down, but stop any with a new disk. None is known",
-        ),
+        ((), "Start the brokers that are down, but stop any with a new disk. None is known"),
     ],
 )
 def test_the_advice_for_an_empty_isr_names_only_eligible_leader_replicas(
