@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import AsyncExitStack
+from functools import partial
 from datetime import timedelta
 from typing import Any
 from urllib.error import HTTPError
@@ -84,9 +85,9 @@ def test_a_key_is_found_from_every_process_and_over_http(bootstrap: str) -> None
             outside = monitor.app()
             for app, totals, minutes in (*instances, outside):
                 for patient in BEATS:
-                    while await app.get(totals, patient) != 1:
-                        await asyncio.sleep(0.05)
-                    assert await app.get(minutes, Windowed(patient, 60_000, 120_000)) == 1
+                    await wait_until_async(partial(app.get, totals, patient), equals=1)
+                    minute = Windowed(patient, 60_000, 120_000)
+                    await wait_until_async(partial(app.get, minutes, minute), equals=1)
                 assert await app.get(totals, "unknown") is None
             for port in ports:
                 assert await asyncio.to_thread(get, port, "totals/ana") == "1\n"
