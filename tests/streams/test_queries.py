@@ -2,8 +2,8 @@
 
 import asyncio
 from contextlib import AsyncExitStack
-from functools import partial
 from datetime import timedelta
+from functools import partial
 from typing import Any
 from urllib.error import HTTPError
 from urllib.request import urlopen

@@ -13,9 +13,9 @@ import time
 from collections import Counter
 from contextlib import suppress
 from pathlib import Path
+from subprocess import CalledProcessError
 from tempfile import mkdtemp
 
-from tests.support.http_calls import call
 from tests.system.hospital.running import Hospital, running_hospital
 
 _KILL_EVERYTHING = "kill-everything"
@@ -47,7 +47,9 @@ class Buttons:
     def press(self, name: str) -> None:
         state, total_mb = self._hospital.state()["check"]["state"], sum(memory_mb(self._hospital).values())
         print(f"{self._elapsed_s():5.0f} s  {total_mb:5} MB  {state:8} {name}", flush=True)
-        self.pressed[name] += call(f"{self._hospital.panel}/faults/{name}", "POST").status == 200
+        with suppress(CalledProcessError):  # it is refused, as is a seventh broker
+            self._hospital.run(name)
+            self.pressed[name] += 1
 
     def press_at_random(self, names: set[str], until_s: float) -> None:
         """Return when the time is over and the hospital is whole again."""
