@@ -132,6 +132,8 @@ def with_secret(secret: str) -> list[RawRecord]:
         json.dumps([secret]),
         "[" * 5000 + nested + "]" * 5000,
         secret,
+        json.dumps({"text": {"div": f"<div><b>{secret}</b></div>"}}),
+        json.dumps({"line": f"PID|1||7||{secret}"}),
         json.dumps({"log": f"{{name: {secret}}}"}),
     ]
     return [
@@ -274,6 +276,25 @@ def test_data_with_a_schema_has_the_name_of_its_type(schema: Schema, name: str) 
 @pytest.mark.parametrize("field", ["@name", "fhir:name", "p/name", "[hospital.name]", "p.name[0].family"])
 def test_a_field_is_masked_whatever_marks_surround_its_name(field: str) -> None:
     assert b"Quixote" not in json_line("t", masking().show(stored(json.dumps({field: "Quixote"}).encode())))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "P(name=Quixote)",
+        "P[a=1, birthDate=Quixote]",
+        "/p?name=Quixote",
+        "name: Quixote",
+        '<p name="Quixote">',
+    ],
+)
+def test_a_text_that_names_a_masked_field_is_hidden(text: str) -> None:
+    record = stored(json.dumps({"a": text}).encode(), text.encode(), note=text.encode())
+    assert b"Quixote" not in json_line("t", masking().show(record))
+
+
+def test_a_text_that_names_other_fields_is_shown() -> None:
+    assert finds(masking(), stored(b'{"a": "hostname=ward, the name is known"}'), text="ward")
 
 
 def test_a_rule_with_a_name_also_hides_in_the_text_of_hl7() -> None:

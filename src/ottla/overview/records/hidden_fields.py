@@ -32,7 +32,9 @@ from ottla.schemas.hl7.names import NO_NAMES, SEGMENT_NAMES, Names
 
 _QUOTING_HEADERS: Final = ("__*.errors*.message", "kafka_*exception-message", "*stacktrace")
 """The errors in dead letters of Connect, Streams and Spring."""
-_HL7_START: Final = re.compile(r"MSH[^\w\s]{3}").search
+_HAS_FIELDS: Final = re.compile(r"""\{|MSH[^\w\s]{3}|\b[A-Z][A-Z0-9]{2}\|[^|]*\||</[\w:.-]+>|"\s*/>""").search
+"""Finds JSON, `Struct{name=Ana}`, a message or a segment of HL7, or XML, such as the narrative of FHIR."""
+_MAY_HAVE_FIELDS: Final = re.compile(r"[{=|<]|: |MSH").search
 _CONTAINERS: Final = frozenset({dict, list, bytes})
 _CACHED_MAX: Final = 1_000
 
@@ -75,6 +77,9 @@ class HiddenFields:
                 )
         self._paths, self._segments = _Paths(frozenset(paths)), hl7_places(self.rules)
         self._hl7 = Hl7Mask(self._with_named_places(), keeps=False) if self._segments else None
+        words = "|".join("[_-]?".join(each[-1]) for each in paths if each) or "(?!)"
+        self._has_pair = re.compile(rf"(?i)(?<![^\W_])(?:{words})\"?(?: ?=|: )").search
+        """Finds a hidden field in a text such as `Patient(name=Ana)`, `?name=Ana` or `name: Ana`."""
         self.has_fields = bool(paths or self._segments)
 
     def hides_header(self, name: str) -> bool:
@@ -102,9 +107,9 @@ class HiddenFields:
         return "\r".join(text[3].join(MASK if "{" in each else each for each in line) for line in lines)
 
     def in_text(self, text: str, paths: _Paths | None = None) -> str:
-        """Mask a text that is JSON or HL7. Hide another text if it has a brace or the start of HL7."""
-        if "{" not in text and not _HL7_START(text):
-            return text
+        """Mask a text that is JSON or HL7. With fields in another format, the whole text is hidden."""
+        if not _HAS_FIELDS(text):
+            return MASK if self._has_pair(text) else text
         try:
             if text.lstrip().startswith("MSH"):
                 return self.in_hl7([text])
@@ -133,9 +138,7 @@ class HiddenFields:
             for name, value in tree.items():
                 if (below := paths[name]) is None:
                     tree[name] = MASK
-                elif (kind := type(value)) in _CONTAINERS or (
-                    kind is str and ("{" in value or "MSH" in value)
-                ):
+                elif (kind := type(value)) in _CONTAINERS or (kind is str and _MAY_HAVE_FIELDS(value)):
                     tree[name] = self._walk(value, below)
             return tree
         if kind is list:
