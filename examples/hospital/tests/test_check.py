@@ -4,6 +4,8 @@ import pytest
 
 from hospital.demo.check import judge, with_patience
 
+STAY = {"id": "A-1", "bed": "A1", "taken_bed": "A1", "admitted_s": 0}
+
 
 @pytest.mark.parametrize(
     ("beds", "bills", "state"),
@@ -19,10 +21,15 @@ from hospital.demo.check import judge, with_patience
 def test_the_check_finds_what_is_missing_or_doubled(
     beds: dict[str, str], bills: list[str], state: str
 ) -> None:
-    admissions = [{"id": "A-1", "bed": "A1", "admitted_s": 0}]
-    assert judge(admissions, beds, Counter(bills), now_s=60).state == state
+    assert judge([STAY], beds, beds, Counter(bills), now_s=60).state == state
+
+
+@pytest.mark.parametrize(("taken_bed", "state"), [("A1", "waiting"), (None, "green")])
+def test_the_board_must_show_a_patient_until_the_discharge(taken_bed: str | None, state: str) -> None:
+    stay = {**STAY, "taken_bed": taken_bed}
+    assert judge([stay], {"A-1": "A1"}, [], Counter(["A-1"]), now_s=60).state == state
 
 
 def test_a_bill_that_does_not_come_is_late() -> None:
-    verdict = judge([{"id": "A-1", "bed": "A1", "admitted_s": 0}], {"A-1": "A1"}, Counter(), now_s=60)
+    verdict = judge([STAY], {"A-1": "A1"}, ["A-1"], Counter(), now_s=60)
     assert [with_patience(verdict, waited_s).state for waited_s in (70, 130)] == ["waiting", "late"]

@@ -43,3 +43,11 @@ def test_a_free_bed_may_be_silent(ward: TopologyTestDriver) -> None:
 def test_an_impossible_pulse_is_refused(pulse: int) -> None:
     with pytest.raises(ValueError, match="pulse"):
         vitals.value.deserialize(b'{"pulse": %d}' % pulse)
+
+
+def test_a_patient_does_not_inherit_the_pulses_of_the_one_before(ward: TopologyTestDriver) -> None:
+    ward.send(vitals, Vitals(190), key="A1", timestamp_ms=1_000)
+    ward.send(events.admissions, Admitted("A-2", "P-2", "A1"), key="A1", timestamp_ms=2_000)
+    for second in (3, 10):
+        ward.send(vitals, Vitals(70), key="A1", timestamp_ms=second * 1000)
+    assert ward.read(events.alerts) == []

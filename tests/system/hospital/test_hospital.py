@@ -45,6 +45,23 @@ def test_the_hospital_serves_a_patient_and_stops_with_ctrl_c(tmp_path: Path) -> 
     assert "Traceback" not in hospital.output.read_text()
 
 
+def test_ctrl_c_while_the_hospital_loads_shows_no_traceback(tmp_path: Path) -> None:
+    (tmp_path / "msgspec.py").write_text("raise KeyboardInterrupt")
+    done = subprocess.run(
+        [sys.executable, "-m", "hospital", "--help"], cwd=tmp_path, env=ENVIRONMENT, capture_output=True
+    )
+    assert (done.returncode, done.stderr) == (130, b"")
+
+
+def test_a_hospital_under_nohup_outlives_its_terminal() -> None:
+    program = (
+        "import asyncio, signal; from hospital.demo.run import _on_signals\n"
+        "async def main(): _on_signals(print); assert signal.getsignal(signal.SIGHUP) == signal.SIG_IGN\n"
+        "asyncio.run(main())"
+    )
+    subprocess.run(["nohup", sys.executable, "-c", program], env=ENVIRONMENT, capture_output=True, check=True)
+
+
 def test_old_data_are_refused_for_another_kind_of_cluster(tmp_path: Path) -> None:
     hospital = Hospital(tmp_path)
     hospital.directory.mkdir()

@@ -5,7 +5,7 @@ import os
 import sys
 import time
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any, Final, Literal
@@ -33,19 +33,29 @@ class Verdict:
 
 
 def judge(
-    admissions: Sequence[Mapping[str, Any]], beds: Mapping[str, str], bills: Counter[str], now_s: float
+    admissions: Sequence[Mapping[str, Any]],
+    beds: Mapping[str, str],
+    shown: Collection[str],
+    bills: Counter[str],
+    now_s: float,
 ) -> Verdict:
-    """`admissions` must be read last, so that they have all that the other two have seen."""
+    """`beds` has all stays that the board knows, and `shown` those that its page shows in a bed now.
+
+    `admissions` must be read last, so that they have all that the others have seen.
+    """
     true_beds = {each["id"]: each["bed"] for each in admissions}
     due = [each["id"] for each in admissions if each["admitted_s"] < now_s - _USUAL_S]
-    counts = len(due), sum(each in beds for each in due), sum(bills[each] == 1 for each in due)
+    placed = beds.keys() - {
+        each["id"] for each in admissions if each["taken_bed"] and each["id"] not in shown
+    }
+    counts = len(due), sum(each in placed for each in due), sum(bills[each] == 1 for each in due)
     if wrong := [each for each in bills if each not in true_beds]:
         return Verdict("wrong", f"A bill is for {wrong[0]}, which is no admission.", *counts)
     if wrong := [each for each, count in bills.items() if count > 1]:
         return Verdict("wrong", f"Admission {wrong[0]} has {bills[wrong[0]]} bills.", *counts)
     if wrong := [each for each, bed in beds.items() if bed != true_beds.get(each)]:
         return Verdict("wrong", f"The board has admission {wrong[0]} in the wrong bed.", *counts)
-    if missing := [each for each in due if each not in bills or each not in beds]:
+    if missing := [each for each in due if each not in bills or each not in placed]:
         what = "bed on the board" if missing[0] in bills else "bill"
         return Verdict("waiting", f"Admission {missing[0]} waits for its {what}.", *counts)
     if not due:
@@ -68,7 +78,7 @@ class Check:
         registry = SchemaRegistry(
             registry_url, username=kafka.get("sasl.username"), password=kafka.get("sasl.password")
         )
-        self._topic = Topic("bills", key=str, value=JsonSchema(registry, Bill))
+        self._topic = Topic("bills", value=JsonSchema(registry, Bill))
         self._kafka, self._admissions_url, self._board_url = kafka, admissions_url, board_url
         self._bills = Counter[str]()
 
@@ -98,9 +108,9 @@ class Check:
         while True:
             try:
                 bills, beds = self._bills.copy(), await call("GET", f"{self._board_url}/stays")
-                verdict = judge(
-                    await call("GET", f"{self._admissions_url}/admissions"), beds, bills, time.time()
-                )
+                shown = [bed["admission"] for bed in (await call("GET", f"{self._board_url}/state"))["beds"]]
+                admissions = await call("GET", f"{self._admissions_url}/admissions")
+                verdict = judge(admissions, beds, shown, bills, time.time())
             except OSError:
                 verdict = replace(self.verdict, state="waiting", text="Admissions or the board is down.")
             if verdict.state == "green":

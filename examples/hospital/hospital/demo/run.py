@@ -79,7 +79,8 @@ async def _run_until_signal(hospital: Deployment) -> None:
 
 def _on_signals(handler: Callable[[], object]) -> None:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        asyncio.get_running_loop().add_signal_handler(number, handler)
+        if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # as after nohup
+            asyncio.get_running_loop().add_signal_handler(number, handler)
 
 
 async def _serve(hospital: Deployment, greeting: str) -> None:

@@ -32,6 +32,8 @@ class Mean:
     count: int = 0
 
     def add(self, pulse: Pulse) -> "Mean":
+        if pulse.admission != self.admission:  # the bed has a new patient
+            return Mean(pulse.admission, pulse.per_minute, 1)
         return Mean(pulse.admission, self.total + pulse.per_minute, self.count + 1)
 
     def alert(self) -> Alert:
