@@ -2,9 +2,11 @@
 
 import asyncio
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
+from ottla.client import ConsumerRecord, Producer
 from ottla.client.share_consumer import AcknowledgedOffsets
 from ottla.testing import broker
 from tests.client.running import run
@@ -43,5 +45,35 @@ def test_a_record_whose_lock_has_ended_comes_only_from_the_next_delivery(servers
             await asyncio.sleep(LOCK_MS / 1000)  # the application's work
             record = await anext(consumer)
             assert (record.value, record.delivery_count) == (2, 2)
+
+    run(work)
+
+
+@pytest.mark.integration
+def test_records_keep_their_locks_while_the_first_of_their_key_waits_for_a_retry(
+    servers: str, topic: str
+) -> None:
+    async def work() -> None:
+        outcomes: list[AcknowledgedOffsets] = []
+        handled: list[tuple[int, int | None]] = []
+
+        async def handle(record: ConsumerRecord[Any, int]) -> None:
+            handled.append((record.offset, record.delivery_count))
+            if len(handled) == 1:
+                raise KeyError("injected")
+            if record.offset == 1:
+                consumer.stop()
+
+        async with (
+            await a_worker(servers, topic) as consumer,
+            Producer(bootstrap_servers=servers) as producer,
+        ):
+            consumer.on_acknowledged = outcomes.extend
+            for _ in range(2):
+                await producer.enqueue(topic, bytes(8), key=b"ana")
+            await consumer.process(handle, concurrency=2, retry_delays_ms=[LOCK_MS * 7 // 4])
+            await consumer.commit()
+        assert handled == [(0, 1), (0, 1), (1, 1)]
+        assert [(at, each.error) for each in outcomes for at in each.offsets] == [(0, None), (1, None)]
 
     run(work)

@@ -232,19 +232,20 @@ class ShareConsumer(Generic[Key, Value]):
         """
         async with dead_letters_to(dead_letter_topic, self._settings) as dead_letters:
             self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
+            processor = RecordProcessor(
+                self._deliveries,
+                self._topics,
+                handler,
+                concurrency=concurrency,
+                retry_delays_ms=retry_delays_ms,
+                dead_letters=dead_letters,
+                stopped=self._stopped,
+            )
             acknowledging = Background(self._deliveries.fail)
-            acknowledging.start(self._deliveries.acknowledge_regularly())
+            acknowledging.start(self._deliveries.acknowledge_regularly(processor.waiting_records))
             try:
                 with raising_exits():
-                    await RecordProcessor(
-                        self._deliveries,
-                        self._topics,
-                        handler,
-                        concurrency=concurrency,
-                        retry_delays_ms=retry_delays_ms,
-                        dead_letters=dead_letters,
-                        stopped=self._stopped,
-                    ).run()
+                    await processor.run()
             finally:
                 self._deliveries.acknowledge_all(Acknowledgement.RELEASE)
                 await acknowledging.stop()

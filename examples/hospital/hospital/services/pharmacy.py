@@ -1,7 +1,7 @@
 """Pharmacy: a work queue. Each prescription goes to one of the pharmacies, however many there are.
 
 The topic has one partition. A consumer group could use only one worker for it, but a share group any number.
-It works at least once: after a crash or a stall of 30 s, a prescription can be dispensed again.
+It works at least once: if a pharmacy crashes or freezes for 30 s, a prescription can be dispensed again.
 A real cabinet must refuse an id that it has served.
 """
 

@@ -54,6 +54,8 @@ class RecordProcessor(Generic[Key, Value]):
         self._stopped = stopped
         self._is_ending = False
         self._last_of_key: dict[Hashable, asyncio.Task[None]] = {}
+        self._records: dict[asyncio.Task[None], RawRecord] = {}
+        self._keys_in_handler: set[Hashable] = set()
         self._failure: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
     async def run(self) -> None:
@@ -80,20 +82,21 @@ class RecordProcessor(Generic[Key, Value]):
         if not reading.cancelled():
             reading.result()
 
+    def waiting_records(self) -> list[RawRecord]:
+        """Return the records that wait for a schema, a retry or their dead letter, and not for a handler."""
+        return [record for record in self._records.values() if _key_of(record) not in self._keys_in_handler]
+
     async def _read(self) -> None:
         while True:
             await self._free.acquire()
             record = await call_in_loop(self._source.next_unfinished)  # raises the errors of listeners
-            key: Hashable = (
-                record.topic,
-                record.partition,
-                record.offset if record.key is None else record.key,
-            )
+            key = _key_of(record)
             task = asyncio.create_task(self._process(record, self._last_of_key.get(key)))
-            self._last_of_key[key] = task
+            self._last_of_key[key], self._records[task] = task, record
             task.add_done_callback(partial(self._on_end, key))
 
     def _on_end(self, key: Hashable, task: "asyncio.Task[None]") -> None:
+        del self._records[task]
         error = None if task.cancelled() else task.exception()
         has_succeeded = not task.cancelled() and error is None
         if has_succeeded and self._last_of_key.get(key) is task:  # a failed one holds back later records
@@ -108,7 +111,7 @@ class RecordProcessor(Generic[Key, Value]):
         if previous is not None:
             await previous  # if it fails, this record stays unprocessed too
         try:
-            await self._handle_with_retries(await self._decode(record))
+            await self._handle_with_retries(await self._decode(record), _key_of(record))
         except Exception as error:
             if self._dead_letters is None:
                 raise
@@ -132,13 +135,25 @@ class RecordProcessor(Generic[Key, Value]):
                 raise asyncio.CancelledError  # the record stays unprocessed, like later ones with its key
             delay_ms = min(2 * delay_ms, _REGISTRY_BACKOFF_MS_MAX)
 
-    async def _handle_with_retries(self, record: ConsumerRecord[Key, Value]) -> None:
+    async def _handle_with_retries(self, record: ConsumerRecord[Key, Value], key: Hashable) -> None:
         for delay_ms in self._retry_delays_ms:
             try:
-                await call_handler(self._threads, self._handler, record)
+                await self._handle(record, key)
             except Exception as error:  # noqa: BLE001  # tried again
                 _log.warning("%s, retrying in %d ms: %s", described(record), delay_ms, loggable(error))
                 await asyncio.sleep(delay_ms / 1000)
             else:
                 return
-        await call_handler(self._threads, self._handler, record)
+        await self._handle(record, key)
+
+    async def _handle(self, record: ConsumerRecord[Key, Value], key: Hashable) -> None:
+        self._keys_in_handler.add(key)
+        try:
+            await call_handler(self._threads, self._handler, record)
+        finally:
+            self._keys_in_handler.discard(key)
+
+
+def _key_of(record: RawRecord) -> Hashable:
+    """Return what records have in common that must be processed one after the other."""
+    return record.topic, record.partition, record.offset if record.key is None else record.key

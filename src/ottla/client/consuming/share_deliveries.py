@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import math
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
@@ -145,11 +146,30 @@ class ShareDeliveries:
         if record.offset in self._delivered.get(partition_of(record), {}):  # not if the handler has done so
             self.acknowledge(record, Acknowledgement.ACCEPT if error is None else Acknowledgement.REJECT)
 
-    async def acknowledge_regularly(self) -> None:
-        """Send acknowledgements until cancelled. The next fetch may come after the locks have expired."""
+    async def acknowledge_regularly(self, waiting_records: Callable[[], list[RawRecord]]) -> None:
+        """Send acknowledgements until cancelled. The next fetch may come after the locks have expired.
+
+        Also renews the locks of the delivered records that wait for something other than a handler.
+        """
         while True:
-            await asyncio.sleep(_ACKNOWLEDGE_INTERVAL_S)
-            self._background.start(self._try_to_acknowledge())
+            await asyncio.sleep(min(_ACKNOWLEDGE_INTERVAL_S, self._lock_ms / 4000 or math.inf))
+            self._background.start(self._acknowledge_and_renew(waiting_records))
+
+    async def _acknowledge_and_renew(self, waiting_records: Callable[[], list[RawRecord]]) -> None:
+        await self._try_to_acknowledge()  # separately, because the group may forbid renewals
+        now_s, has_renewals = asyncio.get_running_loop().time(), False
+        for record in waiting_records():
+            delivered = self._delivered.get(partition_of(record), {})
+            if (each := delivered.get(record.offset)) and each.lock.renew_s <= now_s < each.lock.end_s:
+                delivered[record.offset] = each._replace(lock=Lock(math.inf, each.lock.end_s))
+                self._renew(each)
+                has_renewals = True
+        if has_renewals:
+            await self._try_to_acknowledge()
+
+    def _renew(self, delivery: Delivery) -> None:
+        self._extending.add(delivery.place)
+        delivery.session.acknowledge(*delivery.place, Acknowledgement.RENEW)
 
     async def _prepare_delivery(self, count: int) -> None:
         """Renew the locks of waiting records, and drop those that the broker has given to others.
@@ -163,8 +183,7 @@ class ShareDeliveries:
         await self._try_to_acknowledge()  # separately, because the group may forbid renewals
         self._arrived.start_renewal(now_s())
         for each in self._arrived:
-            self._extending.add(each.place)
-            each.session.acknowledge(*each.place, Acknowledgement.RENEW)
+            self._renew(each)
         await self._try_to_acknowledge()
         self._arrived.keep(lambda each: now_s() < each.lock.end_s)
 
@@ -274,7 +293,7 @@ class ShareDeliveries:
             renewed = [self._renewed.pop(place) for place in places if place in self._renewed]
             if error is None and places:
                 self._arrived.extendleft(reversed(renewed))
-                self._arrived.set_lock(set(places), self._new_lock())
+                self._set_locks(set(places))
             own = {offset for _, offset in self._extending.intersection(places)}
             self._extending.difference_update(places)
             offsets = [at for at, kind in kinds.items() if kind is not Acknowledgement.GAP and at not in own]
@@ -288,6 +307,14 @@ class ShareDeliveries:
                 self.on_acknowledged(outcomes)
             except Exception as error:  # noqa: BLE001  # the application gets it
                 self.raise_once(error)
+
+    def _set_locks(self, renewed: set[Place]) -> None:
+        lock = self._new_lock()
+        self._arrived.set_lock(renewed, lock)
+        for delivered in self._delivered.values():
+            delivered |= {
+                at: each._replace(lock=lock) for at, each in delivered.items() if each.place in renewed
+            }
 
     def _new_lock(self) -> Lock:
         return Lock.granted(asyncio.get_running_loop().time(), self._lock_ms)
