@@ -27,6 +27,24 @@ def test_a_variable_makes_all_modules_run_interpreted() -> None:
     assert subprocess.check_output([sys.executable, "-c", program], env=_INTERPRETED).endswith(b".py\n")
 
 
+_IMPORT_TWICE = """
+import sys, unittest.mock
+for _ in range(2):
+    with unittest.mock.patch.dict(sys.modules):
+        from ottla.client.core.producer.batch import Batch
+        from ottla.protocol.records.compression import Codec
+        batch = Batch(("vitals", 0), 0, 100)
+        batch.append(0, None, b"72", (), 40)
+        batch.compress(Codec.NONE, None)
+        batch.encode(Codec.NONE)
+"""
+
+
+@needs_compiled
+def test_the_modules_work_when_a_test_tool_imports_them_again() -> None:
+    subprocess.run([sys.executable, "-c", _IMPORT_TWICE], check=True)
+
+
 @pytest.mark.parametrize("changed", [MODULES[0], "ottla.protocol.records.batch"])
 def test_a_change_of_a_module_or_of_one_that_it_imports_needs_another_build(
     changed: str, tmp_path: Path

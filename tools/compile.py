@@ -23,12 +23,12 @@ _MYPY_FLAGS = ["--config-file=", "--follow-imports=silent", "--no-site-packages"
 
 def compile_into(folder: Path) -> None:
     """Put the compiled modules into `folder`, unless they are there. Raises CalledProcessError."""
-    target = folder / build_name()
-    if target.exists():
+    if (folder / build_name()).exists():
         return
     folder.mkdir(parents=True, exist_ok=True)
     with TemporaryDirectory(dir=folder) as scratch:
         shutil.copytree(f"{ROOT}/ottla", f"{scratch}/ottla", ignore=shutil.ignore_patterns("__pycache__"))
+        target = folder / build_name(scratch)  # the sources may have changed since the test above
         arguments = [*_MYPY_FLAGS, *(source_of(module, ".") for module in MODULES)]
         extensions = f"mypyc.build.mypycify({arguments}, group_name={target.name!r})"
         script = f"import mypyc.build, setuptools; setuptools.setup(packages=[], ext_modules={extensions})"

@@ -10,8 +10,9 @@ from __future__ import annotations
 import os
 import sys
 from functools import cache
-from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from importlib.machinery import ExtensionFileLoader, ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import source_hash
+from types import ModuleType
 
 MODULES = (
     "ottla.protocol.records.varints",
@@ -30,6 +31,8 @@ MODULES = (
 """CONTRIBUTING.md has the rules for their code."""
 ROOT = __file__.rsplit(os.sep, 2)[0]
 _FOLDERS = (f"{ROOT}/ottla/_compiled", f"{ROOT}/../build/compiled")
+_LOADED: dict[str, ModuleType] = vars(sys).setdefault("_ottla_compiled_modules", {})
+"""The compiled modules that this process has loaded. Kept in `sys`, which outlives this module."""
 
 
 def source_of(module: str, root: str = ROOT) -> str:
@@ -57,15 +60,30 @@ def _read(path: str) -> bytes:
         return b""
 
 
+class _Loader(ExtensionFileLoader):
+    def exec_module(self, module: ModuleType) -> None:
+        super().exec_module(module)
+        _LOADED[self.name] = module
+
+
 class CompiledFinder:
-    """Finds the compiled modules, and the library that has their code."""
+    """Finds the compiled modules, and the library that has their code.
+
+    Test tools remove modules from `sys.modules`, and import them again. Compiled code can be loaded only
+    once, and would keep using the old classes. So all later imports are interpreted.
+    """
 
     @staticmethod
     def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         if name not in MODULES and not (name.startswith("ottla_") and name.endswith("__mypyc")):
             return None
+        if any(sys.modules.get(loaded) is not module for loaded, module in list(_LOADED.items())):
+            return None
         package = name.rpartition(".")[0].replace(".", "/")
-        return PathFinder.find_spec(name, [f"{folder}/{build_name()}/{package}" for folder in _FOLDERS])
+        spec = PathFinder.find_spec(name, [f"{folder}/{build_name()}/{package}" for folder in _FOLDERS])
+        if spec is not None and spec.origin is not None:
+            spec.loader = _Loader(name, spec.origin)
+        return spec
 
 
 def install() -> None:

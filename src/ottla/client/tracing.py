@@ -10,7 +10,7 @@ from inspect import iscoroutinefunction
 from typing import Any, TypeVar, cast
 
 from ottla.client.core.consumer.record import ConsumerRecord
-from ottla.client.core.producer.appender import check_headers
+from ottla.client.core.producer.appender import as_headers
 from ottla.protocol.records.records import Header
 
 try:
@@ -68,7 +68,7 @@ def traced(handler: Handler) -> Handler:
 @contextmanager
 def producing(operation: str, topic: str, headers: Sequence[Header]) -> Iterator[Sequence[Header]]:
     """Open a span for `send` or `create`. Yields the headers with its context, instead of an older one."""
-    check_headers(headers)
+    headers = as_headers(headers)
     with _span(operation, topic, trace.SpanKind.PRODUCER, None, {}):
         carrier = dict[str, str]()
         propagate.inject(carrier)

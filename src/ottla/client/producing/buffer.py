@@ -8,8 +8,8 @@ from ottla.client.core.producer.appender import (
     TIMESTAMP_MAX,
     Appender,
     as_bytes,
+    as_headers,
     buffered_size,
-    check_headers,
 )
 from ottla.client.core.producer.batch import Batch, record_size
 from ottla.client.core.producer.partition_queue import NO_BATCH, PartitionQueue
@@ -97,8 +97,7 @@ class RecordBuffer:
             return False
         if partition is not None and not 0 <= partition < len(partitioner.partitions):
             return False
-        headers = [(each[0], each[1]) for each in headers] if headers else ()  # the caller may change them
-        key, value = as_bytes(key), as_bytes(value)
+        key, value, headers = as_bytes(key), as_bytes(value), as_headers(headers)
         size = buffered_size(key, value, headers)
         return self._inbox.put(
             (partitioner, partition, key, value, headers, timestamp_ms, size, ticket), size
@@ -118,8 +117,7 @@ class RecordBuffer:
         transaction = self.check_open()
         self._deliveries.raise_failure()
         check_record(topic, headers, partition, timestamp_ms)
-        headers = [(each[0], each[1]) for each in headers or ()]  # the caller may change them meanwhile
-        key, value = as_bytes(key), as_bytes(value)
+        key, value, headers = as_bytes(key), as_bytes(value), as_headers(headers)
         size = buffered_size(key, value, headers)
         try:
             self._check_size(record_size(key, value, headers))
@@ -264,7 +262,7 @@ def check_record(
     if timestamp_ms is not None:
         _check_timestamp(timestamp_ms)
     if headers:
-        check_headers(headers)
+        as_headers(headers)
 
 
 def _check_timestamp(timestamp_ms: int) -> None:

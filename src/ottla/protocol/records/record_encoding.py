@@ -50,7 +50,7 @@ def _encoded_headers(headers: Sequence[Header]) -> bytes:
 
 
 def _sized(data: bytes | None) -> bytes:
-    return _size_of(data) + (data or b"")
+    return _NULL if data is None else _size_of(data) + data
 
 
 def _size_of(data: bytes | None) -> bytes:

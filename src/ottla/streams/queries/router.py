@@ -79,7 +79,7 @@ class Router:
         """Return the partitions in the order in which to read them."""
         count = await self._locator.count_partitions(query.store)
         if query.partition is None:
-            first = partition_for_key(key, count)
+            first = partition_for_key(bytes(key), count)  # a serde may return a bytearray
             return [*range(first, count), *range(first)]
         if query.partition >= count:
             raise ValueError(f"{query.store} has no partition {query.partition}. It has 0 to {count - 1}.")

@@ -43,7 +43,7 @@ class Appender:
         """Add a record to a batch. Returns None if it must wait, or if an argument is not the usual one."""
         if not isinstance(topic, str) or topic in self._waiting:
             return None
-        key, value = as_bytes(key), as_bytes(value)
+        key, value, headers = as_bytes(key), as_bytes(value), as_headers(headers)
         if timestamp_ms is None:
             timestamp_ms = self.wall_ms
         if not isinstance(timestamp_ms, int) or not 0 <= timestamp_ms <= TIMESTAMP_MAX:
@@ -80,27 +80,39 @@ def as_bytes(data: Any) -> bytes | None:
     """Return the result of a serde as bytes that can't change. Raises TypeError."""
     if data is None or isinstance(data, bytes):
         return data
-    if isinstance(data, bytearray | memoryview):
+    if isinstance(data, bytearray | memoryview) or _is_array_of_bytes(data):
         return bytes(data)
     raise TypeError(f"A serde returns bytes or None, not {type(data).__name__}.")
+
+
+def _is_array_of_bytes(data: Any) -> bool:
+    """Return True for buffers such as those of Arrow, but not for NumPy's numbers, which are buffers too."""
+    try:
+        view = memoryview(data)
+    except (TypeError, ValueError):
+        return False
+    return view.itemsize == 1 and view.ndim == 1
+
+
+def as_headers(headers: object) -> Sequence[Header]:
+    """Return a copy of the headers, with a tuple for each. Raises TypeError."""
+    if not headers:
+        return ()
+    if not isinstance(headers, list | tuple):  # an iterator would be empty after a check
+        raise TypeError(_HEADERS_EXPECTED)
+    return [_as_header(each) for each in headers]
+
+
+def _as_header(header: object) -> Header:
+    if isinstance(header, tuple | Sequence) and len(header) == 2:  # the test for a tuple is faster
+        name, content = header[0], header[1]
+        if isinstance(name, str) and (content is None or isinstance(content, bytes)):
+            return name, content
+    raise TypeError(_HEADERS_EXPECTED)
 
 
 def buffered_size(key: bytes | None, value: bytes | None, headers: Sequence[Header]) -> int:
     """Return the bytes that a record occupies in the buffer: a quick upper bound of `record_size`."""
     if headers:
-        check_headers(headers)
         return record_size(key, value, headers)
     return _RECORD_OVERHEAD + (0 if key is None else len(key)) + (0 if value is None else len(value))
-
-
-def check_headers(headers: object) -> None:
-    """Raise TypeError unless the headers are pairs of a name and bytes."""
-    # An iterator would be empty after the check.
-    if not isinstance(headers, list | tuple) or not all(_is_header(each) for each in headers):
-        raise TypeError(_HEADERS_EXPECTED)
-
-
-def _is_header(header: object) -> bool:
-    if not isinstance(header, list | tuple) or len(header) != 2:
-        return False
-    return isinstance(header[0], str) and (header[1] is None or isinstance(header[1], bytes))
