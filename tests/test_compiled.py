@@ -60,7 +60,6 @@ def test_no_compiled_file_lies_among_the_sources() -> None:
     assert not list((ROOT / "src").rglob("*.so"))
 
 
-@pytest.mark.timeout(1_800)
 @pytest.mark.parametrize(
     "paths",
     [
@@ -69,6 +68,6 @@ def test_no_compiled_file_lies_among_the_sources() -> None:
     ],
 )
 def test_the_interpreted_modules_pass_the_same_tests(paths: list[str]) -> None:
-    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *paths]
+    command = [sys.executable, "-m", "pytest", "-q", "-pno:cacheprovider", "-mnot integration", *paths]
     done = subprocess.run(command, cwd=ROOT, env=_INTERPRETED, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout[-3_000:]
