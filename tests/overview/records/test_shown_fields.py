@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from ottla.client.core.consumer.record import RawRecord
@@ -177,6 +177,7 @@ def test_a_message_that_swallowed_another_is_hidden(between: bytes) -> None:
 
 
 @given(st.lists(ANY_BYTES | st.sampled_from(ODD), min_size=1, max_size=2), st.sampled_from(["a", "|", "f"]))
+@example([admission(), b"MSH|^~\\&\\F\\"], "a")
 @settings(max_examples=50, deadline=None)
 def test_a_search_in_many_hl7_messages_finds_the_same_as_in_each(values: list[bytes], text: str) -> None:
     records = [stored(each) for each in values * 5]

@@ -63,7 +63,7 @@ def _checked(messages: list[str]) -> tuple[str, str]:
             raise Unmaskable
     has_controls = "\n" in text or "\x0b" in text or "\x1c" in text
     if (
-        not all(map(str.startswith, texts, repeat(start)))
+        not all(map(str.startswith, texts[1:], repeat(start + separator)))
         or text.count(start[:5]) != len(texts)
         or "\x1b" in text  # after an escape of ISO 2022, delimiters can be parts of characters
         or (has_controls and any(each[-1] == separator for each in _SWALLOWED_SEGMENT(text)))
