@@ -6,7 +6,7 @@ from itertools import groupby
 from textwrap import fill
 
 from bench import sizing
-from bench.budgets import short_of_kafka
+from bench.budgets import above_limits, short_of_kafka
 from bench.chart import chart
 from bench.figures import shown
 from bench.highlights import found
@@ -81,7 +81,7 @@ def _section(title: str, rows: Sequence[Row]) -> str:
         _line(f"{row.case}: {row.figure.name}", _cells(row, *titles)[: len(columns)])
         for row in main_figures(rows)
     ]
-    missed = "".join(f"- {each}\n" for each in short_of_kafka(rows))
+    missed = "".join(f"- {each}\n" for each in short_of_kafka(rows) + above_limits(rows))
     return "".join(
         [
             f"### {title}\n\n",

@@ -30,7 +30,6 @@ SECTIONS: dict[str, list[Case]] = {
     "Python clients": python_clients.CASES,
     "Streams": streams.CASES,
     "Connect": connect.CASES,
-    "Connectors": connectors.CASES,
     "Latency": latency.CASES,
     "Transactions": transactions.CASES,
     "Groups": [*groups.CASES, *group_loading.CASES],
@@ -40,6 +39,7 @@ SECTIONS: dict[str, list[Case]] = {
     "Three nodes": cluster.CASES,
     "Size": size.CASES,
     "Growth": growth.CASES,
+    "Connectors": connectors.CASES,
 }
 
 

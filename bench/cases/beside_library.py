@@ -46,6 +46,6 @@ def rates(count: int, *, connector_s: float, library_s: float) -> Figures:
     """Return the figures for `count` records, from the CPU times of a connector and of its library."""
     return {
         CONNECTOR_RATE: count / connector_s,
-        LIBRARY_RATE: count / library_s,
         SHARE_OF_LIBRARY: library_s / connector_s,
+        LIBRARY_RATE: count / library_s,
     }

@@ -93,7 +93,7 @@ def _move_coordinator(nodes: Nodes, replicas: list[int]) -> Figures:
             timeout_s=TIMEOUT_S,
             interval_s=_POLL_S,
         )
-        return {TIME: time.perf_counter() - began, CPU_TIME: nodes.cpu_s - before}
+        return {CPU_TIME: nodes.cpu_s - before, TIME: time.perf_counter() - began}
 
 
 CASES = [loading]
