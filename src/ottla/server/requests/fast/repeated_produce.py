@@ -50,6 +50,8 @@ _CLIENT = Origin.CLIENT  # reading an enum member costs as much as a call
 _FLEXIBLE_FROM, _ZSTD_FROM = 9, 7
 _ATTRIBUTES_LOW_BYTE = 22
 _INT32 = Struct(">i").unpack_from
+_BASE_OFFSET = Struct(">q").unpack_from
+"""It must be 0. After a refusal it is reset to 0, so the general path would accept any other."""
 _INDEX_BYTES = 4
 _NO_ERROR = b"\0\0"
 _TAGS = b"\0\0\0"
@@ -233,7 +235,7 @@ class RepeatedProduce:
             begin, length = at + 4, _INT32(data, at)[0]
         else:
             return None
-        if length != end - begin or length < HEADER_SIZE:
+        if length != end - begin or length < HEADER_SIZE or _BASE_OFFSET(data, begin)[0]:
             return None
         batch = data[begin:end]
         if data[begin + _ATTRIBUTES_LOW_BYTE] & TRANSACTIONAL_FLAG and not self._is_in_transaction(batch):
