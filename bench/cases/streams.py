@@ -215,6 +215,7 @@ def _cases(title: str, measure: Callable[..., Figures], *libraries: str, once: b
             f"Streams: {title}", partial(measure, library=each), (Contender,), once, _COLUMNS.get(each, each)
         )
         for each in libraries
+        if each in _COLUMNS or FRAMEWORKS.exists()
     ]
 
 
