@@ -15,7 +15,7 @@ from bench.results import KAFKA, OURS, Results, Row, main_figures, titles_of
 from bench.standings import behind, compared, typical_costs
 from ottla import KAFKA_VERSION
 
-_MARKED_SECTION = re.compile(r"(?<=<!-- make bench -->\n).*?(?=<!-- end -->)", re.DOTALL)
+_MARKED_SECTION = re.compile(r"(<!-- make bench -->\n).*?(?=<!-- end -->)", re.DOTALL)
 _WIDTH = 120
 _SPANISH_NUMBERS = str.maketrans(",.", ".,")
 
@@ -36,7 +36,9 @@ def update(results: Results) -> None:
 def _fill(name: str, texts: Sequence[str]) -> None:
     """Replace the marked sections of a page by these texts."""
     page, remaining = ROOT / "docs" / name, iter(texts)
-    text = _MARKED_SECTION.sub(lambda _: f"\n{next(remaining)}\n", page.read_text(encoding="utf-8"))
+    text = _MARKED_SECTION.sub(
+        lambda mark: f"{mark[1]}\n{next(remaining)}\n", page.read_text(encoding="utf-8")
+    )
     page.write_text(text, encoding="utf-8")
 
 
