@@ -60,7 +60,7 @@ def test_a_search_reads_enough_records_per_second_of_cpu(
     decoder, began_s = masked.get(mask, Decoder(Schemas(REGISTRY))), time.process_time()
     assert read_all(kafka.bootstrap, topic, Search(text), decoder=decoder) == ([], [])
     rate = _COUNT / (time.process_time() - began_s)
-    print(f"{kind}, {mask}, {text}: {rate:,.0f} records per second of CPU")  # noqa: T201
+    print(f"{kind}, {mask}, {text}: {rate:,.0f} records per second of CPU")  # noqa: T201  the docs quote it
     assert rate >= (100_000 if mask == "none" or kind == "JSON" else 45_000 if kind == "Avro" else 70_000)
 
 

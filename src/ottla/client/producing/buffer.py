@@ -91,13 +91,13 @@ class RecordBuffer:
         ticket: Hashable | None,
     ) -> bool:
         """Accept a record from another thread. Returns False if it needs `wait_and_append`."""
-        check_record(topic, headers, partition, timestamp_ms)
+        headers = check_record(topic, headers, partition, timestamp_ms)
         partitioner = self._partitioners.get(topic)
         if partitioner is None or self._deliveries.has_failure:
             return False
         if partition is not None and not 0 <= partition < len(partitioner.partitions):
             return False
-        key, value, headers = as_bytes(key), as_bytes(value), as_headers(headers)
+        key, value = as_bytes(key), as_bytes(value)
         size = buffered_size(key, value, headers)
         return self._inbox.put(
             (partitioner, partition, key, value, headers, timestamp_ms, size, ticket), size
@@ -116,8 +116,8 @@ class RecordBuffer:
         """Wait for earlier calls, metadata and memory, and add a record to a batch. Raises ApiError."""
         transaction = self.check_open()
         self._deliveries.raise_failure()
-        check_record(topic, headers, partition, timestamp_ms)
-        key, value, headers = as_bytes(key), as_bytes(value), as_headers(headers)
+        headers = check_record(topic, headers, partition, timestamp_ms)
+        key, value = as_bytes(key), as_bytes(value)
         size = buffered_size(key, value, headers)
         try:
             self._check_size(record_size(key, value, headers))
@@ -253,16 +253,15 @@ class RecordBuffer:
 
 def check_record(
     topic: str, headers: Sequence[Header], partition: int | None, timestamp_ms: int | None
-) -> None:
-    """Raise TypeError or ValueError if an argument for a record is invalid."""
+) -> Sequence[Header]:
+    """Raise TypeError or ValueError if an argument for a record is invalid. Returns a copy of the headers."""
     if not isinstance(topic, str):
         raise TypeError(f"A topic is a text or a Topic, not {type(topic).__name__}.")
     if partition is not None and not isinstance(partition, int):
         raise TypeError(f"partition is the number of a partition, not {partition!r}.")
     if timestamp_ms is not None:
         _check_timestamp(timestamp_ms)
-    if headers:
-        as_headers(headers)
+    return as_headers(headers)
 
 
 def _check_timestamp(timestamp_ms: int) -> None:

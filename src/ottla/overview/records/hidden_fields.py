@@ -34,7 +34,6 @@ _QUOTING_HEADERS: Final = ("__*.errors*.message", "kafka_*exception-message", "*
 """The errors in dead letters of Connect, Streams and Spring."""
 _HAS_FIELDS: Final = re.compile(r"""\{|MSH[^\w\s]{3}|\b[A-Z][A-Z0-9]{2}\|[^|]*\||</[\w:.-]+>|"\s*/>""").search
 """Finds JSON, `Struct{name=Ana}`, a message or a segment of HL7, or XML, such as the narrative of FHIR."""
-_MAY_HAVE_FIELDS: Final = re.compile(r"[{=|<]|: |MSH").search
 _CONTAINERS: Final = frozenset({dict, list, bytes})
 _CACHED_MAX: Final = 1_000
 
@@ -138,7 +137,17 @@ class HiddenFields:
             for name, value in tree.items():
                 if (below := paths[name]) is None:
                     tree[name] = MASK
-                elif (kind := type(value)) in _CONTAINERS or (kind is str and _MAY_HAVE_FIELDS(value)):
+                elif (kind := type(value)) in _CONTAINERS or (
+                    kind is str
+                    and (
+                        "{" in value
+                        or "=" in value
+                        or "|" in value
+                        or "<" in value
+                        or ": " in value
+                        or "MSH" in value
+                    )
+                ):
                     tree[name] = self._walk(value, below)
             return tree
         if kind is list:

@@ -51,7 +51,7 @@ _FLEXIBLE_FROM, _ZSTD_FROM = 9, 7
 _ATTRIBUTES_LOW_BYTE = 22
 _INT32 = Struct(">i").unpack_from
 _BASE_OFFSET = Struct(">q").unpack_from
-"""It must be 0. After a refusal it is reset to 0, so the general path would accept any other."""
+"""Only batches with 0 take this path: `append` sets it to 0 after a refusal, which would hide a wrong one."""
 _INDEX_BYTES = 4
 _NO_ERROR = b"\0\0"
 _TAGS = b"\0\0\0"
