@@ -21,6 +21,7 @@ from ottla.streams.stored_formats import disk_formats
 from ottla.streams.task import Task
 from tests.client.running import run
 from tests.streams.test_running import WordCount
+from tests.support.own_process import in_own_process
 
 Database = Callable[[Path, Mapping[str, str]], TaskState]
 _STORES = {"counts": "integers"}
@@ -121,6 +122,7 @@ def test_a_copied_folder_is_not_trusted(database: Database, tmp_path: Path) -> N
 
 @each_database
 @pytest.mark.parametrize("file_bytes_max", [0, 100_000])
+@in_own_process
 def test_a_full_disk_is_an_error_that_names_the_folder(
     database: Database, file_bytes_max: int, tmp_path: Path
 ) -> None:
@@ -175,11 +177,11 @@ def test_an_application_restores_a_truncated_file_from_its_changelog(
 
 
 @each_database
+@in_own_process
 def test_state_leaves_files_for_connections(database: Database, tmp_path: Path) -> None:
-    limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (len(list(Path("/dev/fd").iterdir())) + 50, hard))
     with ExitStack() as stack:
-        stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
-        resource.setrlimit(resource.RLIMIT_NOFILE, (len(list(Path("/dev/fd").iterdir())) + 50, limits[1]))
         states = (stack.enter_context(closing(database(tmp_path / f"0_{at}", _STORES))) for at in range(50))
         with pytest.raises(StateFailed, match="ulimit -n"):
             list(states)

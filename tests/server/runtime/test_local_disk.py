@@ -5,6 +5,7 @@ import os
 import resource
 import threading
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -15,6 +16,7 @@ from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.partitions.log_directory import LogDirectory
 from tests.server.core.log.a_log import a_batch, at, put
 from tests.server.core.log.memory_disk import CountingEntropy
+from tests.support.own_process import in_own_process
 
 
 def test_creating_and_deleting_a_partition_syncs_nothing_on_the_event_loop(
@@ -48,9 +50,8 @@ def test_creating_and_deleting_a_partition_syncs_nothing_on_the_event_loop(
     assert list(tmp_path.iterdir()) == []
 
 
-def test_syncs_that_wait_for_a_slow_disk_hold_a_bounded_number_of_descriptors(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+@in_own_process
+def test_syncs_that_wait_for_a_slow_disk_hold_a_bounded_number_of_descriptors(tmp_path: Path) -> None:
     is_fast, synced = threading.Event(), list[int]()
 
     def slow_in_workers(descriptor: int) -> None:
@@ -69,6 +70,6 @@ def test_syncs_that_wait_for_a_slow_disk_hold_a_bounded_number_of_descriptors(
         await asyncio.sleep(0)
         assert (opened, len(synced), errors) == (1_024 // 16, 300, [None] * 300)
 
-    monkeypatch.setattr(resource, "getrlimit", lambda _: (1_024, 1_024))
-    monkeypatch.setattr(os, "fsync", slow_in_workers)
-    asyncio.run(story())
+    resource.setrlimit(resource.RLIMIT_NOFILE, (1_024, 1_024))
+    with patch("os.fsync", slow_in_workers):
+        asyncio.run(story())

@@ -1,0 +1,29 @@
+"""Run a test in a process of its own, because it changes or counts something of the whole process.
+
+Brokers of fixtures run in threads beside each test. A limit for the size of files would end them.
+"""
+
+import os
+import pickle
+import subprocess
+import sys
+from collections.abc import Callable
+from functools import wraps
+
+_RUN = "import pickle, sys; test, arguments = pickle.load(sys.stdin.buffer); test.__wrapped__(**arguments)"
+
+
+def in_own_process(test: Callable[..., None]) -> Callable[..., None]:
+    """Decorate a test whose arguments can be pickled."""
+
+    @wraps(test)
+    def run(**arguments: object) -> None:
+        child = subprocess.run(
+            [sys.executable, "-W", "error", "-c", _RUN],
+            input=pickle.dumps((run, arguments)),
+            env=os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)},
+            capture_output=True,
+        )
+        assert child.returncode == 0, child.stderr.decode()
+
+    return run
