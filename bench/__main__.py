@@ -6,6 +6,7 @@ import sys
 from contextlib import redirect_stdout
 
 from bench import documents, page
+from bench.before import check_out, slower
 from bench.budgets import above_limits, short_of_kafka
 from bench.contenders import BUILT
 from bench.measuring import measure
@@ -31,6 +32,8 @@ def main() -> int:
             print(f"{title}: {reason}")
         for verdict in short_of_kafka(results.rows) + above_limits(results.rows):
             print(f"short of the budget: {verdict}")
+        for change in slower(results.rows):
+            print(f"slower than before: {change}")
         print(f"All figures, with charts: {PAGE}")
     if options.json:
         print(results.json())
@@ -49,6 +52,9 @@ def _parser() -> argparse.ArgumentParser:
         "--repetitions", type=int, default=3, help="number of measurements per median (default: 3)"
     )
     parser.add_argument("--quick", action="store_true", help="measure once, with a fifth of the load")
+    parser.add_argument(
+        "--before", metavar="COMMIT", help="also measure Ottla as it was, and list what has become slower"
+    )
     parser.add_argument("--json", action="store_true", help="print the results as JSON")
     parser.add_argument(
         "--docs",
@@ -69,6 +75,7 @@ def _measure(options: argparse.Namespace) -> Results:
         scale=0.2 if options.quick else 1.0,
         command=f'make bench ARGS="{words}"' if words else "make bench",
         keep=RESULTS,
+        before=check_out(options.before) if options.before else None,
     )
 
 

@@ -6,19 +6,15 @@
 import argparse
 import sys
 import tempfile
-import tomllib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
 from bench.comparison import Comparison
 from bench.contenders import BarePython, Contender, PythonWithoutDuties, build
-from bench.results import OURS, Row
+from bench.results import BUDGETS, OURS, Budgets, Row
 from bench.sections import SECTIONS
 
-Budgets = Mapping[str, Mapping[str, float]]
-"""Budgets by the name of the figure, then by the title of the case."""
-BUDGETS: Mapping[str, Budgets] = tomllib.loads(Path(__file__).with_name("budgets.toml").read_text("utf-8"))
 _SCALE = 0.3
 """Share of the load of `make bench`."""
 YARDSTICKS: Mapping[str, tuple[type[BarePython], float, int]] = {

@@ -1,12 +1,15 @@
 """Measure cases on all contenders alternately, so that disturbances of the machine affect all of them."""
 
+import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
+from unittest.mock import patch
 
+from bench.before import Before
 from bench.cases.case import Case
 from bench.contenders import Contender
 from bench.figures import Figure, Figures
-from bench.results import Row, Summary
+from bench.results import OURS, Row, Summary
 
 
 class Measurement(NamedTuple):
@@ -21,7 +24,14 @@ class Measurement(NamedTuple):
     @property
     def subject(self) -> str:
         """The title of what is measured."""
-        return self.case.library or self.contender.title
+        is_old = isinstance(self.contender, Before)
+        return self.contender.title if is_old else self.case.library or self.contender.title
+
+    @property
+    def is_possible(self) -> bool:
+        if isinstance(self.contender, Before):
+            return Contender in self.case.on and self.case.library in (None, OURS)
+        return type(self.contender) in self.case.on
 
 
 class Comparison:
@@ -29,14 +39,14 @@ class Comparison:
 
     def __init__(self, cases: Sequence[Case], contenders: Sequence[Contender], repetitions: int) -> None:
         self._contenders = contenders
-        self.measurements = [
+        planned = (
             Measurement(case, contender)
             for number in range(repetitions)
             for case in cases
             if number == 0 or not case.once
             for contender in contenders
-            if type(contender) in case.on
-        ]
+        )
+        self.measurements = [each for each in planned if each.is_possible]
         self._measured: dict[str, dict[str, list[Figures]]] = {}
         self.failed: dict[str, str] = {}
 
@@ -64,8 +74,10 @@ class Comparison:
         ]
 
     def _measure(self, measurement: Measurement) -> None:
+        sources = str(measurement.contender.checkout / "src")
         try:
-            figures = measurement.case.measure(measurement.contender)
+            with patch.dict(os.environ, PYTHONPATH=sources, OTTLA_SOURCES=sources):
+                figures = measurement.case.measure(measurement.contender)
         except Exception as error:  # noqa: BLE001  continue, and report failures at the end
             self.failed[str(measurement)] = repr(error)
         else:

@@ -38,6 +38,8 @@ class Contender:
 
     title = "Ottla"
     apache = False
+    checkout = ROOT
+    """The source of every part of Ottla that a measurement starts."""
     warm_up_cpu_s = 0.3
     environment: Mapping[str, str] = MappingProxyType({})
 

@@ -2,10 +2,12 @@
 
 import re
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from itertools import groupby
 from textwrap import fill
 
 from bench import sizing
+from bench.before import without_before
 from bench.budgets import above_limits, short_of_kafka
 from bench.chart import chart
 from bench.figures import shown
@@ -22,6 +24,7 @@ _SPANISH_NUMBERS = str.maketrans(",.", ".,")
 
 def update(results: Results) -> None:
     """Write the results of a complete run into docs/performance.md, its charts and the home pages."""
+    results = replace(results, rows=without_before(results.rows))
     _fill("performance.md", [summary(results), _sizing(results), sections(results)])
     _fill("index.md", [english(results)])
     _fill("index.es.md", [spanish(results)])

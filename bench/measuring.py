@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 
+from bench.before import Before
 from bench.cases.case import Case
 from bench.comparison import Comparison
 from bench.contenders import ApacheKafka, Contender, Kfake, Physical, build, limits
@@ -20,9 +21,18 @@ KINDS = (Contender, ApacheKafka, Kfake, Physical)
 
 
 def measure(
-    sections: dict[str, list[Case]], *, repetitions: int, scale: float, command: str, keep: Path
+    sections: dict[str, list[Case]],
+    *,
+    repetitions: int,
+    scale: float,
+    command: str,
+    keep: Path,
+    before: Path | None,
 ) -> Results:
-    """Measure all sections. After each section, print its table and write the results to the file `keep`."""
+    """Measure all sections. After each section, print its table and write the results to the file `keep`.
+
+    `before` is a checkout of Ottla to compare with.
+    """
     build()
     raise_open_files_limit()  # the load generator inherits it, and opens thousands of connections
     with tempfile.TemporaryDirectory(prefix="bench-") as name:
@@ -36,6 +46,8 @@ def measure(
             absent={kind.title: reason for kind in KINDS if (reason := kind.prepare())},
         )
         present = [kind(directory / kind.title, scale) for kind in KINDS if kind.title not in results.absent]
+        if before is not None:
+            present.insert(1, Before(directory / "before", scale, before))
         for section, cases in sections.items():
             _section(section, cases, present, results)
             results.write(keep)

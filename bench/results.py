@@ -1,9 +1,10 @@
 """Results of a benchmark run, with the machine and the command. All reports are made from them."""
 
 import json
-from collections.abc import Iterable, Iterator, Sequence
+import tomllib
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
-from itertools import groupby, islice
+from itertools import groupby
 from pathlib import Path
 from statistics import median
 from typing import Any, Self
@@ -12,6 +13,9 @@ from bench.figures import Figure
 
 OURS, KAFKA, CONFLUENT, LIMIT = "Ottla", "Apache Kafka", "confluent-kafka", "physical limit"
 """Titles of contenders that others are compared with."""
+Budgets = Mapping[str, Mapping[str, float]]
+"""Budgets by the name of the figure, then by the title of the case."""
+BUDGETS: Mapping[str, Budgets] = tomllib.loads(Path(__file__).with_name("budgets.toml").read_text("utf-8"))
 
 
 @dataclass(frozen=True)
@@ -45,9 +49,16 @@ class Row:
         return CONFLUENT if CONFLUENT in self.by else KAFKA
 
     @property
+    def has_goal(self) -> bool:
+        return any(self.case in BUDGETS[table].get(self.figure.name, {}) for table in ("kafka", "absolute"))
+
+    @property
     def cost(self) -> float | None:
-        """Ottla's cost for the same work as a multiple of the peer's, also if the figure is a rate."""
-        return self.ratio(self.peer, OURS) if self.figure.more_is_better else self.ratio(OURS, self.peer)
+        return self.cost_beside(self.peer)
+
+    def cost_beside(self, other: str) -> float | None:
+        """Return Ottla's cost for the same work as a multiple of another's, also if the figure is a rate."""
+        return self.ratio(other, OURS) if self.figure.more_is_better else self.ratio(OURS, other)
 
     def ratio(self, one: str, other: str) -> float | None:
         """Return the median of `one` divided by that of `other`, or None if one is missing."""
@@ -89,9 +100,9 @@ def titles_of(rows: Iterable[Row]) -> list[str]:
 
 
 def main_figures(rows: Iterable[Row]) -> Iterator[Row]:
-    """Yield the first two figures of each case, which are the most important ones."""
+    """Yield the first two figures of each case, which are the most important ones, and those with a goal."""
     for _, figures in groupby(rows, lambda row: row.case):
-        yield from islice(figures, 2)
+        yield from (row for at, row in enumerate(figures) if at < 2 or row.has_goal)
 
 
 def _row(figure: dict[str, Any], by: dict[str, Any], **rest: str) -> Row:

@@ -7,7 +7,7 @@ from statistics import median
 from bench.figures import DOUBLED
 from bench.results import Row
 
-_NOISE = 1.1
+NOISE = 1.1
 """Smaller differences change their direction from run to run."""
 
 
@@ -19,7 +19,7 @@ def compared(rows: Iterable[Row]) -> list[Row]:
 
 def behind(rows: Iterable[Row]) -> list[Row]:
     """Return the cases in which a peer wins, the largest difference first."""
-    return sorted((row for row in compared(rows) if _cost(row) > _NOISE), key=_cost, reverse=True)
+    return sorted((row for row in compared(rows) if _cost(row) > NOISE), key=_cost, reverse=True)
 
 
 def typical_costs(rows: Iterable[Row]) -> list[tuple[str, float]]:

@@ -8,7 +8,7 @@ from tests.support.oracle.apache_kafka import KAFKA_LIB
 from bench.cases.case import ALL, BOTH, case
 from bench.contenders import Contender
 from bench.figures import CPU_SHARE, CPU_TIME, PROPORTIONAL, RESIDENT, TIME, Figures
-from bench.nodes import ROOT, Nodes
+from bench.nodes import Nodes
 
 _TOPIC = "first"
 _CALM_S = 2
@@ -62,7 +62,7 @@ def tool(contender: Contender) -> Figures:
             *arguments,
         ]
     else:
-        command = [str(ROOT / "bin/kafka-topics.sh"), *arguments]
+        command = [str(contender.checkout / "bin/kafka-topics.sh"), *arguments]
     began = time.perf_counter()
     subprocess.run(command, capture_output=True, check=True)
     return {TIME: time.perf_counter() - began}

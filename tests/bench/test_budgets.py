@@ -1,7 +1,7 @@
-from bench.budgets import BUDGETS, Verdict, above_limits, judge, least
+from bench.budgets import Verdict, above_limits, judge, least
 from bench.contenders import BarePython
 from bench.figures import CPU_PER_REQUEST, LOOP_PAUSE, REQUESTS, RESIDENT, Figure
-from bench.results import OURS, Row, Summary
+from bench.results import BUDGETS, OURS, Row, Summary
 from bench.sections import SECTIONS
 
 

@@ -1,7 +1,7 @@
 from pathlib import Path
 
 import pytest
-from bench.figures import CPU_PER_REQUEST, REQUESTS, shown
+from bench.figures import CPU_PER_REQUEST, CPU_TIME, REQUESTS, RESTART, STOP, shown
 from bench.results import Results, Row, Summary, main_figures
 
 
@@ -37,6 +37,11 @@ def test_the_main_figures_are_the_first_two_of_each_case() -> None:
 
     few, many = rows("few", 1), rows("many", 3)
     assert [*main_figures(few + many)] == few + many[:2]
+
+
+def test_a_figure_with_a_goal_is_a_main_figure() -> None:
+    rows = [Row("Size", "three nodes, 20,000 partitions", figure, {}) for figure in (CPU_TIME, STOP, RESTART)]
+    assert [*main_figures(rows)] == rows
 
 
 @pytest.mark.parametrize(

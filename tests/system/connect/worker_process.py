@@ -14,7 +14,7 @@ from urllib.request import Request, urlopen
 
 from tests.support.oracle.apache_kafka import PREVIOUS, java
 from tests.support.oracle.ports import free_ports
-from tests.support.paths import ROOT
+from tests.support.paths import sources
 from tests.support.waiting import Value, wait_until
 
 STRINGS = "org.apache.kafka.connect.storage.StringConverter"
@@ -64,7 +64,7 @@ class WorkerProcess:
     def launch(self, connectors: Sequence[Path] = ()) -> Self:
         command = self.command([str(each) for each in (self._file, *connectors)])
         with self._output.open("ab") as output:
-            environment = {**os.environ, "PYTHONPATH": str(ROOT / "src")}
+            environment = {**os.environ, "PYTHONPATH": sources()}
             self.process = subprocess.Popen(
                 command, stdout=output, stderr=output, env=environment, cwd=self.directory
             )

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.support.oracle.ports import free_ports
-from tests.support.paths import ROOT
+from tests.support.paths import sources
 from tests.support.waiting import wait_for_output
 
 STARTED = "Kafka Server started"
@@ -64,7 +64,7 @@ class OttlaNode:
         """Start the process without waiting, as the node may need others to complete its start."""
         with self.output.open("ab") as output:
             self._output_start = output.tell()
-            environment = {**os.environ, "PYTHONPATH": str(ROOT / "src"), **self.environment}
+            environment = {**os.environ, "PYTHONPATH": sources(), **self.environment}
             self.process = subprocess.Popen(self.command(), stdout=output, stderr=output, env=environment)
 
     def wait_until_started(self, timeout_s: float = 30) -> None:
