@@ -71,6 +71,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    gc.set_threshold(20_000)  # imports and simulations would spend much of their time on collections
     # `nohup` and `&` ignore these signals. The processes of tests would inherit that, but not a handler.
     for number in (signal.SIGHUP, signal.SIGINT):
         if signal.getsignal(number) == signal.SIG_IGN:
@@ -104,9 +105,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def pytest_collection_finish() -> None:
-    """Collect garbage rarely, and skip the test modules: simulations would spend much of their time on it."""
-    gc.freeze()
-    gc.set_threshold(20_000)
+    gc.freeze()  # the test modules never become garbage
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, exitstatus: int) -> None:

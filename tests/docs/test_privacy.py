@@ -118,6 +118,11 @@ def test_a_folder_that_cannot_be_read_is_not_reported_as_clean(page: Sections, t
     assert "No file has the name" not in page.run("Check it", name="Ana", folders=tmp_path / "missing")
 
 
+def test_the_search_finds_a_name_that_json_has_escaped(page: Sections, tmp_path: Path) -> None:
+    (tmp_path / "patient.json").write_text(json.dumps({"family": "Muñoz"}))
+    assert "patient.json" in page.run("Check it", name="Muñoz", folders=tmp_path / "patient.json")
+
+
 def test_deleted_records_stay_in_the_newest_segment_until_it_expires(node: Node, page: Sections) -> None:
     node.create("dead-letters")
     node.send("dead-letters", ("P-1", NAME))
