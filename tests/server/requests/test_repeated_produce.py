@@ -7,6 +7,9 @@ from contextlib import asynccontextmanager
 import pytest
 
 from ottla.protocol.errors import ErrorCode
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.compression import Codec
+from ottla.protocol.records.records import Record
 from ottla.protocol.wire.messages.end_txn_request import EndTxnRequest
 from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
 from ottla.sim.checkers.whole_node import partitions_of
@@ -23,11 +26,13 @@ from tests.server.requests.transactional_producer import add_partition, new_prod
 GENERAL_PATH = "server/requests/apis/data/produce.py"
 
 
-async def places(client: Client, version: int, topic_id: bytes, *indexes: int) -> list[tuple[int, int]]:
+async def places(client: Client, version: int, topic_id: bytes, *indexes: int, batch: bytearray | None = None) -> list[tuple[int, int]]:
     """Send a request for each partition with one write. Return partition and offset of each response."""
     requests = [a_produce_request(topic_id, index) for index in indexes]
     for request in requests:
         request.topic_data[0].name = "topic"
+        if batch is not None:
+            request.topic_data[0].partition_data[0].records = batch
     client.send(b"".join(a_frame("produce", version, request) for request in requests))
     responses = [decoded(await client.receive(), "produce", version) for _ in indexes]
     results = [response.responses[0].partition_responses[0] for response in responses]
@@ -65,6 +70,25 @@ def test_a_request_for_another_topic_is_no_repeat() -> None:
             await places(client, 13, second, 1)
             written = {each.topic_partition for each in partitions_of(node.node) if each.log.log_end_offset}
             assert written == {("first", 0), ("second", 1)}
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize("version", [7, 9, 13])
+@pytest.mark.parametrize(
+    ("sent", "stored"), [(Codec.GZIP, "uncompressed"), (Codec.GZIP, "lz4"), (Codec.NONE, "gzip")]
+)
+def test_batches_for_a_topic_with_another_codec_are_appended_once(
+    version: int, sent: Codec, stored: str
+) -> None:
+    async def run() -> None:
+        async with a_node() as node, node.connection() as client:
+            topic_id = await node.create_topic("topic", 2, {"compression.type": stored})
+            batch = build_batch([Record(0, 0, None, bytes(40_000))], compression=sent)
+            assert await places(client, version, topic_id, 0, batch=batch) == [(0, 0)]
+            with called_files() as files:
+                assert await places(client, version, topic_id, 1, 0) == [(1, 0), (0, 1)]
+            assert GENERAL_PATH not in files
 
     asyncio.run(run())
 

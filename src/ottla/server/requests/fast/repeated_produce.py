@@ -33,6 +33,7 @@ from ottla.protocol.wire.messages.produce_response import (
     ProduceResponse,
     TopicProduceResponse,
 )
+from ottla.protocol.wire.primitives import Reader
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import FOREVER
 from ottla.server.core.log.origin import Origin
@@ -47,11 +48,14 @@ from ottla.server.requests.waiting_responses import ResponseFrame
 from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition
 
 _CLIENT = Origin.CLIENT  # reading an enum member costs as much as a call
-_FLEXIBLE_FROM, _ZSTD_FROM = 9, 7
+_ZSTD_FROM = 7
+_FLEXIBLE_FROM = 9
+_TOPIC_IDS_FROM = 13
 _ATTRIBUTES_LOW_BYTE = 22
 _INT32 = Struct(">i").unpack_from
 _BASE_OFFSET = Struct(">q").unpack_from
 """Only batches with 0 take this path: `append` sets it to 0 after a refusal, which would hide a wrong one."""
+_ACKS_AND_TIMEOUT_BYTES = 6
 _INDEX_BYTES = 4
 _NO_ERROR = b"\0\0"
 _TAGS = b"\0\0\0"
@@ -91,11 +95,11 @@ class RepeatedProduce:
     def __init__(
         self,
         frame: memoryview,
-        prefix_end: int,
         request: ProduceRequest,
         context: RequestContext,
         partition: Partition,
     ) -> None:
+        prefix_end = _prefix_end(frame, context)
         self._parts = Struct(f">i4s4s{prefix_end - AFTER_CORRELATION}s").unpack_from
         self._api = bytes(frame[:CORRELATION_AT])
         self._prefix = bytes(frame[AFTER_CORRELATION:prefix_end])
@@ -314,11 +318,10 @@ def remember(frame: memoryview, request: ProduceRequest, context: RequestContext
     if request.acks == 0 or len(request.topic_data) != 1 or len(request.topic_data[0].partition_data) != 1:
         return None
     topic = request.topic_data[0]
-    records = topic.partition_data[0].records
     partition, _ = context.broker.partitions.find_leader(
         topic.name, topic.topic_id, topic.partition_data[0].index
     )
-    if not records or partition is None or is_internal(partition.topic_partition.topic):
+    if partition is None or is_internal(partition.topic_partition.topic):
         return None
     transactional_id = request.transactional_id
     if transactional_id is not None and not context.authorize(
@@ -327,9 +330,23 @@ def remember(frame: memoryview, request: ProduceRequest, context: RequestContext
         return None
     if not context.authorize_topic(Operation.WRITE, partition.topic_partition.topic):
         return None
-    flexible = context.version >= _FLEXIBLE_FROM
-    if flexible and frame[-3:] != _TAGS:
-        return None
-    length_bytes = max(1, ((len(records) + 1).bit_length() + 6) // 7) if flexible else 4
-    prefix_end = len(frame) - (3 if flexible else 0) - len(records) - length_bytes
-    return RepeatedProduce(frame, prefix_end, request, context, partition)
+    return RepeatedProduce(frame, request, context, partition)
+
+
+def _prefix_end(frame: memoryview, context: RequestContext) -> int:
+    """Return the position after the partition index, in a request for one partition.
+
+    The size of the decoded records does not give it, because the handler may have recompressed them.
+    """
+    source = Reader(frame, context.header.body_at)
+    if context.version >= _FLEXIBLE_FROM:
+        read_string, read_count = source.compact_nullable_string, source.unsigned_varint
+    else:
+        read_string, read_count = source.nullable_string, source.int32
+    read_string()  # the transactional id
+    source.take(_ACKS_AND_TIMEOUT_BYTES)
+    read_count()
+    read_topic = source.uuid if context.version >= _TOPIC_IDS_FROM else read_string
+    read_topic()
+    read_count()
+    return source.at + _INDEX_BYTES
