@@ -26,7 +26,9 @@ from tests.server.requests.transactional_producer import add_partition, new_prod
 GENERAL_PATH = "server/requests/apis/data/produce.py"
 
 
-async def places(client: Client, version: int, topic_id: bytes, *indexes: int, batch: bytearray | None = None) -> list[tuple[int, int]]:
+async def places(
+    client: Client, version: int, topic_id: bytes, *indexes: int, batch: bytearray | None = None
+) -> list[tuple[int, int]]:
     """Send a request for each partition with one write. Return partition and offset of each response."""
     requests = [a_produce_request(topic_id, index) for index in indexes]
     for request in requests:
@@ -89,6 +91,19 @@ def test_batches_for_a_topic_with_another_codec_are_appended_once(
             with called_files() as files:
                 assert await places(client, version, topic_id, 1, 0) == [(1, 0), (0, 1)]
             assert GENERAL_PATH not in files
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize("acks", [-2, 2])
+def test_invalid_acks_are_refused_in_each_request(acks: int) -> None:
+    async def run() -> None:
+        async with a_node() as node, node.connection() as client:
+            request = a_produce_request(await node.create_topic("topic"))
+            request.acks = acks
+            for _ in range(2):
+                (topic,) = (await client.ask("produce", 13, request)).responses
+                assert topic.partition_responses[0].error_code == ErrorCode.INVALID_REQUIRED_ACKS
 
     asyncio.run(run())
 

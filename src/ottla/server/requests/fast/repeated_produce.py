@@ -6,8 +6,8 @@ costs one comparison, without decoding and encoding. Repeats that arrive togethe
 The partition may differ too, within its topic, because librdkafka sends a request for each partition.
 
 All other requests take the general path in `apis/data/produce.py`: those before version 7 (without zstd),
-with several partitions or acks=0, those that must wait for a transaction coordinator, those that the
-partition refuses, and those whose records take long to check.
+with several partitions or acks other than 1 and -1, those that must wait for a transaction coordinator, those
+that the partition refuses, and those whose records take long to check.
 """
 
 from collections.abc import Sequence
@@ -315,7 +315,9 @@ def remember(frame: memoryview, request: ProduceRequest, context: RequestContext
     """Return the handled request if its repeats can take the fast path, else None."""
     if context.version < _ZSTD_FROM or PauseReason.WORKER in context.connection.pause_reasons:
         return None
-    if request.acks == 0 or len(request.topic_data) != 1 or len(request.topic_data[0].partition_data) != 1:
+    if request.acks not in (1, ALL_IN_SYNC):
+        return None
+    if len(request.topic_data) != 1 or len(request.topic_data[0].partition_data) != 1:
         return None
     topic = request.topic_data[0]
     partition, _ = context.broker.partitions.find_leader(
