@@ -412,6 +412,27 @@ def test_a_damaged_batch_does_not_get_a_valid_checksum() -> None:
         compact(log)
 
 
+@pytest.mark.parametrize("left", [0, 5, 40])
+def test_a_round_refuses_a_file_that_ends_before_its_last_batch_does(left: int) -> None:
+    disk = MemoryDisk()
+    log = a_log(disk, **COMPACT)
+    put_pairs(log, (b"a", b"1"))
+    position = log.size
+    put_pairs(log, (b"a", b"2"))
+    rolled(log)
+    del disk.files[f"{FOLDER}/{0:020d}.log"][position + left :]
+    with pytest.raises(CorruptBatch, match="truncated"):
+        compact(log)
+
+
+def test_batches_of_very_different_sizes_are_compacted_together() -> None:
+    log = a_log(**COMPACT)
+    for number, size in enumerate([300_000, 600_000, 1, 200_000, 200_000, 300_000]):
+        put_pairs(log, (b"%d" % (number % 4), bytes(size)))
+    compact(rolled(log))
+    assert [offset for offset, _, _ in kept(log)] == [2, 3, 4, 5]
+
+
 def test_reads_planned_before_a_round_still_succeed_after_it() -> None:
     log = a_log(**COMPACT)
     put_pairs(log, (b"a", b"1"), (b"a", b"2"))

@@ -52,8 +52,8 @@ Cleaning = Generator[Pause, None, Cleaned]
 def clean(cleanable: Cleanable, offsets: OffsetMap, now: Now) -> Cleaning:
     """Clean a log in short steps.
 
-    A step yields None, a job for a worker thread, or files that must be synced before the next step. Raises
-    CleaningAborted, CorruptBatch, InvalidRecord and OSError. Then the log has not changed.
+    A step yields None, a job for a worker thread, or files to sync with their folder before the next step.
+    Raises CleaningAborted, CorruptBatch, InvalidRecord and OSError. Then the log has not changed.
     """
     return (yield from _Round(cleanable, offsets, now).run())
 
@@ -66,6 +66,7 @@ class _Round:
         self._truncations = self._log.truncations
         self._transactions = CleanedTransactions()
         self._allowance = Allowance()
+        self._buffer = memoryview(bytearray())
         self._bytes_read = self._bytes_written = self._records_read = self._records_written = 0
         self._filter = BatchFilter(
             offsets,
@@ -202,11 +203,11 @@ class _Round:
 
     def _batches(self, segment: Segment, position: int) -> Iterator[tuple[memoryview, BatchHeader]]:
         """Yield each batch after checking it, because a damaged batch must not get a new checksum."""
-        read_size, next_offset, end = _CHUNK_BYTES, segment.base_offset, self._end_of(segment)
+        size, next_offset, end = LOG_OVERHEAD, segment.base_offset, self._end_of(segment)
         while position < segment.size:
             self._check_unchanged([segment])  # a job may have run
-            block = memoryview(segment.file.read(position, min(read_size, segment.size - position)))
-            read, read_size = 0, _CHUNK_BYTES
+            block = self._read(segment, position, size)
+            read = 0
             for at, header in batches(block):
                 data = block[at : at + header.size]
                 validate(data, 0, header)
@@ -218,20 +219,24 @@ class _Round:
                 self._allowance.steps -= 1  # also if its records are not read
                 yield data, header
                 read, next_offset = at + header.size, header.last_offset + 1
-            if read == 0:
-                read_size = _whole_size(segment, position, block)
             position += read
+            size = batch_size(block, read) if len(block) - read >= LOG_OVERHEAD else LOG_OVERHEAD
 
+    def _read(self, segment: Segment, position: int, first_size: int) -> memoryview:
+        """Read at least the batch of `first_size` bytes, and the size of the next one. Raises CorruptBatch.
 
-def _whole_size(segment: Segment, position: int, block: memoryview) -> int:
-    """Return the size of a batch that is larger than one read."""
-    left = segment.size - position
-    size = batch_size(block) if left >= LOG_OVERHEAD else LOG_OVERHEAD
-    if size > left:
+        The bytes are valid until the next call, because new memory would cost more than the read.
+        """
+        size = min(max(first_size, _CHUNK_BYTES) + LOG_OVERHEAD, segment.size - position)
+        if first_size <= size:
+            if size > len(self._buffer):
+                self._buffer = memoryview(bytearray(size))
+            read = segment.file.read_into(position, self._buffer[:size])
+            if first_size <= read:
+                return self._buffer[:read]
         raise CorruptBatch(
-            f"A batch of {size} bytes is truncated at position {position} of {segment.file.path}"
+            f"A batch of {first_size} bytes is truncated at position {position} of {segment.file.path}"
         )
-    return size
 
 
 def group_segments(log: PartitionLog, end: int, first_uncleanable: int) -> list[list[Segment]]:

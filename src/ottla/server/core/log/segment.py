@@ -278,14 +278,18 @@ class Segment:
         self._disk.remove(self.transactions.path)
 
     def rename(self, suffix: str) -> None:
-        """Change the suffix of all files, the log first."""
+        """Change the suffix of all files, the log first.
+
+        The log and its two indexes share one sync of the folder: if a power cut separates them, a start
+        rebuilds the missing index. It could not notice a missing transaction index, so that one comes last.
+        """
 
         def renamed(path: str) -> str:
             return path.removesuffix(self.suffix) + suffix
 
         assert self.file.path.endswith(LOG + self.suffix), "all files of a segment have its suffix"
-        self.file = self._moved(self.file, renamed(self.file.path))
-        self.index.file = self._moved(self.index.file, renamed(self.index.file.path))
+        self.file = self._moved(self.file, renamed(self.file.path), durable=False)
+        self.index.file = self._moved(self.index.file, renamed(self.index.file.path), durable=False)
         self.time_index.file = self._moved(self.time_index.file, renamed(self.time_index.file.path))
         transactions = self.transactions
         transactions.path = renamed(transactions.path)
@@ -299,10 +303,10 @@ class Segment:
         for path in self.paths:
             self._disk.remove(path)
 
-    def _moved(self, file: File, path: str) -> File:
+    def _moved(self, file: File, path: str, *, durable: bool = True) -> File:
         assert path.startswith(self.directory), "the files of a segment stay in its folder"
         file.close()
-        self._disk.rename(file.path, path)
+        self._disk.rename(file.path, path, durable=durable)
         return self._disk.open(path)
 
     # Finding

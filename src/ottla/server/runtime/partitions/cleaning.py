@@ -124,12 +124,12 @@ class Cleaner:
             if isinstance(pause, Job):
                 await asyncio.to_thread(pause.run)
             elif pause is not None:
-                await self._synced(pause)
+                await self._synced(pause, found.log.directory)
             elif self._clock.mono_ms() - began_ms >= _SLICE_MS:
                 await asyncio.sleep(0)
                 began_ms = self._clock.mono_ms()
 
-    async def _synced(self, files: Sequence[File]) -> None:
+    async def _synced(self, files: Sequence[File], folder: str) -> None:
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
         def on_synced(error: OSError | None) -> None:
@@ -140,7 +140,7 @@ class Cleaner:
             else:
                 done.set_exception(error)
 
-        self._disk.sync_later(files, on_synced)
+        self._disk.sync_later(files, on_synced, [folder])
         await done
 
 
