@@ -30,7 +30,15 @@ def test_a_large_node_freezes_many_new_objects_but_not_a_few() -> None:
 
     with freezing_on_growth(lambda: 1_000):
         gc.collect()
-        assert (is_frozen(10), is_frozen(50_001)) == (False, True)
+        assert (is_frozen(10), is_frozen(20_001)) == (False, True)
+
+
+def test_a_large_node_does_full_collections_more_often_until_it_stops() -> None:
+    usual = gc.get_threshold()
+    with freezing_on_growth(lambda: 1_000):
+        gc.collect()
+        assert gc.get_threshold()[2] <= 1
+    assert gc.get_threshold() == usual
 
 
 def test_objects_are_frozen_only_when_the_node_is_much_larger_than_ever_before() -> None:

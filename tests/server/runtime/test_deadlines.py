@@ -4,7 +4,7 @@ import asyncio
 from functools import partial
 
 from ottla.server.runtime.loop.clock import Clock
-from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.loop.deadlines import DEADLINES_PER_ITERATION_MAX, Deadlines
 from ottla.sim.loop import SimLoop
 
 
@@ -38,6 +38,24 @@ def told(
 
 def test_deadlines_run_in_order_of_time() -> None:
     assert told([30, 10, 20]) == [10, 20, 30]
+
+
+def test_other_work_runs_between_many_deadlines_that_are_due_at_once() -> None:
+    loop, ran = SimLoop(), list[str]()
+    deadlines = Deadlines(Clock(loop.time, loop.time))
+
+    def start_other_work() -> None:
+        loop.call_soon(ran.append, "other")
+
+    async def run() -> None:
+        deadlines.after(10, start_other_work)
+        for _ in range(DEADLINES_PER_ITERATION_MAX):
+            deadlines.after(10, partial(ran.append, "deadline"))
+        await asyncio.sleep(1)
+
+    loop.run_until_complete(run())
+    loop.close()
+    assert ran[-2:] == ["other", "deadline"]
 
 
 def test_a_cancelled_deadline_does_not_run() -> None:

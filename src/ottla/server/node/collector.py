@@ -11,8 +11,10 @@ from contextlib import contextmanager
 from typing import Final
 
 _GROWTH_MIN: Final = 1_000
-_SURVIVORS_MAX: Final = 50_000
+_SURVIVORS_MAX: Final = 20_000
 """A collection with more survivors takes tens of milliseconds."""
+_FULL_COLLECTION_THRESHOLD: Final = 1
+"""With Python's 10, a change of leaders creates many times that number between two full collections."""
 
 
 @contextmanager
@@ -30,14 +32,16 @@ def frozen_objects() -> Iterator[None]:
 def freezing_on_growth(size: Callable[[], int]) -> Iterator[None]:
     """Exclude the survivors of a full collection whenever `size` is a thousand more than at the last time.
 
-    A change of leaders replaces most objects of the partitions. So after the first growth, many survivors are
-    excluded too, but only until the node has twice the memory that it had at the last growth.
+    A change of leaders replaces most objects of the partitions. So after the first growth, full collections
+    are more frequent, and many survivors are excluded too, but only until the node has twice the memory that
+    it had at the last growth.
 
     Frozen objects are still freed, unless they are in a cycle. Because of these limits, a node that keeps
     creating and deleting topics does not leak more and more.
     """
     frozen_size = 0
     blocks_max = 0
+    thresholds = gc.get_threshold()
 
     def on_collection(phase: str, details: dict[str, int]) -> None:
         nonlocal frozen_size, blocks_max
@@ -47,11 +51,16 @@ def freezing_on_growth(size: Callable[[], int]) -> Iterator[None]:
             frozen_size = size()
             blocks_max = 2 * sys.getallocatedblocks()
             gc.freeze()
-        elif sys.getallocatedblocks() < blocks_max and len(gc.get_objects()) > _SURVIVORS_MAX:
-            gc.freeze()
+            gc.set_threshold(*thresholds[:2], _FULL_COLLECTION_THRESHOLD)
+        elif frozen_size and len(gc.get_objects()) > _SURVIVORS_MAX:
+            if sys.getallocatedblocks() < blocks_max:
+                gc.freeze()
+            else:
+                gc.set_threshold(*thresholds)  # full collections become long, so they must be rare
 
     gc.callbacks.append(on_collection)
     try:
         yield
     finally:
         gc.callbacks.remove(on_collection)
+        gc.set_threshold(*thresholds)

@@ -158,7 +158,7 @@ def test_a_thousand_leaders_move_back_in_one_pass() -> None:
     cluster = Cluster().start_brokers(1, 2)
     cluster.create_topic("foo", [[1, 2]] * 1_500)
     cluster.heartbeat(1, want_fence=True)
-    cluster.pass_ms(100)
+    cluster.pass_ms(200)
     cluster.heartbeat(1)
     for index in range(1_500):
         propose(cluster, 2, "foo", index, [2, 1])

@@ -10,6 +10,7 @@ from ottla.protocol.ids import Ticket
 from ottla.server.core.controller.activation import Activate
 from ottla.server.core.controller.failover import CHANGES_PER_PASS_MAX, ContinueFailover
 from ottla.server.core.controller.machine import ControllerMachine
+from ottla.server.core.controller.partition_search import is_any, led_by
 from ottla.server.core.controller.registration import RegisterBroker, UnregisterBroker
 from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistration
 from tests.server.core.controller.cluster import Cluster, a_registration, directory, incarnation
@@ -78,6 +79,16 @@ def test_a_fenced_broker_loses_its_partitions_in_passes() -> None:
     assert _led_by(cluster, 2) == CHANGES_PER_PASS_MAX
     cluster.pass_ms(100)
     assert _led_by(cluster, 2) == _MANY
+
+
+def test_a_pass_also_changes_the_topics_before_the_one_in_which_it_starts() -> None:
+    cluster = Cluster(elr=True).start_brokers(1, 2)
+    for name in "abc":
+        cluster.create_topic(name, [(1, 2)] * (CHANGES_PER_PASS_MAX // 2))
+    cluster.heartbeat(1, want_fence=True)
+    cluster.timers.clear()
+    cluster.run(ContinueFailover(first_topic=b"\xff" * 16))
+    assert not is_any(cluster.image, led_by(1))
 
 
 def test_a_new_controller_does_the_remaining_passes() -> None:

@@ -2,7 +2,7 @@
 
 A replica is offline if its broker is fenced, shuts down or is unregistered, or if its directory has failed.
 
-One decision changes only a few hundred partitions, and `ContinueFailover` changes the rest in further passes.
+One decision changes only a hundred partitions, and `ContinueFailover` changes the rest in further passes.
 A decision on tens of thousands would take so long that the quorum elects another controller before the
 records are committed, and the next controller would fail in the same way.
 """
@@ -10,7 +10,8 @@ records are committed, and the next controller would fail in the same way.
 from collections.abc import Collection, Iterator
 from typing import Final, NamedTuple
 
-from ottla.protocol.uuid import Uuid
+from ottla.protocol.uuid import ZERO, Uuid
+from ottla.protocol.wire.messages.partition_change_record import PartitionChangeRecord
 from ottla.server.core.controller.context import ControllerContext
 from ottla.server.core.controller.leadership import leader_and_isr_updates
 from ottla.server.core.controller.partition_search import (
@@ -25,43 +26,51 @@ from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.partitions import NO_LEADER
 from ottla.server.core.metadata.record import MetadataRecord
 
-CHANGES_PER_PASS_MAX: Final = 250
+CHANGES_PER_PASS_MAX: Final = 100
 NEXT_PASS_MS: Final = 10
 
 
 class ContinueFailover(NamedTuple):
     """Do the next pass. It depends only on the image, so a new controller can continue too."""
 
+    first_topic: bytes = ZERO
+    """The topic in which the last pass ended. The search starts there, and not in topics that are done."""
+
     def decide(self, context: ControllerContext) -> None:
-        broker_id, records = _next_moves(context)
+        broker_id, records = _next_moves(context, self.first_topic)
         if not records:
-            context.write(*elections(context))
+            context.write(*elections(context, first_topic=self.first_topic))
             return
         session = context.soft.sessions.get(broker_id)
         if session is not None and session.shutdown_offset != NOT_SHUTTING_DOWN:
             last = context.state.next_offset + len(records) - 1
             context.soft = context.soft.with_session(broker_id, session._replace(shutdown_offset=last))
         context.write(*records)
-        schedule_pass(context)
+        schedule_pass(context, _last_topic(records))
 
 
 def moves_from(
-    context: ControllerContext, broker_id: int, directories: Collection[Uuid] | None = None
+    context: ControllerContext,
+    broker_id: int,
+    directories: Collection[Uuid] | None = None,
+    first_topic: bytes = ZERO,
 ) -> list[MetadataRecord]:
     """Return the first changes that remove a broker from ISRs, and replace it as leader.
 
     With `directories`, only the replicas in these log directories are removed.
     """
     condition = in_isr(broker_id) if directories is None else in_isr_on(broker_id, directories)
-    keys = partitions_where(context.image, condition)
+    keys = partitions_where(context.image, condition, first_topic)
     return _one_pass(
         context, leader_and_isr_updates(context, keys, remove=broker_id, limit=CHANGES_PER_PASS_MAX)
     )
 
 
-def elections(context: ControllerContext, unfenced: int = NO_LEADER) -> list[MetadataRecord]:
+def elections(
+    context: ControllerContext, unfenced: int = NO_LEADER, first_topic: bytes = ZERO
+) -> list[MetadataRecord]:
     """Return the first changes for partitions without a leader. The broker `unfenced` counts as active."""
-    keys = partitions_where(context.image, has_no_leader)
+    keys = partitions_where(context.image, has_no_leader, first_topic)
     return _one_pass(context, leader_and_isr_updates(context, keys, add=unfenced, limit=CHANGES_PER_PASS_MAX))
 
 
@@ -72,10 +81,10 @@ def resume_failover(context: ControllerContext) -> None:
         schedule_pass(context)
 
 
-def _next_moves(context: ControllerContext) -> tuple[int, list[MetadataRecord]]:
+def _next_moves(context: ControllerContext, first_topic: bytes = ZERO) -> tuple[int, list[MetadataRecord]]:
     """Return the first broker with offline replicas that can leave an ISR, and its first changes."""
     for broker_id, directories in _offline_replicas(context.image):
-        if records := moves_from(context, broker_id, directories):
+        if records := moves_from(context, broker_id, directories, first_topic):
             return broker_id, records
     return NO_LEADER, []
 
@@ -92,15 +101,23 @@ def _offline_replicas(image: MetadataImage) -> Iterator[tuple[int, list[Uuid] | 
             yield broker_id, failed
 
 
-def schedule_pass(context: ControllerContext) -> None:
+def schedule_pass(context: ControllerContext, first_topic: bytes = ZERO) -> None:
     """Do a pass when the records of this decision are committed.
 
     The response to a heartbeat waits for all earlier records, so passes must not run ahead of the quorum.
     """
-    context.set_timer(ContinueFailover.__name__, NEXT_PASS_MS, ContinueFailover(), awaits_commit=True)
+    context.set_timer(
+        ContinueFailover.__name__, NEXT_PASS_MS, ContinueFailover(first_topic), awaits_commit=True
+    )
 
 
 def _one_pass(context: ControllerContext, records: list[MetadataRecord]) -> list[MetadataRecord]:
     if len(records) == CHANGES_PER_PASS_MAX:
-        schedule_pass(context)
+        schedule_pass(context, _last_topic(records))
     return records
+
+
+def _last_topic(records: list[MetadataRecord]) -> bytes:
+    change = records[-1].message
+    assert isinstance(change, PartitionChangeRecord), "a pass writes no other records"
+    return change.topic_id

@@ -4,11 +4,13 @@ Such changes are rare, and the search costs little compared with the decisions o
 index would cost time for every record, and whenever a controller becomes active.
 """
 
+from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator
+from operator import itemgetter
 from typing import NamedTuple
 
-from ottla.protocol.uuid import Uuid
+from ottla.protocol.uuid import ZERO, Uuid
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistration
 
@@ -22,9 +24,16 @@ class PartitionKey(NamedTuple):
     partition_id: int
 
 
-def partitions_where(image: MetadataImage, condition: Condition) -> Iterator[PartitionKey]:
-    """Yield the keys of all partitions for which `condition` is true, by topic id and partition."""
-    for topic_id, topic in image.topics.topics.sorted_items():
+def partitions_where(
+    image: MetadataImage, condition: Condition, first_topic: bytes = ZERO
+) -> Iterator[PartitionKey]:
+    """Yield the keys of all partitions for which `condition` is true, by topic id and partition.
+
+    Topics with smaller ids than `first_topic` come last.
+    """
+    topics = image.topics.topics.sorted_items()
+    first = bisect_left(topics, first_topic, key=itemgetter(0))
+    for topic_id, topic in topics[first:] + topics[:first]:
         for partition_id in topic.partitions.sorted_keys_where(condition):
             yield PartitionKey(topic_id, partition_id)
 
@@ -37,8 +46,8 @@ def replica_directories(image: MetadataImage) -> dict[int, set[Uuid]]:
     """Return the log directories that contain replicas, by broker id."""
     assignments = {
         (partition.replicas, partition.directories)
-        for _, topic in image.topics.topics.sorted_items()
-        for _, partition in topic.sorted_partitions()
+        for topic in image.topics.topics.unordered()
+        for partition in topic.partitions.unordered()
     }
     found = defaultdict[int, set[Uuid]](set)
     for replicas, directories in assignments:

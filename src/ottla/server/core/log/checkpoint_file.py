@@ -15,7 +15,7 @@ class CheckpointDamaged(Exception):
 
 
 def checkpoint_text(lines: Sequence[str]) -> bytes:
-    return "".join(f"{line}\n" for line in (str(_VERSION), str(len(lines)), *lines)).encode()
+    return "\n".join((str(_VERSION), str(len(lines)), *lines, "")).encode()
 
 
 def checkpoint_lines(path: str, data: bytes, fields: int) -> Iterator[list[str]]:

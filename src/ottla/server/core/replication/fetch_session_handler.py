@@ -38,7 +38,7 @@ _EPOCH_MAX = 2**31 - 1
 _THROTTLED_MS = 100
 """Pause before a throttled partition is fetched again."""
 ADDITIONS_PER_REQUEST_MAX = 250
-"""Partitions that one request adds to a session. As many as the controller changes in one pass."""
+"""Partitions that one request adds to a session."""
 
 
 class _PartitionFetch(NamedTuple):

@@ -76,7 +76,7 @@ class PersistentMap(Generic[K, V]):
         return sorted(keys)
 
     def unordered(self) -> Iterable[V]:
-        """Return the values in an order that differs between processes. Only for sums and counts."""
+        """Return the values in an order that differs between processes. Only for sums, counts and sets."""
         return self._map.values()
 
 

@@ -17,6 +17,8 @@ _LATE_MS = 200
 """If the timer fires later than this, the event loop was blocked. Deadlines are postponed by this time."""
 _POSTPONEMENTS_MAX = 5
 """How often deadlines are postponed in a row, because the event loop may be overloaded permanently."""
+DEADLINES_PER_ITERATION_MAX = 250
+"""The checks of thousands of partitions can be due at once."""
 
 
 class Deadline:
@@ -117,7 +119,9 @@ class Deadlines:
                 self._reset_timer()
 
     def _run_due(self, now_ms: int) -> None:
-        while self._heap and self._heap[0][0] <= now_ms:
+        for _ in range(DEADLINES_PER_ITERATION_MAX):
+            if not self._heap or self._heap[0][0] > now_ms:
+                return
             scheduled_ms, _, deadline = heappop(self._heap)
             if deadline.action is not None and deadline.at_ms > scheduled_ms:
                 self._push(deadline)

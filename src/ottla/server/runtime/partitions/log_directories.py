@@ -162,9 +162,9 @@ class LogDirectories:
         for directory in self._directories:
             directory.set_producer_expiration(expiration_ms)
 
-    def checkpoint_logs(self) -> None:
+    def checkpoint_logs(self) -> Iterator[None]:
         for directory in self._directories:
-            directory.checkpoint_logs()
+            yield from directory.checkpoint_logs()
 
     def read_last_stop(self) -> None:
         for directory in self._directories:

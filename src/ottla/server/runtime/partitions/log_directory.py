@@ -5,7 +5,7 @@ points, log start offsets and high watermarks. A clean stop writes `.kafka_clean
 """
 
 import logging
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator, Iterable, Iterator
 from functools import partial
 from itertools import takewhile
 
@@ -291,11 +291,12 @@ class LogDirectory:
             self._has_new_high_watermarks = False
             self._files[HIGH_WATERMARKS].write_later(self._high_watermarks.copy())
 
-    def checkpoint_logs(self) -> None:
-        """Write the recovery points and log start offsets if they have changed."""
-        if not self.offline:
-            self._files[RECOVERY_POINTS].write_later(self._recovery_points())
-            self._files[LOG_STARTS].write_later(self._starts())
+    def checkpoint_logs(self) -> Iterator[None]:
+        """Write the recovery points and log start offsets if they have changed, one file in each step."""
+        for name, offsets in ((RECOVERY_POINTS, self._recovery_points), (LOG_STARTS, self._starts)):
+            if not self.offline:
+                self._files[name].write_later(offsets())
+                yield
 
     def checkpoint_recovery_points(self) -> None:
         """Write the recovery points before returning. Raises OSError."""

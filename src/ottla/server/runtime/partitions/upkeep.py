@@ -16,7 +16,7 @@ from ottla.server.runtime.partitions.partitions import Partitions
 
 _log = logging.getLogger("kafka.log.UnifiedLog")
 _SLICE_MS = 20
-_HIGH_WATERMARKS_PER_STEP = 2_000
+_HIGH_WATERMARKS_PER_STEP = 1_000
 _NEVER_MS = 2**31
 
 
@@ -60,9 +60,9 @@ class Upkeep:
         A log that is not in the checkpoint is then newer than it.
         """
         schedule = self._schedule
-        self._directories.checkpoint_logs()
+        list(self._directories.checkpoint_logs())
         self._checkpoint_high_watermarks_later()
-        self._every(schedule.offset_checkpoint_ms, self._directories.checkpoint_logs)
+        self._every(schedule.offset_checkpoint_ms, lambda: self._start(self._checkpoint_logs()))
         self._walk_every(schedule.retention_check_ms, self._delete_expired)
         self._walk_every(schedule.producer_expiration_check_ms, self._expire_producers)
         self._walk_every(schedule.flush_check_ms, self._flush)
@@ -78,6 +78,10 @@ class Upkeep:
         task = self._tasks.start(work)
         self._running[task] = None
         task.add_done_callback(self._running.pop)
+
+    async def _checkpoint_logs(self) -> None:
+        for _ in self._directories.checkpoint_logs():
+            await asyncio.sleep(_SLICE_MS / 1000)  # a response can take several event-loop iterations
 
     def _checkpoint_high_watermarks_later(self) -> None:
         def begin() -> None:

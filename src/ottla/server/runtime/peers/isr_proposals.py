@@ -24,8 +24,8 @@ from ottla.server.runtime.peers.controller_channel import ControllerChannel, Con
 
 _log = logging.getLogger("kafka.server.DefaultAlterPartitionManager")
 _RETRY_S = 0.05
-_PROPOSALS_PER_REQUEST_MAX = 250
-"""The controller decides a request in one step, which must be far shorter than the quorum's timeouts."""
+_PROPOSALS_PER_REQUEST_MAX = 100
+"""The controller decides a request in one step, which makes all other requests wait."""
 _Proposals = dict[tuple[bytes, int], tuple[Partition, ProposeIsr]]
 
 
