@@ -21,7 +21,7 @@ from functools import cache
 from pathlib import Path
 
 import pytest
-from hypothesis import settings
+from hypothesis import HealthCheck, settings
 
 from tests.docs.engine import missing_docker
 from tests.support import postgres
@@ -32,9 +32,6 @@ _TESTS = ROOT / "tests"
 _INTEGRATION_FOLDERS = (_TESTS / "system", _TESTS / "docs", _TESTS / "cli/kafka")
 """In other folders, integration tests have the mark `integration` or `needs`."""
 _NODE_MODULES = _TESTS / "system/clients/node/node_modules"
-
-settings.register_profile("ottla", deadline=None)  # tests must not fail on a busy machine
-settings.load_profile("ottla")
 
 
 class Suite(Enum):
@@ -72,6 +69,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     gc.set_threshold(20_000)  # imports and simulations would spend much of their time on collections
+    examples = 200 if config.getoption("--proof") else 40
+    # Tests must not fail on a busy machine.
+    settings.register_profile(
+        "ottla", max_examples=examples, deadline=None, suppress_health_check=[HealthCheck.too_slow]
+    )
+    settings.load_profile("ottla")
     # `nohup` and `&` ignore these signals. The processes of tests would inherit that, but not a handler.
     for number in (signal.SIGHUP, signal.SIGINT):
         if signal.getsignal(number) == signal.SIG_IGN:

@@ -104,7 +104,11 @@ def _survives(turn: int, is_kept: bool) -> bool:
     return is_dark.is_set()
 
 
-@pytest.mark.parametrize("is_kept", [False, True], ids=["the old name stays", "the new name is there"])
+@pytest.mark.parametrize(
+    "is_kept",
+    [False, pytest.param(True, marks=pytest.mark.proof)],
+    ids=["the old name stays", "the new name is there"],
+)
 def test_a_power_loss_at_a_rename_loses_no_acknowledged_record(is_kept: bool) -> None:
     turn = 1
     while _survives(turn, is_kept):

@@ -41,7 +41,14 @@ def test_it_resumes_exactly_after_any_row_of_any_file(tmp_path: Path) -> None:
     check_source(FolderSource, lambda: {"folder": tmp_path, "topic": "t", "format": "csv"}, rows)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])
+@pytest.mark.parametrize(
+    "encoding",
+    [
+        "utf-8-sig",
+        "utf-16",
+        *(pytest.param(each, marks=pytest.mark.proof) for each in ("utf-8", "utf-16-be")),
+    ],
+)
 def test_a_file_that_grows_byte_by_byte_gives_the_same_rows(encoding: str, tmp_path: Path) -> None:
     text = ("\ufeff" if encoding == "utf-16-be" else "") + 'name,note\r\nJosé,"a\r\nb"\r\n\u0a0d\u0d0a,\r\n'
     found = []

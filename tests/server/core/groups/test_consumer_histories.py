@@ -16,7 +16,7 @@ from tests.support.seeded import blocks
 Plant = Callable[[pytest.MonkeyPatch], None]
 
 
-@pytest.mark.parametrize("block", blocks(5, quick=2))
+@pytest.mark.parametrize("block", blocks(5, quick=1))
 def test_random_histories_keep_the_invariants(block: int) -> None:
     changes = mixed = 0
     for seed in range(block * 20, block * 20 + 20):

@@ -3,9 +3,10 @@
 import pytest
 
 from tests.server.core.groups.group_history import History
+from tests.support.seeded import blocks
 
 
-@pytest.mark.parametrize("block", range(10))
+@pytest.mark.parametrize("block", blocks(10, quick=3))
 def test_random_histories_keep_the_invariants(block: int) -> None:
     joined = stable = 0
     for seed in range(block * 12, block * 12 + 12):

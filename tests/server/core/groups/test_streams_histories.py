@@ -21,7 +21,7 @@ def run(seed: int) -> StreamsHistory:
     return history
 
 
-@pytest.mark.parametrize("block", blocks(5, quick=2))
+@pytest.mark.parametrize("block", blocks(5, quick=1))
 def test_random_histories_keep_the_invariants(block: int) -> None:
     histories = [run(seed) for seed in range(block * 20, block * 20 + 20)]
     assert sum(history.started for history in histories) > 200, "the histories have enough rebalances"

@@ -18,7 +18,7 @@ def test_histories_of_five_voters_keep_the_invariants(block: int) -> None:
         run_history(1_000 + seed, 5)
 
 
-@pytest.mark.parametrize("voters", [1, 3])
+@pytest.mark.parametrize("voters", [pytest.param(1, marks=pytest.mark.proof), 3])
 def test_histories_with_changing_voters_keep_the_invariants(voters: int) -> None:
     for seed in range(2_000, 2_012):
         run_history(seed, voters, observers=2, dynamic=True)

@@ -11,10 +11,10 @@ from ottla.server.core.replication.follower import FollowerReplica
 from ottla.server.core.replication.follower_state import FollowerState
 from ottla.server.core.replication.leader import LeaderReplica
 from tests.server.core.replication.partition_history import run_history
-from tests.support.seeded import PlantedBug
+from tests.support.seeded import PlantedBug, blocks
 
 
-@pytest.mark.parametrize("block", range(4))
+@pytest.mark.parametrize("block", blocks(4, quick=2))
 def test_random_histories_of_replicas_keep_the_invariants(block: int) -> None:
     for seed in range(block * 50, block * 50 + 50):
         run_history(seed)

@@ -13,8 +13,9 @@ from ottla.server.core.transactions.context import TransactionsContext
 from ottla.server.core.transactions.end_transaction import EndedTransaction, EndTransaction, MarkersWritten
 from ottla.server.core.transactions.init_producer_id import InitializedProducer, InitProducerId
 from ottla.server.core.transactions.machine import TransactionMachine, WriteMarkers
+from ottla.server.core.transactions.records import TransactionRecord
 from ottla.server.core.transactions.state import Soft, TransactionsState
-from ottla.server.core.transactions.transaction_metadata import Status
+from ottla.server.core.transactions.transaction_metadata import LAST_EPOCH, Status
 
 ID = "lab"
 A, B = TopicPartition("results", 0), TopicPartition("results", 1)
@@ -95,6 +96,16 @@ class Coordinator:
         """Initialize a producer, which must succeed."""
         error, producer = self.init()
         assert not error
+        return producer
+
+    def start_exhausted_producer(self) -> ProducerIdAndEpoch:
+        """Initialize a producer with the last epoch, as if it had started 32,766 times before."""
+        earlier = self.start_producer()._replace(epoch=LAST_EPOCH - 1)
+        record = TransactionRecord(ID, self.state.transactions[ID]._replace(producer=earlier))
+        self.log.append(self.machine.encode(record))
+        self.fail_over()
+        producer = self.start_producer()
+        assert producer.epoch == LAST_EPOCH
         return producer
 
     def add(self, producer: ProducerIdAndEpoch, *partitions: TopicPartition) -> Any:

@@ -5,7 +5,7 @@ import pytest
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import ProducerIdAndEpoch
 from ottla.server.core.transactions.add_partitions import VerifyPartitions
-from ottla.server.core.transactions.transaction_metadata import LAST_EPOCH, Status
+from ottla.server.core.transactions.transaction_metadata import Status
 from tests.server.core.transactions.coordinator import ID, A, B, Coordinator
 
 BOTH_VERSIONS = pytest.mark.parametrize("version", [1, 2])
@@ -220,9 +220,7 @@ def test_a_partition_is_verified_only_during_its_transaction() -> None:
 @BOTH_VERSIONS
 def test_a_producer_gets_a_new_id_when_its_epochs_are_exhausted(version: int) -> None:
     coordinator = Coordinator(version)
-    producer = coordinator.start_producer()
-    while producer.epoch < LAST_EPOCH:
-        producer = coordinator.start_producer()
+    producer = coordinator.start_exhausted_producer()
     coordinator.add(producer, A)
     ended = coordinator.end(producer).producer
     assert coordinator.markers[0].producer.id == producer.id
@@ -235,9 +233,7 @@ def test_a_producer_gets_a_new_id_when_its_epochs_are_exhausted(version: int) ->
 
 def test_a_transaction_times_out_later_if_no_new_producer_id_is_available_yet() -> None:
     coordinator = Coordinator(2)
-    producer = coordinator.start_producer()
-    while producer.epoch < LAST_EPOCH:
-        producer = coordinator.start_producer()
+    producer = coordinator.start_exhausted_producer()
     coordinator.add(producer, A)
     coordinator.machine = coordinator.machine._replace(new_producer_id=_refuse)
     coordinator.wait(60_000)
@@ -269,9 +265,7 @@ def test_a_client_with_an_older_epoch_is_fenced() -> None:
 @pytest.mark.parametrize("is_exhausted", [False, True])
 def test_the_next_epoch_may_retry_any_request_until_the_markers_are_written(is_exhausted: bool) -> None:
     coordinator = Coordinator(2)
-    producer = coordinator.start_producer()
-    while is_exhausted and producer.epoch < LAST_EPOCH:
-        producer = coordinator.start_producer()
+    producer = coordinator.start_exhausted_producer() if is_exhausted else coordinator.start_producer()
     coordinator.add(producer, A)
     following = coordinator.end(producer).producer
     assert coordinator.add(following, A) is ErrorCode.CONCURRENT_TRANSACTIONS
