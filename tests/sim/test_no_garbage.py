@@ -3,6 +3,8 @@
 import asyncio
 import gc
 
+import pytest
+
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.net.client_settings import ClientSettings
@@ -14,6 +16,7 @@ _FORGOTTEN_S = 70
 """Longer than `file.delete.delay.ms` and the longest request timeout."""
 
 
+@pytest.mark.proof
 def test_topics_that_are_created_and_deleted_leave_no_reference_cycles() -> None:
     world = SimWorld(1)
     machine = single_node(world)
