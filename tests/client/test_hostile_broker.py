@@ -48,11 +48,7 @@ START = ListOffsetsResponse(
         )
     ]
 )
-FAST: Any = {
-    "socket_connection_setup_timeout_ms": 1_000,
-    "request_timeout_ms": 200,
-    "default_api_timeout_ms": 500,
-}
+FAST: Any = {"request_timeout_ms": 200, "default_api_timeout_ms": 500}
 _BYTES_MAX = 200_000_000
 
 
@@ -96,7 +92,9 @@ def check_all(
 def test_a_client_cannot_start(request_class: type[Message]) -> None:
     async def check(address: str) -> None:
         with pytest.raises(ApiError, match=r"No connection to 127\.0\.0\.1"):
-            await Producer(bootstrap_servers=address, **FAST).start()
+            await Producer(
+                bootstrap_servers=address, socket_connection_setup_timeout_ms=1_000, **FAST
+            ).start()
 
     check_all(request_class, BROKEN, check)
 

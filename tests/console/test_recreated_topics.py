@@ -4,6 +4,7 @@ import html
 import re
 import time
 from collections.abc import Iterator
+from functools import partial
 
 import pytest
 
@@ -61,11 +62,14 @@ def test_a_reset_does_not_skip_messages_of_a_new_topic_of_the_same_name(
 
 
 def test_the_lag_in_time_is_that_of_the_new_topic(kafka: Kafka, admin: Admin, visitor: Visitor) -> None:
+    def shows(days: int) -> bool:
+        visitor.get(f"/groups/{topic}/offsets", to="latest")  # waits for a poll, which may have begun earlier
+        return f"No members 1 {days} d" in visitor.get("/groups", q=topic).text
+
     topic = kafka.topic()
     for days in (3, 5):
         create_again(admin, topic)
         with Producer(bootstrap_servers=kafka.bootstrap) as producer:
             producer.enqueue(topic, b"x", timestamp_ms=int(time.time() - days * 86_400 - 60) * 1000)
         admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 0})
-        visitor.get(f"/groups/{topic}/offsets", to="latest")  # waits for a poll
-        assert f"No members 1 {days} d" in visitor.get("/groups", q=topic).text
+        wait_until(partial(shows, days))
