@@ -2,12 +2,15 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import closing
 from types import MappingProxyType
+from typing import Any
 
 import pytest
 
 from ottla.net.channel import Channel, Disconnected
 from ottla.protocol.config_exception import ConfigException
+from ottla.protocol.wire.messages.fetch_request import ForgottenTopic
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
@@ -15,7 +18,7 @@ from ottla.sim.history import History
 from ottla.sim.single_node import CONTROLLER_PORT, HOST, PORT, single_node
 from ottla.sim.workloads.topic_setup import create_topic
 from ottla.sim.world import SimWorld
-from tests.server.requests.node_in_process import a_fetch_request, a_frame
+from tests.server.requests.node_in_process import Client, a_fetch_request, a_frame, a_produce_request
 
 LOGIN_PORT = 9094
 LISTENERS = f"PLAINTEXT://{HOST}:{PORT},LOGIN://{HOST}:{LOGIN_PORT}"
@@ -99,6 +102,40 @@ def test_no_other_request_is_handled_while_a_client_repeats_its_login() -> None:
         await channel.request(SaslHandshakeRequest(mechanism="PLAIN"))
         with pytest.raises(Disconnected):
             await channel.request(a_fetch_request(topic_id))
+
+    run(story)
+
+
+def large_and_repeat(api: str, topic_id: bytes) -> tuple[bytes, bytes]:
+    """Return a request that a worker thread must decode, and one that a fast path would take for a repeat."""
+    if api == "fetch":
+        request = a_fetch_request(topic_id)
+        request.forgotten_topics_data = [ForgottenTopic()] * 1_001
+        return a_frame(api, 13, request), a_frame(api, 13, request)
+    usual = a_frame(api, 13, a_produce_request(topic_id))
+    tagged = usual[4:-1] + bytes([100]) + b"".join(bytes([tag, 0]) for tag in range(100))
+    return len(tagged).to_bytes(4, "big") + tagged, usual
+
+
+@pytest.mark.parametrize("api", ["produce", "fetch"])
+def test_a_session_ends_although_a_large_request_is_under_way(api: str) -> None:
+    async def slow_thread(executor: object, work: Callable[[], Any]) -> Any:
+        await asyncio.sleep(61)
+        return work()
+
+    async def story(channel: Channel) -> None:
+        await create_topic("topic", 1, {}, History())
+        reader, writer = await asyncio.open_connection(HOST, LOGIN_PORT)
+        client = Client(reader, writer)
+        await client.ask("sasl_handshake", 1, SaslHandshakeRequest(mechanism="PLAIN"))
+        await client.ask("sasl_authenticate", 2, SaslAuthenticateRequest(auth_bytes=b"\0ana\0secret"))
+        (topic,) = (await client.ask("metadata", 12, MetadataRequest(topics=None))).topics
+        large, repeat = large_and_repeat(api, topic.topic_id)
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(asyncio.get_running_loop(), "run_in_executor", slow_thread)
+            await client.exchange(large)
+        with closing(writer), pytest.raises(asyncio.IncompleteReadError):
+            await client.exchange(repeat)
 
     run(story)
 

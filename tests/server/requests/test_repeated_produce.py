@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager
 import pytest
 
 from ottla.protocol.errors import ErrorCode
+from ottla.protocol.records.batch import LOG_APPEND_TIME
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.records import Record
@@ -91,6 +92,19 @@ def test_batches_for_a_topic_with_another_codec_are_appended_once(
             with called_files() as files:
                 assert await places(client, version, topic_id, 1, 0) == [(1, 0), (0, 1)]
             assert GENERAL_PATH not in files
+
+    asyncio.run(run())
+
+
+def test_a_batch_that_is_checked_twice_keeps_the_time_that_its_client_has_stamped() -> None:
+    async def run() -> None:
+        async with a_node() as node, node.connection() as client:
+            topic_id = await node.create_topic("topic", 1, {"compression.type": "gzip"})
+            batch = build_batch([Record(0, 1, None, b"v")], timestamp_type=LOG_APPEND_TIME, log_append_time=5)
+            await places(client, 13, topic_id, 0, 0, 0, batch=batch)
+            (log,) = [each.log for each in partitions_of(node.node)]
+            stored = log.segments.active.batches_from(0)
+            assert [header.max_timestamp for _, header in stored] == [5, 5, 5]
 
     asyncio.run(run())
 

@@ -166,7 +166,7 @@ class RequestPipeline:
                 return self._take_first_steps(response, context.started_s)
         except ApiError as error:
             return api.error_response(error)
-        if api.remember is not None and not (self.services.throttler.is_used and _is_measured(context)):
+        if api.remember is not None and _may_repeat(context):
             context.connection.repeated = api.remember(frame, request, context)
         return response
 
@@ -248,10 +248,12 @@ class RequestPipeline:
         return out
 
 
-def _is_measured(context: RequestContext) -> bool:
-    """Return whether a quota needs the size or time of each request, which fast paths do not measure."""
-    quotas = context.quotas
-    return quotas is not None and quotas.measures_requests
+def _may_repeat(context: RequestContext) -> bool:
+    """Return whether the client may use fast paths, which neither check its session nor count for quotas."""
+    login, quotas = context.connection.login, context.quotas
+    if login is not None and not login.is_open:
+        return False  # the session has ended while a large request was decoded
+    return quotas is None or not quotas.measures_requests
 
 
 def _unsupported_version(api: Api) -> Message:

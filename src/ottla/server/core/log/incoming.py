@@ -83,7 +83,10 @@ def _check_content(
         content, start = decompress(codec_of(codec), memoryview(data)[start:], allowance), 0
     if origin is _CLIENT:
         largest = _check_records(content, start, header, config, now_ms, partition, allowance)
-        if largest != header.max_timestamp or header.attributes & LOG_APPEND_TIME_FLAG:
+        is_stamped = header.attributes & LOG_APPEND_TIME_FLAG
+        if is_stamped:
+            data = bytearray(data)  # it may be checked again, and without the flag other timestamps count
+        if is_stamped or largest != header.max_timestamp:
             set_max_timestamp(data, CREATE_TIME, largest)
             header = read_header(data)
     if config.codec is None or config.codec == codec or header.is_control:
