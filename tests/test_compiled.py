@@ -14,7 +14,12 @@ from tests.support.interpreted import needs_compiled
 from tests.support.paths import ROOT
 
 _INTERPRETED = os.environ | {"OTTLA_INTERPRETED": "1"}
-_NEAREST_TESTS = ["tests/protocol/records", "tests/client/core", "tests/server/core/log/test_cleaner.py"]
+_NEAREST_TESTS = [
+    "tests/protocol/records",
+    "tests/client/core",
+    "tests/client/test_raw_iterator.py",
+    "tests/server/core/log/test_cleaner.py",
+]
 
 
 @needs_compiled

@@ -21,6 +21,7 @@ MODULES = (
     "ottla.protocol.records.record_encoding",
     "ottla.server.core.log.offset_map",
     "ottla.server.core.state_machine.replay_queue",
+    "ottla.client.consuming.raw_iterator",
     "ottla.client.core.consumer.decoding",
     "ottla.client.core.producer.appender",
     "ottla.client.core.producer.batch",

@@ -147,7 +147,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         await self.close()
 
     def __aiter__(self) -> AsyncIterator[ConsumerRecord[Key, Value]]:
-        return self._reader
+        return aiter(self._reader)
 
     @property
     def rebalance_listener(self) -> RebalanceListener:

@@ -68,6 +68,7 @@ class Producer(TransactionMethods):
         partitioners = self._partitioners = Partitioners(settings, cluster, core)
         self._sender = Sender(settings, cluster, core, partitioners, self._deliveries, self._calls)
         self.buffer = RecordBuffer(settings, core, partitioners, self._sender, self._deliveries, transactions)
+        self._appender = self.buffer.appender
         self._telemetry = Telemetry(cluster, "producer")
         self._watch_metrics(settings)
         self._trace = _producing_spans() if settings.enable_tracing else None
@@ -191,7 +192,7 @@ class Producer(TransactionMethods):
     ) -> RecordMetadata:
         written: asyncio.Future[RecordMetadata] = asyncio.get_running_loop().create_future()
         ticket = partial(settle, written)
-        if (batch := self.buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
+        if (batch := self._appender.append(name, value, key, headers, partition, timestamp_ms)) is None:
             written.add_done_callback(ignore_outcome)  # a cancellation can come after the record is appended
             batch = await self.buffer.wait_and_append(
                 name, value, key, headers, partition, timestamp_ms, ticket
@@ -267,7 +268,7 @@ class Producer(TransactionMethods):
         if self._trace is not None:
             with self._trace("create", name, headers or ()) as traced:
                 headers = traced
-        if (batch := self.buffer.append(name, value, key, headers, partition, timestamp_ms)) is None:
+        if (batch := self._appender.append(name, value, key, headers, partition, timestamp_ms)) is None:
             await self.buffer.wait_and_append(name, value, key, headers, partition, timestamp_ms, on_delivery)
         elif on_delivery is not None:
             batch.tickets.append((batch.count - 1, on_delivery))
@@ -279,7 +280,7 @@ class Producer(TransactionMethods):
         partition is this hash modulo the number of partitions. If the hash is None, the key decides.
         """
         remaining, partitioners = iter(records), self._partitioners
-        while waiting := self.buffer.append_all(remaining):
+        while waiting := self._appender.append_all(remaining):
             topic, partition_hash, key, value, timestamp_ms, headers = waiting
             partition = None
             if partition_hash is not None:

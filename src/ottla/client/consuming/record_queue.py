@@ -22,7 +22,7 @@ class RecordQueue:
     A record is first queued, then held by the application, then handled. It leaves the queue only when the
     application gets it, so that no timeout, cancellation or error skips it. It is handled when the
     application asks for more records, or commits it. Deserializers run without the lock.
-    Only `RecordReader`, which runs in the event loop, changes `runs` and `held` from outside.
+    Only `RecordReader` and `RawIterator`, which run in the event loop, change `runs` and `held` from outside.
 
     A signal handler can interrupt the application, and wait for the event loop, which needs the lock. Python
     runs such handlers at calls and in loops, so `len`, `pop` and `pop_many` have neither while they lock.

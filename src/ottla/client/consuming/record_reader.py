@@ -1,10 +1,11 @@
 """Decodes the records of a consumer in the event loop, without blocking it for a schema."""
 
 import asyncio
-from collections.abc import Mapping
-from typing import Any, Generic, Self
+from collections.abc import AsyncIterator, Mapping
+from typing import Any, Generic
 
 from ottla.client.background import ignore_outcome
+from ottla.client.consuming.raw_iterator import RawIterator
 from ottla.client.consuming.record_queue import Deserializer
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
@@ -23,33 +24,29 @@ class RecordReader(Generic[Key, Value]):
         self._look_up: tuple[RawRecord, asyncio.Task[ConsumerRecord[Key, Value]]] | None = None
         """A record whose schema was missing, and the task that decodes it. The task outlives a `poll`."""
 
-    def __aiter__(self) -> Self:
-        return self
+    def __aiter__(self) -> AsyncIterator[ConsumerRecord[Key, Value]]:
+        return RawIterator(self._queue, self._stream.wait) if self._deserialize is None else self
 
     async def __anext__(self) -> ConsumerRecord[Key, Value]:
         # `RecordQueue.pop` without its call and its lock, which cost a third more per record.
         queue = self._queue
-        record: Any
         while True:
             if not (queue.is_open and queue.runs):
                 await self._stream.wait()
                 continue
             run = queue.runs[0]
-            if self._deserialize is None:
-                queue.held = record = run.popleft()
-            else:
-                try:
-                    record = self._deserialize(run[0])
-                except SchemaMissing:
-                    await self._wait_for_schema(None)
-                    continue
-                except Exception as error:
-                    queue.deliver_error(run[0], error)
-                    raise
-                queue.held = run.popleft()
+            try:
+                record = self._decode(run[0])
+            except SchemaMissing:
+                await self._wait_for_schema(None)
+                continue
+            except Exception as error:
+                queue.deliver_error(run[0], error)
+                raise
+            queue.held = run.popleft()
             if not run:
                 queue.runs.popleft()
-            return record  # type: ignore[no-any-return]  # a cast would cost a call
+            return record
 
     async def poll(
         self, max_records: int, timeout_s: float | None, gather_s: float = 0

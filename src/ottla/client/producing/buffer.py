@@ -5,7 +5,6 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Sequence
 
 from ottla.client.core.producer.appender import (
-    TIMESTAMP_MAX,
     Appender,
     as_bytes,
     as_headers,
@@ -29,6 +28,7 @@ from ottla.protocol.records.records import Header
 _BYTES_PER_ITERATION = 65_536
 """Bytes to append before other tasks may run, so that they never wait for more than a few milliseconds."""
 _INBOX_BYTES_MAX = 262_144
+_TIMESTAMP_MAX = 2**63 - 1
 _Checked = tuple[
     Partitioner[PartitionQueue],
     int | None,
@@ -45,10 +45,10 @@ _Checked = tuple[
 class RecordBuffer:
     """Appends records to the batches of their partitions.
 
-    `append` is a plain method, because a coroutine for each record would take longer. It uses an allowance
-    of bytes that lasts for one event-loop iteration. Without one, `wait_and_append` waits for all that the
-    record needs, and renews the allowance. The records of a topic are appended in the order of the calls.
-    `offer` is `append` for other threads.
+    `appender.append` is a plain method, because a coroutine for each record would take longer. It uses an
+    allowance of bytes that lasts for one event-loop iteration. Without one, `wait_and_append` waits for all
+    that the record needs, and renews the allowance. The records of a topic are appended in the order of the
+    calls. `offer` is `append` for other threads.
     """
 
     def __init__(
@@ -77,8 +77,7 @@ class RecordBuffer:
         """FIFO lock for callers that wait for buffer space."""
         self._inbox = Inbox[_Checked](self._append_all)
         self._is_closed = False
-        self._appender = Appender(partitioners, self._in_order, self._add_batch)
-        self.append, self.append_all = self._appender.append, self._appender.append_all
+        self.appender = Appender(partitioners, self._in_order, self._add_batch)
 
     def offer(
         self,
@@ -149,7 +148,7 @@ class RecordBuffer:
 
     def revoke_allowance(self) -> None:
         """Make the next record use `wait_and_append`, because `append` and `offer` do not check the state."""
-        self._appender.bytes_left = 0
+        self.appender.bytes_left = 0
         self._inbox.close()
 
     def drain_inbox(self) -> None:
@@ -171,7 +170,7 @@ class RecordBuffer:
     def _append_all(self, records: Iterable[_Checked]) -> Batch:
         """Append records. Returns the batch of the last one."""
         self._now_ms = int(asyncio.get_running_loop().time() * 1000)
-        self._appender.wall_ms = wall_ms = int(self._wall_s() * 1000)
+        self.appender.wall_ms = wall_ms = int(self._wall_s() * 1000)
         batch = NO_BATCH
         for partitioner, partition, key, value, headers, timestamp_ms, size, ticket in records:
             queue = (
@@ -213,13 +212,13 @@ class RecordBuffer:
         if self._iteration_bytes_left is None:
             self._iteration_bytes_left = _BYTES_PER_ITERATION
             asyncio.get_running_loop().call_soon(self._end_iteration)
-        left = self._iteration_bytes_left + self._appender.bytes_left - size
-        self._appender.bytes_left = max(0, min(free - size, left, self._allowance_max))
-        self._iteration_bytes_left = left - self._appender.bytes_left
+        left = self._iteration_bytes_left + self.appender.bytes_left - size
+        self.appender.bytes_left = max(0, min(free - size, left, self._allowance_max))
+        self._iteration_bytes_left = left - self.appender.bytes_left
         return left < 0
 
     def _end_iteration(self) -> None:
-        self._appender.bytes_left, self._iteration_bytes_left = 0, None
+        self.appender.bytes_left, self._iteration_bytes_left = 0, None
 
     def _check_size(self, size: int) -> None:
         size += HEADER_SIZE
@@ -267,5 +266,5 @@ def check_record(
 def _check_timestamp(timestamp_ms: int) -> None:
     if not isinstance(timestamp_ms, int):
         raise TypeError(f"timestamp_ms is a number of milliseconds without fraction, not {timestamp_ms!r}.")
-    if not 0 <= timestamp_ms <= TIMESTAMP_MAX:
+    if not 0 <= timestamp_ms <= _TIMESTAMP_MAX:
         raise ValueError(f"timestamp_ms is a number of milliseconds since 1970, not {timestamp_ms}.")

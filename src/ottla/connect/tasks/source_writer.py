@@ -257,7 +257,7 @@ class SourceWriter:
         taken, self._inbox, self._inbox_bytes = self._inbox, [], 0
         self._has_progressed.set()
         self.has_acknowledgements.set()  # for dropped records, and so that `confirm` shows its step
-        encode, append = self._pipeline.encode, self._producer.buffer.append
+        encode, append = self._pipeline.encode, self._producer.buffer.appender.append
         first, self._taken_count = self._taken_count, self._taken_count + len(taken)
         for number, outgoing in enumerate(taken, first):
             record, outgoing.record, outgoing.number = outgoing.record, None, number

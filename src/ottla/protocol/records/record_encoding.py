@@ -21,7 +21,7 @@ def put_record(
     headers: Sequence[Header] = (),
 ) -> None:
     """Append an encoded record to `out`. The deltas are relative to the header of its batch."""
-    parts = [
+    body = b"%b%b%b%b%b%b%b%b" % (  # compiled, this is much faster than `join`
         _ATTRIBUTES,
         encoded_varint(timestamp_delta),
         encoded_varint(offset_delta),
@@ -30,8 +30,7 @@ def put_record(
         _size_of(value),
         b"" if value is None else value,
         _encoded_headers(headers) if headers else _NO_HEADERS,
-    ]
-    body = b"".join(parts)
+    )
     out += encoded_varint(len(body))
     out += body
 

@@ -25,6 +25,20 @@ class RecordSpan:
 
     def __init__(self, data: bytes, start: i64) -> None:
         """Read the record at `start`, except for its headers. Raises InvalidRecord and IndexError."""
+        self.start: i64 = 0  # compiled code is faster if it knows that all attributes are set
+        self.body: i64 = 0
+        self.end: i64 = 0
+        self.timestamp_delta: i64 = 0
+        self.offset_delta: i64 = 0
+        self.key_size: i64 = 0
+        self.key: i64 = 0
+        self.value_size: i64 = 0
+        self.value: i64 = 0
+        self.headers: i64 = 0
+        self.move_to(data, start)
+
+    def move_to(self, data: bytes, start: i64) -> None:
+        """Describe the record at `start` instead. This is faster than a new span, and raises like it."""
         size, body = read_varint(data, start)
         if size < 0 or body + size > len(data):
             raise InvalidRecord(

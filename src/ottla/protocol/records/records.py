@@ -1,8 +1,8 @@
 """Decodes the records of a batch. Any inconsistency raises InvalidRecord with Kafka's message."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from itertools import chain
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from ottla.protocol.ports import Buffer
 from ottla.protocol.records.batch import (
@@ -18,6 +18,7 @@ from ottla.protocol.records.record_spans import RecordSpan, read_spans
 from ottla.protocol.records.varints import INVALID_STRUCTURE, read_varint
 from ottla.protocol.records.work import Allowance
 
+T = TypeVar("T")
 Header = tuple[str, bytes | None]
 _AT_ONCE = 500
 """Records for one call of compiled code, during which no other thread runs."""
@@ -55,16 +56,29 @@ def spans(data: bytes, count: int) -> Iterator[RecordSpan]:
 
 def span_lists(data: bytes, count: int) -> Iterator[list[RecordSpan]]:
     """Like `spans`, in lists of a few hundred."""
+
+    def read(at: int, count: int) -> tuple[list[RecordSpan], int]:
+        found = read_spans(data, at, count)
+        return found, found[-1].end
+
+    return in_lists(read, count, len(data))
+
+
+def in_lists(read: Callable[[int, int], tuple[list[T], int]], count: int, size: int) -> Iterator[list[T]]:
+    """Yield `count` records in lists of a few hundred. Raises InvalidRecord unless they have `size` bytes.
+
+    `read` gets a position and a count. It returns these records, and the position after them.
+    """
     if count < 0:
         raise InvalidRecord(f"Found invalid record count {count} in magic v{MAGIC} batch")
     at = 0
     while count:
         try:
-            found = read_spans(data, at, min(count, _AT_ONCE))
+            found, at = read(at, min(count, _AT_ONCE))
         except IndexError:
             raise InvalidRecord("Incorrect declared batch size, premature EOF reached") from None
-        at, count = found[-1].end, count - len(found)
-        if not count and at != len(data):
+        count -= len(found)
+        if not count and at != size:
             raise InvalidRecord("Incorrect declared batch size, records still remaining in file")
         yield found
 

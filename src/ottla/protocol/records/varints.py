@@ -46,13 +46,12 @@ def encoded_varint(number: int) -> bytes:
 
 
 def _encoded(number: int) -> bytes:
-    rest = 2 * number if number >= 0 else -2 * number - 1
-    encoded = size = 0
-    while rest >= 0x80:
-        encoded |= (rest & 0x7F | 0x80) << 8 * size
-        rest >>= 7
-        size += 1
-    return (encoded | rest << 8 * size).to_bytes(size + 1, "little")
+    return _unsigned(2 * number if number >= 0 else -2 * number - 1)
 
 
+def _unsigned(number: int) -> bytes:
+    return _BYTES[number] if number < 0x80 else _BYTES[number & 0x7F | 0x80] + _unsigned(number >> 7)
+
+
+_BYTES: Final = [bytes([byte]) for byte in range(256)]
 _SMALL: Final = [_encoded(number) for number in range(_SMALL_COUNT)]

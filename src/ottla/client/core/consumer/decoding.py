@@ -1,15 +1,18 @@
 """Decodes the records of a batch for an application."""
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Any, Final
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import LOG_APPEND_TIME, BatchHeader
 from ottla.protocol.records.invalid_record import InvalidRecord
-from ottla.protocol.records.record_spans import RecordSpan
-from ottla.protocol.records.records import count_headers, read_headers, span_lists
+from ottla.protocol.records.record_spans import RecordSpan, read_spans
+from ottla.protocol.records.records import count_headers, in_lists, read_headers
 
+_RECORD: Final[Any] = ConsumerRecord
+"""Compiled code looks up imported names for each use, but not final ones."""
 _NEW_TUPLE: Final[Any] = tuple.__new__
 """Takes half the time of `ConsumerRecord(…)`."""
 
@@ -21,26 +24,34 @@ def decoded(
 
     `headers_max` limits the headers of each list. Two bytes can be a header, which takes 64 in memory.
     """
-    for spans in span_lists(data, header.record_count):
-        if headers_max is not None and count_headers(data, spans) > headers_max:
-            raise InvalidRecord("The records have too many headers")
-        yield _records(data, spans, header, partition)
+    read = partial(_records, data, header, partition, headers_max)
+    return in_lists(read, header.record_count, len(data))
 
 
 def _records(
-    data: bytes, spans: list[RecordSpan], header: BatchHeader, topic_partition: TopicPartition
-) -> list[RawRecord]:
-    topic, partition = topic_partition
+    data: bytes, header: BatchHeader, source: TopicPartition, headers_max: int | None, at: int, count: int
+) -> tuple[list[Any], int]:
+    """Return `count` records from position `at` on, and the position after them."""
+    if headers_max is not None and count_headers(data, read_spans(data, at, count)) > headers_max:
+        raise InvalidRecord("The records have too many headers")
+    topic, partition = source
     base_offset, base_timestamp, epoch = header.base_offset, header.base_timestamp, header.leader_epoch
     timestamp_type = header.timestamp_type
-    appended_at = header.max_timestamp if timestamp_type == LOG_APPEND_TIME else None
-    found: list[Any] = []
-    for span in spans:
+    has_own_timestamps = timestamp_type != LOG_APPEND_TIME
+    timestamp: Any = base_timestamp if has_own_timestamps else header.max_timestamp
+    delta = 0  # records of the same millisecond share one object for their timestamp
+    span, found = RecordSpan(data, at), []
+    for _ in range(count):
+        span.move_to(data, at)
+        at = span.end
+        if has_own_timestamps and span.timestamp_delta != delta:
+            delta = span.timestamp_delta
+            timestamp = base_timestamp + delta
         fields = (
             topic,
             partition,
             base_offset + int(span.offset_delta),
-            base_timestamp + int(span.timestamp_delta) if appended_at is None else appended_at,
+            timestamp,
             span.key_in(data),
             span.value_in(data),
             read_headers(data, span) if span.has_headers(data) else (),
@@ -48,5 +59,5 @@ def _records(
             epoch,
             None,
         )
-        found.append(_NEW_TUPLE(ConsumerRecord, fields))
-    return found
+        found.append(_NEW_TUPLE(_RECORD, fields))
+    return found, at

@@ -8,7 +8,8 @@ from ottla.client.core.producer.partition_queue import PartitionQueue
 from ottla.client.core.producer.partitioner import Partitioner
 from ottla.protocol.records.records import Header
 
-TIMESTAMP_MAX: Final = 2**63 - 1
+_USUAL_TIMESTAMPS_END: Final = 2**61
+"""Compiled code compares numbers up to this size without creating objects."""
 _RECORD_OVERHEAD: Final = 34
 """Upper bound for a record's fields besides its content, with the sizes of key, value and headers."""
 _HEADERS_EXPECTED: Final = "headers is a list of names and bytes, as in [('source', b'ward')]."
@@ -45,8 +46,10 @@ class Appender:
             return None
         key, value, headers = as_bytes(key), as_bytes(value), as_headers(headers)
         if timestamp_ms is None:
-            timestamp_ms = self.wall_ms
-        if not isinstance(timestamp_ms, int) or not 0 <= timestamp_ms <= TIMESTAMP_MAX:
+            timestamp = self.wall_ms
+        elif isinstance(timestamp_ms, int) and 0 <= timestamp_ms < _USUAL_TIMESTAMPS_END:
+            timestamp = timestamp_ms
+        else:
             return None
         size, partitioner = buffered_size(key, value, headers), self._partitioners.get(topic)
         if size > self.bytes_left or partitioner is None:
@@ -59,7 +62,7 @@ class Appender:
             return None
         self.bytes_left -= size
         batch = queue.open if size <= queue.open.room else self._add_batch(queue)
-        batch.append(timestamp_ms, key, value, headers, size)
+        batch.append(timestamp, key, value, headers, size)
         return batch
 
     def append_all(self, records: Iterator[Any]) -> Any:

@@ -1,0 +1,48 @@
+"""Iterates over the records of topics without types."""
+
+from collections.abc import Callable, Coroutine
+from typing import Any, final
+
+
+@final
+class RawIterator:
+    """Pops the records of a `RecordQueue`. It runs in the event loop, and so needs no lock."""
+
+    def __init__(self, queue: Any, wait: Callable[[], Coroutine[Any, Any, object]]) -> None:
+        """`wait` returns when the queue has records."""
+        self._queue, self._runs, self._wait = queue, queue.runs, wait
+
+    def __aiter__(self) -> "RawIterator":
+        return self
+
+    async def __anext__(self) -> Any:
+        while not (self._queue.is_open and self._runs):
+            await _Delegate(self._wait())
+        return self._pop()
+
+    def _pop(self) -> Any:
+        run = self._runs[0]
+        self._queue.held = record = run.popleft()
+        if not run:
+            self._runs.popleft()
+        return record
+
+
+@final
+class _Delegate:
+    """Awaits a coroutine. Compiled code cancels with a form of `throw` that Python 3.12 deprecates."""
+
+    def __init__(self, coroutine: Coroutine[Any, Any, object]) -> None:
+        self._coroutine = coroutine
+
+    def __await__(self) -> Any:
+        return self
+
+    def __next__(self) -> Any:
+        return self._coroutine.send(None)
+
+    def throw(self, kind: Any, error: Any = None, traceback: Any = None) -> Any:
+        return self._coroutine.throw(kind if error is None else error)
+
+    def close(self) -> None:
+        self._coroutine.close()
