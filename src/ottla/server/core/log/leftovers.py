@@ -30,6 +30,9 @@ def clear_leftovers(folder: LogFolder, names: Sequence[str]) -> bool:
                 folder.disk.remove(f"{folder.path}/{name}")
             else:
                 swaps.append(name)
+    if cleaned:
+        # Without a `.cleaned` file, a `.swap` index that a power cut brings back would join the old log.
+        folder.disk.sync_dir(folder.path)
     for name in cleaned:
         folder.disk.remove(f"{folder.path}/{name}")
     if swaps:

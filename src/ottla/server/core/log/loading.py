@@ -26,6 +26,7 @@ from ottla.server.core.log.segment import Segment
 from ottla.server.core.log.segment_files import (
     LOG,
     OFFSET_INDEX,
+    REBUILDING,
     SEGMENT_SUFFIXES,
     TIME_INDEX,
     file_name,
@@ -198,21 +199,41 @@ class _LogLoader:
         there = set(self._names)
         for name in self._names:
             base = offset_of(name)
-            if base is None or not name.endswith(SEGMENT_SUFFIXES):
+            if base is None or not name.endswith((*SEGMENT_SUFFIXES, REBUILDING)):
                 continue
             if not name.endswith(LOG):
                 if file_name(base, LOG) not in there:
                     # An index without its log is useless.
                     self._folder.disk.remove(f"{self._folder.path}/{name}")
                 continue
-            complete = {file_name(base, OFFSET_INDEX), file_name(base, TIME_INDEX)} <= there
-            segment = self._folder.existing_segment(base, self._config, self._now)
-            unflushed = not self._clean and base >= self._recovery_point
-            if not unflushed and not (complete and _is_sound(segment)):
+            segment = self._trusted_segment(base, there)
+            if segment is None:
                 yield RebuiltIndexes(base)
-                yield from self._recover_segment(segment)
-                segment.become_inactive()
+                segment = yield from self._rebuild_indexes(base)
             self._segments.add(segment)
+
+    def _trusted_segment(self, base: int, names: set[str]) -> Segment | None:
+        """Open a segment, unless its indexes are missing or damaged and recovery will not rebuild them."""
+        unflushed = not self._clean and base >= self._recovery_point
+        complete = {file_name(base, OFFSET_INDEX), file_name(base, TIME_INDEX)} <= names
+        if not unflushed and (not complete or file_name(base, REBUILDING) in names):
+            return None
+        segment = self._folder.existing_segment(base, self._config, self._now)
+        return segment if unflushed or _is_sound(segment) else None
+
+    def _rebuild_indexes(self, base: int) -> Generator[None, None, Segment]:
+        """Open a segment with new indexes. Incomplete ones look sound, so a file marks them until synced."""
+        disk, mark = self._folder.disk, self._folder.file(base, REBUILDING)
+        disk.open(mark).close()
+        disk.sync_dir(self._folder.path)
+        segment = self._folder.existing_segment(base, self._config, self._now)
+        yield from self._recover_segment(segment)
+        segment.become_inactive()
+        for file in segment.files:
+            file.sync()
+        disk.sync_dir(self._folder.path)
+        disk.remove(mark)
+        return segment
 
     def _recover(self) -> Generator[LoadingStep | None, None, None]:
         """Recover all segments that may not be on disk."""

@@ -3,6 +3,8 @@
 LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX = ".log", ".index", ".timeindex", ".txnindex"
 SNAPSHOT = ".snapshot"
 DELETED, CLEANED, SWAP = ".deleted", ".cleaned", ".swap"
+REBUILDING = ".rebuilding"
+"""An empty file that says that the indexes of a segment may be incomplete."""
 SEGMENT_SUFFIXES = (LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX)
 
 

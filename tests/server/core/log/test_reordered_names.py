@@ -1,0 +1,123 @@
+"""A power cut may keep any of the renames and removals since the last sync of a folder, also in a start."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import product
+
+from ottla.protocol.ids import Offset
+from ottla.server.core.log.cleanable import cleanable
+from ottla.server.core.log.cleaner import clean
+from ottla.server.core.log.offset_map import OffsetMap
+from ottla.server.core.log.partition_log import PartitionLog
+from tests.server.core.log.a_log import (
+    FOLDER,
+    a_batch,
+    a_log,
+    an_idempotent_batch,
+    at,
+    contents,
+    opened,
+    put,
+    put_marker,
+)
+from tests.server.core.log.crashing_disk import Crash, CrashingDisk
+from tests.server.core.log.memory_disk import MemoryDisk, MemoryFile
+
+Files = frozenset[tuple[str, bytes]]
+END = 6
+IRRELEVANT = (".deleted", ".snapshot")
+
+
+class ReorderingDisk(MemoryDisk):
+    """Collects the files that a power cut can leave. Each rename is atomic, and contents are never lost."""
+
+    def __init__(self, files: Files) -> None:
+        super().__init__()
+        self.files = {path: bytearray(data) for path, data in files}
+        self.outcomes: set[Files] = set()
+        self._durable = dict(self.files)
+        self._changes: list[tuple[str | None, str | None, bytearray]] = []
+
+    def open(self, path: str) -> MemoryFile:
+        if path not in self.files:
+            self._changes.append((None, path, self.files.setdefault(path, bytearray())))
+        return super().open(path)
+
+    def rename(self, old: str, new: str, *, durable: bool = True) -> None:
+        self._changes.append((old, new, self.files[old]))
+        super().rename(old, new)
+        if durable:
+            self.sync_dir(FOLDER)
+
+    def remove(self, path: str) -> None:
+        if path in self.files:
+            self._changes.append((path, None, self.files.pop(path)))
+
+    def sync_dir(self, path: str) -> None:
+        for survives in product((False, True), repeat=len(self._changes)):
+            files: dict[str | None, bytearray] = dict(self._durable.items())
+            for (old, new, data), is_kept in zip(self._changes, survives, strict=True):
+                if is_kept:
+                    files.pop(old, None)
+                    files[new] = data
+            kept = {name: data for name, data in files.items() if name and not name.endswith(IRRELEVANT)}
+            self.outcomes.add(frozenset((name, bytes(data)) for name, data in kept.items()))
+        self._durable, self._changes = dict(self.files), []
+
+
+def a_dirty_log(disk: MemoryDisk) -> PartitionLog:
+    """Return a log whose first segment has an aborted transaction and an overwritten record."""
+    log = a_log(disk, cleanup_policy=frozenset({"compact"}), index_interval_bytes=1)
+    put(log, a_batch(b"old" * 9, key=b"a", ms=9))
+    put(log, an_idempotent_batch(b"aborted", key=b"b", sequence=0, transactional=True))
+    put_marker(log, producer=1, committed=False)
+    for key in (b"a", b"b", b"c"):
+        put(log, a_batch(b"new", key=key, ms=1))
+    log.roll(at())
+    disk.run_later()
+    return log
+
+
+def started(disk: MemoryDisk) -> PartitionLog:
+    return opened(disk, recovery_point=END, index_interval_bytes=1)[0]
+
+
+def first_segment(log: PartitionLog) -> object:
+    segment = log.segments.first
+    return tuple(contents(log)), tuple(segment.index.entries), segment.largest, *segment.transactions.entries
+
+
+def after_power_cuts(files: Files) -> Iterator[PartitionLog]:
+    """Yield the log after a start, and after each power cut in that start."""
+    disk = ReorderingDisk(files)
+    yield started(disk)
+    disk.sync_dir(FOLDER)
+    yield from (started(ReorderingDisk(outcome)) for outcome in disk.outcomes)
+
+
+def test_two_power_cuts_in_a_compaction_leave_the_old_segment_or_the_new_one() -> None:
+    disk = ReorderingDisk(frozenset())
+    log = a_dirty_log(disk)
+    old = first_segment(log)
+    for pause in clean(cleanable(log, 0, Offset(END), at()), OffsetMap(), at()):
+        if pause is not None:
+            disk.sync_dir(FOLDER)
+            disk.outcomes.clear()
+    found = {first_segment(each) for files in disk.outcomes for each in after_power_cuts(files)}
+    assert found == {old, first_segment(log)}
+
+
+def test_a_start_that_is_interrupted_while_it_rebuilds_indexes_forgets_no_aborted_transaction() -> None:
+    for changes, has_power in product(range(1, 20), (True, False)):
+        disk = CrashingDisk()
+        whole = first_segment(a_dirty_log(disk))
+        disk.remove(f"{FOLDER}/{0:020d}.index")
+        disk.revive()
+        disk.crash_at = disk.changes_made + changes
+        with suppress(Crash):
+            started(disk)
+        if not has_power:
+            disk.sync_dir(FOLDER)
+            disk.cut_power(lambda unsynced: unsynced[:1])
+        disk.revive()
+        assert first_segment(started(disk)) == whole
