@@ -274,6 +274,19 @@ def test_a_power_cut_loses_no_record_below_the_recovery_point(
         assert has_gaps or not lost_ends(log, 0)
 
 
+def test_deleted_records_are_whole_if_a_power_cut_brings_them_back() -> None:
+    """The checkpoint of the recovery point can be newer than that of the log's start."""
+    disk = CrashingDisk()
+    log = a_log(disk, segment_bytes=300)
+    for _ in range(9):
+        put(log, a_batch(b"x" * 50))
+    log.advance_log_start(Offset(8))
+    disk.run_later()
+    disk.cut_power(torn)
+    again, _ = opened(disk, recovery_point=log.recovery_point, segment_bytes=300)
+    assert [record.offset for record in contents(again)][:8] == list(range(8))
+
+
 def table(ledger: Ledger, log: PartitionLog) -> dict[bytes, bytes]:
     """Return the latest value of each key in the records that are left."""
     everything = ledger.written | ledger.pending

@@ -271,7 +271,7 @@ class _LogLoader:
     def _first_needed(self, segments: Segments, end: int) -> int:
         """Return the base offset of the segment with the log's start, or `end` if the log starts later.
 
-        Segments before that are never flushed again, so a power cut may have damaged them.
+        Segments before that have only deleted records, so damage in them must not prevent a start.
         """
         if end <= self._log_start or not len(segments):
             return end

@@ -388,7 +388,6 @@ class PartitionLog(ReadableLog):
             return False
         assert offset <= self.log_end_offset, "a log starts before it ends"
         self.log_start_offset = offset
-        self._flusher.recovery_point = max(self._flusher.recovery_point, offset)
         self.epochs.truncate_from_start(offset)
         self._producers.log_start_advanced(offset)
         return True
