@@ -20,6 +20,7 @@ from ottla.protocol.wire.messages.leave_group_request import LeaveGroupRequest, 
 from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest, SyncGroupRequestAssignment
 
 _TIMEOUT_MS = 30_000
+_LEAVING = -1
 _PROTOCOL_TYPE = "bench"
 """Not "consumer": the coordinator would parse the metadata of consumers."""
 
@@ -139,6 +140,13 @@ class _Consumer:
         epoch, self.epoch = self.epoch, response.member_epoch
         return self._has_changed or epoch != self.epoch
 
+    def leave(self) -> None:
+        """Leave the group, so that no session times out during a later measurement."""
+        self.epoch, self._has_changed = _LEAVING, False
+        self.client.send(self.heartbeat())
+        self.receive()
+        self.client.close()
+
 
 def _beat(members: Sequence[_Consumer]) -> bool:
     """Let all members send a heartbeat. Returns whether anything has changed."""
@@ -155,7 +163,7 @@ def _consumers(nodes: Nodes, size: int) -> Iterator[list[_Consumer]]:
         nodes.commit(group)
         members = [_Consumer(nodes.client(), group, number) for number in range(size)]
         for member in members:
-            connections.callback(member.client.close)
+            connections.callback(member.leave)
         while _beat(members) or not all(member.owned for member in members):
             pass  # the coordinator may learn of the topic late
         yield members
@@ -170,7 +178,7 @@ def join(contender: Contender, size: int) -> Figures:
         while not joining.owned:
             _beat([joining, *members])
         figures = {TIME: time.perf_counter() - began, CPU_TIME: nodes.cpu_s - before}
-        joining.client.close()
+        joining.leave()
     return figures
 
 
