@@ -11,6 +11,9 @@ _PROGRAM_BYTES_MAX: Final = 1024 * 1024
 _WIDE_CLASSES_MAX: Final = 32
 _WIDE_CLASS: Final = re.compile(r"\\[pP]|-\\x\{|-[^\x00-\xff]")
 """Unicode classes, and ranges that end beyond Latin-1. RE2 expands them before it checks its limit."""
+_CLASSES_MAX: Final = 1_000
+_CLASS: Final = re.compile(r"\[|\\[dswDSW]")
+"""Any class. If case is ignored, RE2 needs several microseconds for each."""
 
 
 class Pattern(Protocol):
@@ -30,6 +33,8 @@ def compile_expression(expression: str) -> Pattern:
 
     if len(_WIDE_CLASS.findall(expression)) > _WIDE_CLASSES_MAX:
         raise ValueError(f"more than {_WIDE_CLASSES_MAX} Unicode classes")
+    if len(_CLASS.findall(expression)) > _CLASSES_MAX:
+        raise ValueError(f"more than {_CLASSES_MAX} character classes")
     options = re2.Options()
     options.max_mem = _PROGRAM_BYTES_MAX
     options.log_errors = False  # clients must not be able to fill the log with invalid expressions

@@ -162,6 +162,11 @@ def test_an_expression_may_list_as_many_topics_as_fit_into_a_string() -> None:
     assert compile_expression("|".join(names)).fullmatch(names[-1])
 
 
+def test_an_expression_with_thousands_of_classes_is_refused_before_it_is_compiled() -> None:
+    with pytest.raises(ValueError, match="more than 1000 character classes"):
+        compile_expression("(?i)" + r"\W" * 16_000)
+
+
 def _commit(partitions: int, metadata_bytes: int) -> OffsetCommitRequest:
     offsets = [
         OffsetCommitRequestPartition(partition_index=index, committed_metadata="m" * metadata_bytes)
