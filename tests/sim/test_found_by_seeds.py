@@ -62,7 +62,7 @@ def test_a_checkpoint_that_cannot_be_written_takes_its_directory_offline() -> No
         await a_partition(machine, {})
         broker = broker_of(machine.running)
         machine.disk.failing["write"] = errno.ENOSPC
-        list(broker.directories.checkpoint_logs())
+        list(broker.directories.checkpoint_steps())
         await asyncio.sleep(1)
         assert machine.halted  # the node stops when its last directory fails
 

@@ -449,3 +449,36 @@ def test_an_existing_log_can_t_be_created() -> None:
     a_log(disk)
     with pytest.raises(AssertionError, match="a new log starts in an empty directory"):
         a_log(disk)
+
+
+def test_rebuilt_indexes_of_an_emptied_first_segment_cost_no_producer() -> None:
+    disk = MemoryDisk()
+    log = a_log(disk)
+    put(log, a_batch(b"compacted away"))
+    log.roll(at())
+    put(log, a_transactional_batch(b"open", producer=3))
+    log.close(at())
+    disk.files[f"{FOLDER}/{0:020d}.log"].clear()
+    disk.remove(f"{FOLDER}/{0:020d}.index")
+    again, _ = opened(disk, clean=True)
+    assert again.last_stable_offset(again.log_end_offset) == 1
+
+
+def test_damaged_records_that_are_found_with_damaged_indexes_are_reported() -> None:
+    disk = MemoryDisk()
+    log = a_log(disk)
+    put_each(log, [b"a", b"b"])
+    size = log.size
+    log.roll(at())
+    log.close(at())
+    disk.files[f"{FOLDER}/{0:020d}.log"][-1] ^= 1
+    disk.remove(f"{FOLDER}/{0:020d}.index")
+    assert opened(disk, clean=True)[1] == [RebuiltIndexes(0), TruncatedSegment(0, size // 2, 1)]
+
+
+def test_recovery_removes_the_mark_of_an_interrupted_rebuild() -> None:
+    disk = MemoryDisk()
+    put_each(a_log(disk), [b"a"])
+    disk.open(mark := f"{FOLDER}/{0:020d}.rebuilding")
+    opened(disk)
+    assert not disk.exists(mark)

@@ -121,3 +121,13 @@ def test_a_start_that_is_interrupted_while_it_rebuilds_indexes_forgets_no_aborte
             disk.cut_power(lambda unsynced: unsynced[:1])
         disk.revive()
         assert first_segment(started(disk)) == whole
+
+
+def test_a_power_cut_after_the_repair_of_epochs_forgets_no_aborted_transaction() -> None:
+    disk = CrashingDisk()
+    whole = first_segment(a_dirty_log(disk))
+    disk.replace(f"{FOLDER}/leader-epoch-checkpoint", b"damaged")
+    disk.revive()
+    started(disk)
+    disk.cut_power(lambda unsynced: unsynced[:1])
+    assert first_segment(started(disk)) == whole

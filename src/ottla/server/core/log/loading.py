@@ -44,7 +44,7 @@ class RecoveringSegment(NamedTuple):
 
 
 class TruncatedSegment(NamedTuple):
-    """Damaged bytes and all later segments were removed."""
+    """Damaged bytes were removed. If recovery after a crash found them, so were all later segments."""
 
     base_offset: int
     lost_bytes: int
@@ -146,13 +146,18 @@ class _LogLoader:
 
     def run(self) -> LoadingSteps:
         self._snapshots.find(self._names)
-        yield from self._load_epochs()
-        yield from self._load_segments()
+        has_lost_epochs = yield from self._load_epochs()
+        has_rebuilt = yield from self._load_segments()
         if self._clean and len(self._segments) and not self._segments.active.is_complete():
             # The file was truncated after the stop, for example by an incomplete copy.
             self._clean = False
         if not self._clean:
             yield from self._recover()
+        if has_lost_epochs:
+            # After the file of epochs is repaired, the next start trusts the segments again.
+            for segment in self._segments:
+                self._sync(segment)
+                yield None
         end = self._segments.active.next_offset() if len(self._segments) else -1
         if end < self._log_start:
             yield from self._restart_empty(end)
@@ -167,7 +172,11 @@ class _LogLoader:
             if segment is not active:
                 segment.index.release()
         yield from self._producers.rebuild(
-            self._segments, self._first_needed(self._segments, end), end, self._now.wall_ms, clean=self._clean
+            self._segments,
+            self._first_needed(self._segments, end),
+            end,
+            self._now.wall_ms,
+            clean=self._clean and not has_rebuilt,  # rebuilding indexes removes later snapshots
         )
         assert self._first_gap is None or start <= self._first_gap < end, "records follow a gap"
         return PartitionLog(
@@ -184,56 +193,70 @@ class _LogLoader:
             first_gap=self._first_gap,
         )
 
-    def _load_epochs(self) -> Generator[LoadingStep, None, None]:
+    def _load_epochs(self) -> Generator[LoadingStep, None, bool]:
+        """Return whether their file is damaged. Recovery then reads all segments."""
         assert not len(self._segments), "epochs are loaded before the recovery of segments adds to them"
         if EPOCHS_FILE not in self._names:
-            return
+            return False
         try:
             self._epochs = LeaderEpochs.load(self._folder.disk, self._epochs.path)
         except CheckpointDamaged as damage:
             yield RebuiltEpochs(str(damage))
             self._clean, self._recovery_point = False, 0
+            return True
+        return False
 
-    def _load_segments(self) -> Generator[LoadingStep | None, None, None]:
+    def _load_segments(self) -> Generator[LoadingStep | None, None, bool]:
+        """Return whether indexes were rebuilt."""
         assert not len(self._segments), "segments are loaded once"
-        there = set(self._names)
+        there, has_rebuilt = set(self._names), False
         for name in self._names:
             base = offset_of(name)
             if base is None or not name.endswith((*SEGMENT_SUFFIXES, REBUILDING)):
                 continue
             if not name.endswith(LOG):
-                if file_name(base, LOG) not in there:
-                    # An index without its log is useless.
+                if file_name(base, LOG) not in there or (
+                    name.endswith(REBUILDING) and self._is_unflushed(base)
+                ):
+                    # An index without its log is useless, and recovery needs no mark.
                     self._folder.disk.remove(f"{self._folder.path}/{name}")
                 continue
             segment = self._trusted_segment(base, there)
             if segment is None:
-                yield RebuiltIndexes(base)
-                segment = yield from self._rebuild_indexes(base)
+                segment, has_rebuilt = (yield from self._rebuild_indexes(base)), True
             self._segments.add(segment)
+        return has_rebuilt
+
+    def _is_unflushed(self, base: int) -> bool:
+        return not self._clean and base >= self._recovery_point
 
     def _trusted_segment(self, base: int, names: set[str]) -> Segment | None:
         """Open a segment, unless its indexes are missing or damaged and recovery will not rebuild them."""
-        unflushed = not self._clean and base >= self._recovery_point
+        unflushed = self._is_unflushed(base)
         complete = {file_name(base, OFFSET_INDEX), file_name(base, TIME_INDEX)} <= names
         if not unflushed and (not complete or file_name(base, REBUILDING) in names):
             return None
         segment = self._folder.existing_segment(base, self._config, self._now)
         return segment if unflushed or _is_sound(segment) else None
 
-    def _rebuild_indexes(self, base: int) -> Generator[None, None, Segment]:
+    def _rebuild_indexes(self, base: int) -> Generator[LoadingStep | None, None, Segment]:
         """Open a segment with new indexes. Incomplete ones look sound, so a file marks them until synced."""
+        yield RebuiltIndexes(base)
         disk, mark = self._folder.disk, self._folder.file(base, REBUILDING)
         disk.open(mark).close()
         disk.sync_dir(self._folder.path)
         segment = self._folder.existing_segment(base, self._config, self._now)
-        yield from self._recover_segment(segment)
+        if lost := (yield from self._recover_segment(segment)):
+            yield TruncatedSegment(base, lost, segment.next_offset())
         segment.become_inactive()
-        for file in segment.files:
-            file.sync()
-        disk.sync_dir(self._folder.path)
+        self._sync(segment)
         disk.remove(mark)
         return segment
+
+    def _sync(self, segment: Segment) -> None:
+        for file in segment.files:
+            file.sync()
+        self._folder.disk.sync_dir(self._folder.path)
 
     def _recover(self) -> Generator[LoadingStep | None, None, None]:
         """Recover all segments that may not be on disk."""

@@ -162,9 +162,9 @@ class LogDirectories:
         for directory in self._directories:
             directory.set_producer_expiration(expiration_ms)
 
-    def checkpoint_logs(self) -> Iterator[None]:
+    def checkpoint_steps(self) -> Iterator[None]:
         for directory in self._directories:
-            yield from directory.checkpoint_logs()
+            yield from directory.checkpoint_steps()
 
     def read_last_stop(self) -> None:
         for directory in self._directories:

@@ -33,6 +33,7 @@ from ottla.server.core.log.folder_names import DELETE, FUTURE, STRAY, marked_fol
 from ottla.server.core.log.loading import (
     LoadingStep,
     RebuiltEpochs,
+    RebuiltIndexes,
     RecoveringSegment,
     TruncatedSegment,
     open_log,
@@ -291,7 +292,7 @@ class LogDirectory:
             self._has_new_high_watermarks = False
             self._files[HIGH_WATERMARKS].write_later(self._high_watermarks.copy())
 
-    def checkpoint_logs(self) -> Iterator[None]:
+    def checkpoint_steps(self) -> Iterator[None]:
         """Write the recovery points and log start offsets if they have changed, one file in each step."""
         for name, offsets in ((RECOVERY_POINTS, self._recovery_points), (LOG_STARTS, self._starts)):
             if not self.offline:
@@ -392,6 +393,13 @@ def _log_steps(
                     partition,
                     base_offset,
                     end_offset,
+                )
+            case RebuiltIndexes(base_offset):
+                _log.warning(
+                    "[LogLoader partition=%s] Found a missing or corrupted index file of segment %d,"
+                    " recovering segment and rebuilding index files...",
+                    partition,
+                    base_offset,
                 )
             case RebuiltEpochs(damage):
                 _log.warning(

@@ -60,7 +60,7 @@ class Upkeep:
         A log that is not in the checkpoint is then newer than it.
         """
         schedule = self._schedule
-        list(self._directories.checkpoint_logs())
+        list(self._directories.checkpoint_steps())
         self._checkpoint_high_watermarks_later()
         self._every(schedule.offset_checkpoint_ms, lambda: self._start(self._checkpoint_logs()))
         self._walk_every(schedule.retention_check_ms, self._delete_expired)
@@ -80,7 +80,7 @@ class Upkeep:
         task.add_done_callback(self._running.pop)
 
     async def _checkpoint_logs(self) -> None:
-        for _ in self._directories.checkpoint_logs():
+        for _ in self._directories.checkpoint_steps():
             await asyncio.sleep(_SLICE_MS / 1000)  # a response can take several event-loop iterations
 
     def _checkpoint_high_watermarks_later(self) -> None:
