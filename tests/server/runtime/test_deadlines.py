@@ -115,3 +115,19 @@ def test_after_a_blocked_event_loop_received_data_is_handled_before_deadlines() 
     loop.run_until_complete(run())
     loop.close()
     assert ran == ["somebody speaks", "who is silent for a second has gone"]
+
+
+def test_an_overloaded_event_loop_postpones_many_deadlines_no_longer_than_few() -> None:
+    loop, ran = SimLoop(), list[float]()
+    deadlines = Deadlines(Clock(loop.time, loop.time))
+
+    async def run() -> None:
+        for _ in range(4 * DEADLINES_PER_ITERATION_MAX):
+            deadlines.after(10, lambda: ran.append(loop.time()))
+        while deadlines:
+            loop._idle.now += 0.5
+            await asyncio.sleep(0)
+
+    loop.run_until_complete(run())
+    loop.close()
+    assert ran[-1] - ran[0] < 2

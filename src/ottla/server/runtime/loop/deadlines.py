@@ -111,7 +111,7 @@ class Deadlines:
             self._postponements += 1
             self._start_timer(_LATE_MS)
             return
-        self._timer, self._postponements = None, 0
+        self._timer = None
         try:
             self._run_due(now_ms)
         finally:  # if an action raises, the other deadlines stay valid
@@ -121,6 +121,7 @@ class Deadlines:
     def _run_due(self, now_ms: int) -> None:
         for _ in range(DEADLINES_PER_ITERATION_MAX):
             if not self._heap or self._heap[0][0] > now_ms:
+                self._postponements = 0  # only now, or each part of the due deadlines would wait anew
                 return
             scheduled_ms, _, deadline = heappop(self._heap)
             if deadline.action is not None and deadline.at_ms > scheduled_ms:
