@@ -53,6 +53,7 @@ def _quix(step: str, bootstrap: str, name: str, directory: str) -> None:
         auto_offset_reset="earliest",
         state_dir=directory,
         processing_guarantee="exactly-once",
+        commit_interval=1,  # progress is measured at commits, and its default of 5 s gives too few
         consumer_extra_config={"fetch.queue.backoff.ms": 5},
         producer_extra_config={"linger.ms": 100},
     )

@@ -60,12 +60,14 @@ def _run(contender: Contender, library: str, step: str) -> Figures:
             _running(library, step, nodes.bootstrap, topic, directory) as pid,
         ):
             samples = [*_samples(nodes.bootstrap, topic, pid, count)]
-    *others, last = samples
-    first = next(
+    warm = [
         each
-        for each in others
+        for each in samples
         if each.offset >= count / 2 or each.time_s > samples[0].time_s + _WARM_UP_S * contender.scale
-    )
+    ]
+    if len(warm) < 2:
+        raise RuntimeError(f"it committed {len(samples)} times, and only {len(warm)} times after its warm-up")
+    first, last = warm[0], warm[-1]
     records = last.offset - first.offset
     return {
         CPU_PER_RECORD: (last.cpu_s - first.cpu_s) / records * 1e6,
