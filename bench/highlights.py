@@ -44,10 +44,10 @@ HIGHLIGHTS = [
     ),
     Highlight("librdkafka consumes 1 kB", THROUGHPUT, "librdkafka consumes them", "librdkafka los lee"),
     Highlight(
-        "end to end at 1,000 records/s",
+        "librdkafka produces one after the other",
         P50,
-        "latency from producer to consumer, median",
-        "latencia del productor al consumidor, mediana",
+        "time until a record is acknowledged, median",
+        "tiempo hasta que se confirma un registro, mediana",
     ),
     Highlight("three nodes, memory", RESIDENT, "memory of three nodes", "memoria de tres nodos"),
     Highlight(
