@@ -12,8 +12,8 @@ from tests.support.paths import ROOT
 pytestmark = pytest.mark.integration
 
 _SOURCE = ROOT / "src"
-_SHORT_FORM = ("node 3", "cluster 4")
-_RUNS = (*_SHORT_FORM, "node 12", "node 21", "cluster 9", "security 3", "streams 2")
+_SHORT_FORM = ("node 3",)
+_RUNS = (*_SHORT_FORM, "node 12", "node 21", "cluster 4", "cluster 9", "security 3", "streams 2")
 _OTHER_PYTHONS = ("python3.11", "python3.12", "python3.13", "python3.14")
 _RUN = """
 import logging, sys

@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import NODE, Run
+from ottla.sim.worlds import Run
 from tests.sim.planted.catalogue import ALL
 from tests.sim.planted.planting import PlantedBug
 
@@ -24,15 +24,17 @@ _SHORT_FORM = {
     "client's API: held records count as handled",
     "client's API: waiting sends are overtaken",
     "client's API: a cancellation ends close",
-    "deleted ACLs stay valid",
-    "the changelog gets the first change of each key",
-    "a new leader finishes records that a member had",
+    "sequence numbers are not checked",
+    "members do not expire",
+    "the directory is not synced after a roll",
+    "the recovery point advances before the sync",
+    "recovery keeps a torn batch at the end",
+    "compaction keeps an older value",
+    "writes are buffered in memory",
+    "the last stable offset ignores transactions",
 }
-"""Continuous integration plants these bugs, one or two for each subject, and all bugs of a single node."""
-_BUGS = [
-    pytest.param(bug, marks=() if bug.world == NODE or bug.name in _SHORT_FORM else pytest.mark.proof)
-    for bug in ALL
-]
+"""Continuous integration plants these bugs, which are found within seconds."""
+_BUGS = [pytest.param(bug, marks=() if bug.name in _SHORT_FORM else pytest.mark.proof) for bug in ALL]
 
 
 @pytest.fixture(autouse=True)

@@ -25,11 +25,9 @@ pytestmark = pytest.mark.integration
 
 _REGRESSIONS = tomllib.loads((Path(__file__).parent / "regressions.toml").read_text())
 _SHORT_FORM = [
-    (NODE, range(1, 6)),
+    (NODE, range(1, 4)),
     *((world, range(1, 2)) for world in (CLUSTER, DISKS, TRANSACTIONS, SECURITY, SHARES, STREAMS)),
-    (CONNECT, range(3, 4)),
     (SURROUNDINGS, range(1, 2)),
-    (CLUSTER_CHAIN, range(3, 4)),
     *((PROGRAM, range(seed, seed + 1)) for seed in (16, 47, 13, 4, 25)),  # one of each kind
 ]
 _LONG_FORM = [
@@ -40,7 +38,7 @@ _LONG_FORM = [
     (STREAMS, range(1, 6)),
     (SURROUNDINGS, range(2, 21)),
     (NODE_CHAIN, range(1, 3)),
-    (CLUSTER_CHAIN, range(4, 5)),
+    (CLUSTER_CHAIN, range(3, 5)),
     *((PROGRAM, range(first, first + 10)) for first in range(1, 101, 10)),
 ]
 _CHUNKS = [*_SHORT_FORM, *(pytest.param(*chunk, marks=pytest.mark.proof) for chunk in _LONG_FORM)]
