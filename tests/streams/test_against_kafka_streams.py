@@ -7,6 +7,8 @@ from tests.streams.comparison.kafka_streams import run_kafka_streams
 from tests.streams.comparison.outputs import COMPARED, by_topology, output_of, recorded_outputs
 from tests.streams.comparison.planted import BUGS, PlantedBug
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize("name", COMPARED)
 def test_a_topology_does_the_same_as_in_kafka_streams(name: str) -> None:

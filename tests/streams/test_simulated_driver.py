@@ -13,6 +13,8 @@ from ottla.sim.world import SimWorld
 from ottla.streams import App, Context, TimeWindows, Topic
 from ottla.testing.streams import SimulatedTestDriver
 
+pytestmark = pytest.mark.integration
+
 PULSES = Topic("pulses", key=str, value=int)
 RESULTS = Topic("results", key=str, value=int)
 

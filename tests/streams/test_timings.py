@@ -18,6 +18,8 @@ from tests.streams.comparison.timings import ALL_TIMINGS, TIMINGS, Timing
 from tests.streams.comparison.topologies import TOPOLOGIES
 from tests.streams.comparison.with_faults import results_with_and_without_faults
 
+pytestmark = pytest.mark.integration
+
 _NAMES = [name for name in TOPOLOGIES if name != "process_with_wall_clock"]
 _BACKLOG = as_one_backlog(RECORDED_INPUTS)
 _recorded_outputs = cache(recorded_outputs)
