@@ -482,3 +482,22 @@ def test_recovery_removes_the_mark_of_an_interrupted_rebuild() -> None:
     disk.open(mark := f"{FOLDER}/{0:020d}.rebuilding")
     opened(disk)
     assert not disk.exists(mark)
+
+
+def test_the_log_ends_at_damage_after_the_recovery_point_although_an_index_is_damaged_too() -> None:
+    disk = MemoryDisk()
+    put_each(a_log(disk, segment_bytes=260), [b"%d" % n * 50 for n in range(6)])
+    del disk.files[f"{FOLDER}/{0:020d}.log"][-5:]
+    disk.files[f"{FOLDER}/{0:020d}.timeindex"] += b"half"
+    assert opened(disk, recovery_point=1)[0].log_end_offset == 1
+
+
+def test_gaps_below_the_recovery_point_are_no_loss_although_epochs_are_rebuilt() -> None:
+    disk = MemoryDisk()
+    log = a_log(disk, segment_bytes=260)
+    put_each(log, [b"%d" % n * 50 for n in range(6)])
+    log.close(at())
+    disk.files[f"{FOLDER}/{0:020d}.log"].clear()
+    disk.replace(f"{FOLDER}/leader-epoch-checkpoint", b"damaged")
+    again, _ = opened(disk, clean=True, recovery_point=6)
+    assert (again.first_gap, again.log_end_offset) == (None, 6)

@@ -9,6 +9,7 @@ from collections.abc import Callable
 
 from ottla.protocol.ports import Disk, File
 from ottla.server.core.log.leader_epochs import LeaderEpochs
+from ottla.server.core.log.producer_snapshots import ProducerSnapshots
 from ottla.server.core.log.segments import Segments
 
 FlushCallback = Callable[[OSError | None], None]
@@ -24,6 +25,7 @@ class Flusher:
         directory: str,
         segments: Segments,
         epochs: LeaderEpochs,
+        snapshots: ProducerSnapshots,
         *,
         recovery_point: int,
         end_offset: int,
@@ -31,7 +33,7 @@ class Flusher:
     ) -> None:
         """`changed` means that opening the log has changed it."""
         self._disk, self._directory, self._segments = disk, directory, segments
-        self._epochs = epochs
+        self._epochs, self._snapshots = epochs, snapshots
         self.recovery_point = recovery_point
         self._opened_at, self._changed = end_offset, changed
         self.failure: OSError | None = None
@@ -43,7 +45,6 @@ class Flusher:
         """The recovery point can't pass this offset before the next sync."""
         self._names = [directory, directory.rpartition("/")[0]]
         """Directories with new files whose names are not synced."""
-        self._snapshots: list[File] = []
         self._generation = 0
 
     def flush(self, end_offset: int, done: FlushCallback | None = None) -> None:
@@ -100,21 +101,16 @@ class Flusher:
         else:
             save_epochs(self.failure)
 
-    def add_snapshot(self, snapshot: File | None) -> None:
-        """Include a snapshot of the producers in the next sync."""
-        if snapshot is not None:
-            self._snapshots.append(snapshot)
-
     def _unsynced_files(self, end_offset: int) -> list[File]:
         segments = self._segments.between(self.recovery_point, end_offset + 1)
-        return [*(file for segment in segments for file in segment.files), *self._snapshots]
+        return [*(file for segment in segments for file in segment.files), *self._snapshots.unsynced.values()]
 
     def _all_synced(self, end_offset: int) -> None:
         assert end_offset >= self.recovery_point, "records on disk stay on disk"
-        self._snapshots, self._names, self._limit = [], [], _NO_LIMIT
+        self._snapshots.unsynced, self._names, self._limit = {}, [], _NO_LIMIT
         self.recovery_point = end_offset
 
-    def rolled(self, base_offset: int, snapshot: File | None) -> None:
+    def rolled(self, base_offset: int) -> None:
         """Called after a new segment at `base_offset` became active. The next sync includes its name.
 
         Recovery rebuilds the indexes from the segment with the recovery point on. Therefore the recovery
@@ -126,14 +122,12 @@ class Flusher:
         self.recovery_point = min(self.recovery_point, self._limit)
         if self._directory not in self._names:
             self._names.append(self._directory)
-        self.add_snapshot(snapshot)
 
     def truncated(self, end_offset: int) -> None:
         """Called after a truncation. A running sync does not cover the records that replace the old ones."""
         assert self._segments.active.base_offset <= end_offset, "the next sync includes the active segment"
         self.recovery_point = min(self.recovery_point, end_offset)
         self._waiting = [(min(flush_end, end_offset), done) for flush_end, done in self._waiting]
-        self._snapshots = []
         self._generation += 1
 
     def restarted(self, end_offset: int) -> None:
@@ -179,8 +173,8 @@ class Flusher:
         for segment in self._segments.between(self.recovery_point, end):
             # The indexes of the active segment need no sync, because recovery rebuilds them.
             files += [segment.file] if segment is self._segments.active else segment.files
-        files += self._snapshots
-        names, self._names, self._snapshots, self._limit = self._names, [], [], _NO_LIMIT
+        files += self._snapshots.unsynced.values()
+        names, self._names, self._snapshots.unsynced, self._limit = self._names, [], {}, _NO_LIMIT
         self._disk.sync_later(files, lambda error: self._synced(end, generation, error), names)
 
     def _synced(self, end: int, generation: int, error: OSError | None) -> None:

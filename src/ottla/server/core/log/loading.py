@@ -134,6 +134,9 @@ class _LogLoader:
         self._folder, self._names = folder, names
         self._partition, self._config, self._now = partition, config, now
         self._clean, self._log_start, self._recovery_point = clean, log_start, recovery_point
+        bases = [offset_of(name) or 0 for name in names if name.endswith(LOG)]
+        self._recover_from = max((base for base in bases if base <= recovery_point), default=0)
+        """The base offset of the first segment that recovery reads."""
         self._has_gaps = has_gaps
         self._first_gap: Offset | None = None
         self._segments = Segments()
@@ -147,7 +150,7 @@ class _LogLoader:
     def run(self) -> LoadingSteps:
         self._snapshots.find(self._names)
         has_lost_epochs = yield from self._load_epochs()
-        has_rebuilt = yield from self._load_segments()
+        yield from self._load_segments()
         if self._clean and len(self._segments) and not self._segments.active.is_complete():
             # The file was truncated after the stop, for example by an incomplete copy.
             self._clean = False
@@ -171,13 +174,7 @@ class _LogLoader:
         for segment in self._segments:
             if segment is not active:
                 segment.index.release()
-        yield from self._producers.rebuild(
-            self._segments,
-            self._first_needed(self._segments, end),
-            end,
-            self._now.wall_ms,
-            clean=self._clean and not has_rebuilt,  # rebuilding indexes removes later snapshots
-        )
+        yield from self._producers.rebuild(self._segments, start, end, self._now.wall_ms)
         assert self._first_gap is None or start <= self._first_gap < end, "records follow a gap"
         return PartitionLog(
             self._folder,
@@ -202,14 +199,17 @@ class _LogLoader:
             self._epochs = LeaderEpochs.load(self._folder.disk, self._epochs.path)
         except CheckpointDamaged as damage:
             yield RebuiltEpochs(str(damage))
-            self._clean, self._recovery_point = False, 0
+            self._clean, self._recover_from = False, 0
             return True
         return False
 
-    def _load_segments(self) -> Generator[LoadingStep | None, None, bool]:
-        """Return whether indexes were rebuilt."""
+    def _load_segments(self) -> Generator[LoadingStep | None, None, None]:
         assert not len(self._segments), "segments are loaded once"
-        there, has_rebuilt = set(self._names), False
+        there = set(self._names)
+        # Only for new indexes. Later snapshots stay: they know what compaction has removed from the batches.
+        producers = ProducerLog(
+            ProducerState(self._partition), self._snapshots, self._producers.expiration_ms
+        )
         for name in self._names:
             base = offset_of(name)
             if base is None or not name.endswith((*SEGMENT_SUFFIXES, REBUILDING)):
@@ -223,12 +223,11 @@ class _LogLoader:
                 continue
             segment = self._trusted_segment(base, there)
             if segment is None:
-                segment, has_rebuilt = (yield from self._rebuild_indexes(base)), True
+                segment = yield from self._rebuild_indexes(base, producers)
             self._segments.add(segment)
-        return has_rebuilt
 
     def _is_unflushed(self, base: int) -> bool:
-        return not self._clean and base >= self._recovery_point
+        return not self._clean and base >= self._recover_from
 
     def _trusted_segment(self, base: int, names: set[str]) -> Segment | None:
         """Open a segment, unless its indexes are missing or damaged and recovery will not rebuild them."""
@@ -239,14 +238,17 @@ class _LogLoader:
         segment = self._folder.existing_segment(base, self._config, self._now)
         return segment if unflushed or _is_sound(segment) else None
 
-    def _rebuild_indexes(self, base: int) -> Generator[LoadingStep | None, None, Segment]:
+    def _rebuild_indexes(
+        self, base: int, producers: ProducerLog
+    ) -> Generator[LoadingStep | None, None, Segment]:
         """Open a segment with new indexes. Incomplete ones look sound, so a file marks them until synced."""
         yield RebuiltIndexes(base)
         disk, mark = self._folder.disk, self._folder.file(base, REBUILDING)
         disk.open(mark).close()
         disk.sync_dir(self._folder.path)
         segment = self._folder.existing_segment(base, self._config, self._now)
-        if lost := (yield from self._recover_segment(segment)):
+        yield from producers.replay(self._segments, self._log_start, base, self._now.wall_ms)
+        if lost := (yield from recover_segment(segment, producers, self._epochs)):
             yield TruncatedSegment(base, lost, segment.next_offset())
         segment.become_inactive()
         self._sync(segment)
@@ -262,7 +264,7 @@ class _LogLoader:
         """Recover all segments that may not be on disk."""
         if not len(self._segments):
             return
-        unflushed = self._segments.between(self._recovery_point, self._segments.active.offset_max)
+        unflushed = self._segments.between(self._recover_from, self._segments.active.offset_max)
         for done, segment in enumerate(unflushed, 1):
             yield RecoveringSegment(segment.base_offset, len(unflushed) - done + 1)
             lost = yield from self._recover_segment(segment)
@@ -276,29 +278,18 @@ class _LogLoader:
                 assert self._segments.active is segment, "the log ends where its first damage was"
                 return
             segment.become_inactive()
-            if is_before_gap and self._first_gap is None and later[0].base_offset > self._log_start:
+            may_be_lost = is_before_gap and later[0].base_offset > max(self._log_start, self._recovery_point)
+            if may_be_lost and self._first_gap is None:
                 self._first_gap = Offset(max(end, self._log_start))
 
     def _recover_segment(self, segment: Segment) -> Generator[None, None, int]:
         """Call `recover_segment` with the state of producers at the beginning of the segment."""
-        before = Segments()
-        for other in self._segments:
-            if other.base_offset < segment.base_offset:
-                before.add(other)
-        begin = self._first_needed(before, segment.base_offset)
-        yield from self._producers.rebuild(before, begin, segment.base_offset, self._now.wall_ms)
+        yield from self._producers.rebuild(
+            self._segments, self._log_start, segment.base_offset, self._now.wall_ms
+        )
         lost = yield from recover_segment(segment, self._producers, self._epochs)
         self._producers.take_snapshot()
         return lost
-
-    def _first_needed(self, segments: Segments, end: int) -> int:
-        """Return the base offset of the segment with the log's start, or `end` if the log starts later.
-
-        Segments before that have only deleted records, so damage in them must not prevent a start.
-        """
-        if end <= self._log_start or not len(segments):
-            return end
-        return (segments.floor(self._log_start) or segments.first).base_offset
 
     def _restart_empty(self, end: int) -> Generator[LoadingStep, None, None]:
         """Create an empty log at the checkpointed start, because its segments ended before that, at `end`."""

@@ -83,6 +83,7 @@ class PartitionLog(ReadableLog):
             folder.path,
             segments,
             epochs,
+            producers.snapshots,
             recovery_point=recovery_point,
             end_offset=log_end_offset,
             changed=changed,
@@ -348,7 +349,8 @@ class PartitionLog(ReadableLog):
             self._discard([active], now)
         # Loading the log starts from this snapshot.
         self._producers.end_offset = base
-        self._flusher.rolled(base, self._producers.take_snapshot())
+        self._producers.take_snapshot()
+        self._flusher.rolled(base)
         self._flusher.flush(base)
         return segment
 
@@ -368,7 +370,7 @@ class PartitionLog(ReadableLog):
         self._truncated_to(offset)
         self.epochs.truncate_from_end(offset)
         self.log_start_offset = min(offset, self.log_start_offset)
-        exhaust(self._producers.rebuild(self.segments, self.segments.first.base_offset, offset, now.wall_ms))
+        exhaust(self._producers.rebuild(self.segments, self.log_start_offset, offset, now.wall_ms))
         return True
 
     def truncate_fully_and_start_at(self, offset: Offset, now: Now) -> None:
@@ -529,7 +531,7 @@ class PartitionLog(ReadableLog):
             done(None)
 
     def _complete_files(self) -> None:
-        self._flusher.add_snapshot(self._producers.take_snapshot())
+        self._producers.take_snapshot()
         self.segments.active.become_inactive()
 
     def rename_for_deletion(self, now: Now) -> str:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from ottla.protocol.ports import File
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.producer_snapshots import ProducerSnapshots, SnapshotDamaged
 from ottla.server.core.log.producer_state import ProducerState, Staged, is_expired
@@ -40,14 +40,12 @@ class ProducerLog:
                 )
             state.complete(completed)
 
-    def take_snapshot(self) -> File | None:
-        """Write a snapshot, unless there is one of this state. The caller must sync the file."""
-        if self.end_offset <= self.snapshot_offset:
-            return None
-        file = self.snapshots.write(self.end_offset, self.state.snapshot)
-        assert self.snapshots.latest == self.end_offset, "no snapshot contains truncated records"
-        self.snapshot_offset = self.end_offset
-        return file
+    def take_snapshot(self) -> None:
+        """Write a snapshot, unless there is one of this state."""
+        if self.end_offset > self.snapshot_offset:
+            self.snapshots.write(self.end_offset, self.state.snapshot)
+            assert self.snapshots.latest == self.end_offset, "no snapshot contains truncated records"
+            self.snapshot_offset = self.end_offset
 
     def log_start_advanced(self, log_start: int) -> None:
         """Called after the log start moved to `log_start`. Producers stay known."""
@@ -64,52 +62,48 @@ class ProducerLog:
         self.snapshot_offset, self.end_offset = 0, offset
         assert self.state.first_unstable_offset is None, "an empty log has no open transaction"
 
-    def rebuild(
-        self, segments: Segments, begin: int, end: int, now_ms: int, *, clean: bool = False
-    ) -> Iterator[None]:
-        """Rebuild the state at the offset `end`, in short steps.
-
-        Loads the last snapshot up to `end` and applies the batches after it. `begin` is the base offset of
-        the first segment on disk. It may be before the log start offset: those batches count too, so that a
-        restart does not change the state. `clean` means that the log was closed by a clean shutdown. If it
-        has no snapshot then, it has no producers.
-        """
-        bases = segments.base_offsets[-2:]
-        if clean and self.snapshots.latest is None:
-            for offset in (*bases, end):
-                self.end_offset = offset
-                self.take_snapshot()
-            return
-        was_empty = not self.state.producers and self.state.first_unstable_offset is None
-        nothing_to_do = was_empty and self.end_offset >= end
-        self._load_snapshot(begin, end, now_ms)
-        if end > self.end_offset and not nothing_to_do:
-            for segment in segments.between(self.end_offset, end):
-                start = self.end_offset = max(segment.base_offset, self.end_offset)
-                if segment.base_offset in bases:
-                    self.take_snapshot()
-                yield from self._read(segment, start, end)
-        assert self.end_offset <= end, "the state of producers contains no truncated records"
-        self.end_offset = end
+    def rebuild(self, segments: Segments, log_start: int, end: int, now_ms: int) -> Iterator[None]:
+        """Do what `replay` does, and replace the snapshots after `end` by one of that state."""
+        for offset in [offset for offset in self.snapshots.offsets if offset > end]:
+            self.snapshots.remove(offset)
+        yield from self.replay(segments, log_start, end, now_ms)
         self.take_snapshot()
 
+    def replay(self, segments: Segments, log_start: int, end: int, now_ms: int) -> Iterator[None]:
+        """Rebuild the state at the offset `end` from a snapshot and the batches after it, in short steps.
+
+        Batches before `log_start` count too, so that a restart does not change the state. But damage in a
+        segment with only such batches must not prevent a start.
+        """
+        was_empty = not self.state.producers and self.state.first_unstable_offset is None
+        nothing_to_do = was_empty and self.end_offset >= end
+        self._load_snapshot(segments.first.base_offset if len(segments) else end, end, now_ms)
+        if end > self.end_offset and not nothing_to_do:
+            for segment in segments.between(self.end_offset, end):
+                try:
+                    yield from self._read(segment, max(segment.base_offset, self.end_offset), end)
+                except CorruptBatch:
+                    if end > log_start and segment in segments.between(log_start, end):
+                        raise
+                    self.state.clear()  # the damage may hide the markers of open transactions
+        assert self.end_offset <= end, "the state of producers contains no truncated records"
+        self.end_offset = end
+
     def _load_snapshot(self, begin: int, end: int, now_ms: int) -> None:
-        """Load the last snapshot up to `end`, or start without producers at `begin`."""
-        for offset in [offset for offset in self.snapshots.offsets if not begin <= offset <= end]:
-            self.snapshots.remove(offset)
-        if end == self.end_offset:
+        """Load the last snapshot from `begin` to `end`, unless the state is as close to `end` already."""
+        usable = [offset for offset in self.snapshots.offsets if begin <= offset <= end]
+        if max(usable, default=begin) <= self.end_offset <= end:
             return
         self.state.clear()
         self.end_offset = self.snapshot_offset = begin
-        while (latest := self.snapshots.latest) is not None:
-            assert begin <= latest <= end, "only a snapshot within the log is loaded"
+        for offset in reversed(usable):
             try:
-                entries = self.snapshots.read(latest)
+                entries = self.snapshots.read(offset)
             except SnapshotDamaged:
-                self.snapshots.remove(latest)
+                self.snapshots.remove(offset)
                 continue
             self.state.load(e for e in entries if not is_expired(e, now_ms, self.expiration_ms))
-            self.end_offset = self.snapshot_offset = latest
+            self.end_offset = self.snapshot_offset = offset
             return
 
     def _read(self, segment: Segment, start: int, end: int) -> Iterator[None]:

@@ -37,6 +37,8 @@ class ProducerSnapshots:
     def __init__(self, folder: LogFolder) -> None:
         self._folder = folder
         self.offsets: list[int] = []
+        self.unsynced: dict[int, File] = {}
+        """Files for the next flush of the log, by their offsets."""
 
     @property
     def latest(self) -> int | None:
@@ -48,16 +50,14 @@ class ProducerSnapshots:
         found = {offset_of(name) for name in names if name.endswith(SNAPSHOT)}
         self.offsets = sorted(offset for offset in found if offset is not None)
 
-    def write(self, offset: int, content: "SnapshotContent") -> File:
-        """Write a snapshot at `offset`. The caller must sync the file."""
+    def write(self, offset: int, content: "SnapshotContent") -> None:
         assert not self._folder.is_deleted, "a deleted log gets no new snapshot"
-        file = self._folder.disk.open(self._folder.file(offset, SNAPSHOT))
+        file = self.unsynced[offset] = self._folder.disk.open(self._folder.file(offset, SNAPSHOT))
         data = content.encode()
         file.write(0, data)
         file.truncate(len(data))
         if offset not in self.offsets:
             insort(self.offsets, offset)
-        return file
 
     def read(self, offset: int) -> list[ProducerEntry]:
         """Read a snapshot. Raises SnapshotDamaged."""
@@ -69,6 +69,7 @@ class ProducerSnapshots:
     def remove(self, offset: int) -> None:
         if offset in self.offsets:
             self.offsets.remove(offset)
+            self.unsynced.pop(offset, None)
             self._folder.disk.remove(self._folder.file(offset, SNAPSHOT))
             assert offset not in self.offsets, "an offset has at most one snapshot"
 
