@@ -131,3 +131,23 @@ def test_an_overloaded_event_loop_postpones_many_deadlines_no_longer_than_few() 
     loop.run_until_complete(run())
     loop.close()
     assert ran[-1] - ran[0] < 2
+
+
+def test_a_blocked_event_loop_postpones_deadlines_again_after_an_overload() -> None:
+    loop, ran = SimLoop(), list[str]()
+    deadlines = Deadlines(Clock(loop.time, loop.time))
+
+    async def run() -> None:
+        for _ in range(DEADLINES_PER_ITERATION_MAX):
+            deadlines.after(10, lambda: None)
+        while deadlines:
+            loop._idle.now += 0.5
+            await asyncio.sleep(0)
+        deadlines.after(1_000, lambda: ran.append("timeout"))
+        loop.call_later(2, lambda: ran.append("response"))
+        loop._idle.now += 5
+        await asyncio.sleep(1)
+
+    loop.run_until_complete(run())
+    loop.close()
+    assert ran == ["response", "timeout"]

@@ -115,13 +115,17 @@ class Deadlines:
         try:
             self._run_due(now_ms)
         finally:  # if an action raises, the other deadlines stay valid
+            if not self._has_due(now_ms):
+                self._postponements = 0  # only now, or each part of the due deadlines would wait anew
             if self._timer is None:
                 self._reset_timer()
 
+    def _has_due(self, now_ms: int) -> bool:
+        return bool(self._heap) and self._heap[0][0] <= now_ms
+
     def _run_due(self, now_ms: int) -> None:
         for _ in range(DEADLINES_PER_ITERATION_MAX):
-            if not self._heap or self._heap[0][0] > now_ms:
-                self._postponements = 0  # only now, or each part of the due deadlines would wait anew
+            if not self._has_due(now_ms):
                 return
             scheduled_ms, _, deadline = heappop(self._heap)
             if deadline.action is not None and deadline.at_ms > scheduled_ms:
