@@ -167,6 +167,11 @@ def test_an_expression_with_thousands_of_classes_is_refused_before_it_is_compile
         compile_expression("(?i)" + r"\W" * 16_000)
 
 
+def test_an_expression_with_many_long_repetitions_is_refused_before_it_is_compiled() -> None:
+    with pytest.raises(ValueError, match="more than 10000 counted repetitions"):
+        compile_expression("a{0,1000}b{1000,}c{1000}" * 4)
+
+
 def _commit(partitions: int, metadata_bytes: int) -> OffsetCommitRequest:
     offsets = [
         OffsetCommitRequestPartition(partition_index=index, committed_metadata="m" * metadata_bytes)
