@@ -259,17 +259,17 @@ def test_the_event_of_a_timer_is_processed_when_it_fires() -> None:
     asyncio.run(run())
 
 
-def test_a_timer_can_wait_for_the_commit_of_earlier_records_but_not_of_later_ones() -> None:
+def test_a_timer_can_wait_for_the_commit_of_earlier_appends_but_not_of_its_own() -> None:
     async def run() -> None:
         bench = Bench()
         bench.submit(Add(1))
+        await an_iteration()
+        bench.submit(Add(2))
         bench.submit(Remind(2**40, awaits_commit=True))
         await an_iteration()
         bench.runner._fire("reminder")
-        assert bench.runner.state == 1
-        bench.commit()
-        bench.submit(Add(2))
-        await an_iteration()
+        assert bench.runner.state == 3
+        bench.runner.committed(1)
         bench.runner._fire("reminder")
         assert bench.runner.state == 103
         bench.runner.close(ErrorCode.NOT_COORDINATOR)

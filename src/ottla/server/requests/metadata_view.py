@@ -7,26 +7,52 @@ from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistrati
 from ottla.server.requests.context import RequestContext
 
 
-def usable_leader(
-    partition: PartitionRegistration, context: RequestContext, *, has_listener_error: bool
-) -> tuple[ErrorCode, int]:
-    """Return NONE and the leader, or LEADER_NOT_AVAILABLE or LISTENER_NOT_FOUND and -1.
+class ReplicaView:
+    """The state of replicas in one image. The partitions of a topic share a few answers, which it keeps."""
 
-    `has_listener_error` means that the version of the request supports LISTENER_NOT_FOUND. A leader that has
-    just failed counts as unavailable. Otherwise librdkafka would wait one or two seconds before it retries.
-    """
-    leader = context.image.brokers.get(partition.leader)
-    if leader is None or leader.fenced or leader.id in context.lost_leaders:
-        return ErrorCode.LEADER_NOT_AVAILABLE, NO_LEADER
-    if leader.endpoint(context.listener.name) is None:
-        known = ErrorCode.LISTENER_NOT_FOUND
-        return (known if has_listener_error else ErrorCode.LEADER_NOT_AVAILABLE), NO_LEADER
-    return ErrorCode.NONE, partition.leader
+    __slots__ = ("_brokers", "_context", "_leaders", "_no_listener", "_offline")
 
+    def __init__(self, context: RequestContext, *, has_listener_error: bool) -> None:
+        """`has_listener_error` means that the version of the request supports LISTENER_NOT_FOUND."""
+        self._context, self._brokers = context, context.image.brokers
+        self._no_listener = (
+            ErrorCode.LISTENER_NOT_FOUND if has_listener_error else ErrorCode.LEADER_NOT_AVAILABLE
+        )
+        self._leaders: dict[int, tuple[ErrorCode, int]] = {}
+        self._offline: dict[object, list[int]] = {}
 
-def offline_replicas(partition: PartitionRegistration, context: RequestContext) -> list[int]:
-    """Return the replicas whose broker is fenced, or whose log directory is offline."""
-    return [replica for replica in partition.replicas if not _is_online(replica, partition, context)]
+    def usable_leader(self, partition: PartitionRegistration) -> tuple[ErrorCode, int]:
+        """Return NONE and the leader, or LEADER_NOT_AVAILABLE or LISTENER_NOT_FOUND and -1.
+
+        A leader that has just failed counts as unavailable. Otherwise librdkafka would wait one or two
+        seconds before it retries.
+        """
+        if partition.leader not in self._leaders:
+            self._leaders[partition.leader] = self._check_leader(partition.leader)
+        return self._leaders[partition.leader]
+
+    def offline_replicas(self, partition: PartitionRegistration) -> list[int]:
+        """Return the replicas whose broker is fenced or whose directory is offline. The list is shared."""
+        placement = partition.replicas, partition.directories
+        if placement not in self._offline:
+            self._offline[placement] = [
+                replica
+                for replica, directory in zip(*placement, strict=True)
+                if not self._is_online(replica, directory)
+            ]
+        return self._offline[placement]
+
+    def _check_leader(self, broker_id: int) -> tuple[ErrorCode, int]:
+        leader = self._brokers.get(broker_id)
+        if leader is None or leader.fenced or broker_id in self._context.lost_leaders:
+            return ErrorCode.LEADER_NOT_AVAILABLE, NO_LEADER
+        if leader.endpoint(self._context.listener.name) is None:
+            return self._no_listener, NO_LEADER
+        return ErrorCode.NONE, broker_id
+
+    def _is_online(self, broker_id: int, directory: bytes) -> bool:
+        broker = self._brokers.get(broker_id)
+        return broker is not None and not broker.fenced and broker.has_online_directory(directory)
 
 
 def controller_for_clients(alive: Sequence[int], context: RequestContext) -> int:
@@ -38,14 +64,3 @@ def controller_for_clients(alive: Sequence[int], context: RequestContext) -> int
     if context.node_id in alive:
         return context.node_id
     return alive[context.entropy.below(len(alive))] if alive else -1
-
-
-def _is_online(replica: int, partition: PartitionRegistration, context: RequestContext) -> bool:
-    broker = context.image.brokers.get(replica)
-    directory = partition.directory(replica)
-    return (
-        broker is not None
-        and not broker.fenced
-        and directory is not None
-        and broker.has_online_directory(directory)
-    )

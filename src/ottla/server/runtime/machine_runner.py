@@ -98,7 +98,7 @@ class MachineRunner(Generic[State, Soft, Record]):
         self.state, self.soft = state, soft
         self._clock, self._deadlines = clock, deadlines
         self._timers: dict[Hashable, tuple[Timer, Deadline, int]] = {}
-        """Each timer with the end of the log at the time when it was set."""
+        """Each timer with the end of the log before the append that set it."""
         self._last_ticket = 0
         self._pending: dict[Ticket, _Request] = {}
         self._uncommitted: deque[tuple[int, list[_Response], Sequence[Any], Deadline | None]] = deque()
@@ -276,8 +276,8 @@ class MachineRunner(Generic[State, Soft, Record]):
         timers: Mapping[Hashable, Timer | None],
     ) -> None:
         """Set the timers, and send responses and effects when all records below `end` are committed."""
-        self._end = end
         self._set_timers(timers)
+        self._end = end
         if end > self._committed_end:
             self.committed(self._log.committed_end)
         if end <= self._committed_end:

@@ -102,9 +102,9 @@ def _offline_replicas(image: MetadataImage) -> Iterator[tuple[int, list[Uuid] | 
 
 
 def schedule_pass(context: ControllerContext, first_topic: bytes = ZERO) -> None:
-    """Do a pass when the records of this decision are committed.
+    """Do the next pass while the quorum replicates this one, but only after it has committed the one before.
 
-    The response to a heartbeat waits for all earlier records, so passes must not run ahead of the quorum.
+    The response to a heartbeat waits for all earlier records, so passes must not run far ahead of the quorum.
     """
     context.set_timer(
         ContinueFailover.__name__, NEXT_PASS_MS, ContinueFailover(first_topic), awaits_commit=True

@@ -53,7 +53,7 @@ class ControllerState(NamedTuple):
 
 def apply_all(state: ControllerState, records: Sequence[MetadataRecord]) -> ControllerState:
     """Replay `records`, which start at `next_offset`. Nothing else changes the state. Raises ReplayError."""
-    for topic_id, run in replay.group_new_partitions(record.message for record in records):
+    for topic_id, run in replay.group_by_topic(record.message for record in records):
         if topic_id is None:
             for message in run:
                 state = _apply(state, message)

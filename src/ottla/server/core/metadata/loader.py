@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ottla.server.core.metadata.delta import MetadataDelta, between
 from ottla.server.core.metadata.image import EMPTY, MetadataImage, Provenance
-from ottla.server.core.metadata.replay import apply, apply_all, group_new_partitions
+from ottla.server.core.metadata.replay import apply, apply_all, group_by_topic
 from ottla.server.core.metadata.touched import touched_by
 from ottla.server.core.metadata.transactions import OpenTransaction, begin, close
 
@@ -54,7 +54,7 @@ class MetadataLoader:
     def load_batch(self, records: Iterable[Message], base_offset: int, epoch: int, timestamp_ms: int) -> None:
         """Replay a committed batch. After a ReplayError the loader cannot be used, and the node must stop."""
         offset = base_offset
-        for topic_id, run in group_new_partitions(records):
+        for topic_id, run in group_by_topic(records):
             if topic_id is None:
                 for position, record in enumerate(run, offset):
                     self._load(record, Provenance(position - 1, epoch, timestamp_ms))

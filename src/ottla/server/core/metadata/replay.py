@@ -43,8 +43,8 @@ RULES: Final[Mapping[str, tuple[str, Rule]]] = {
     "RegisterControllerRecord": ("controllers", controllers.register),
     "UnregisterControllerRecord": ("controllers", controllers.unregister),
     "TopicRecord": ("topics", topics.add_topic),
-    "PartitionRecord": ("topics", topics.add_partition),
-    "PartitionChangeRecord": ("topics", topics.change_partition),
+    "PartitionRecord": ("topics", topics.update_partitions),
+    "PartitionChangeRecord": ("topics", topics.update_partitions),
     "ClearElrRecord": ("topics", topics.clear_elr),
     "RemoveTopicRecord": ("topics", topics.remove_topic),
     "ConfigRecord": ("configs", configs.set_config),
@@ -65,26 +65,26 @@ BRACKETS: Final = frozenset({"BeginTransactionRecord", "EndTransactionRecord", "
 
 def apply_all(image: MetadataImage, records: Iterable[Message]) -> MetadataImage:
     """Return the image after all `records`. Raises ReplayError, as `apply` does."""
-    for topic_id, run in group_new_partitions(records):
+    for topic_id, run in group_by_topic(records):
         if topic_id is not None:
-            image = image._replace(topics=topics.add_partitions(image.topics, run))
+            image = image._replace(topics=topics.update_partitions(image.topics, *run))
         else:
             for record in run:
                 image = apply(image, record)
     return image
 
 
-def group_new_partitions(records: Iterable[Message]) -> Iterator[tuple[bytes | None, list[Any]]]:
-    """Group consecutive records: new partitions of a topic with the id of the topic, all others with None.
+def group_by_topic(records: Iterable[Message]) -> Iterator[tuple[bytes | None, list[Any]]]:
+    """Group consecutive records: those for partitions of a topic with its id, all others with None.
 
-    A topic may have thousands of partitions. Adding them together takes a third of the time.
+    A topic may have thousands of partitions. Applying their records together takes a third of the time.
     """
-    for topic_id, run in groupby(records, _topic_of_new_partition):
+    for topic_id, run in groupby(records, _topic_of_partition):
         yield topic_id, list(run)
 
 
-def _topic_of_new_partition(record: Message) -> bytes | None:
-    if type(record).__name__ != "PartitionRecord":
+def _topic_of_partition(record: Message) -> bytes | None:
+    if type(record).__name__ not in ("PartitionRecord", "PartitionChangeRecord"):
         return None
     return cast("PartitionRecord", record).topic_id
 

@@ -5,17 +5,17 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ottla.protocol.uuid import Uuid, uuid_text
+from ottla.protocol.wire.messages.partition_record import PartitionRecord
 from ottla.server.core.metadata.partitions import PartitionRegistration, merged, partition_of, without_elr
 from ottla.server.core.metadata.record import ReplayError
 from ottla.server.core.state_machine.maps import PersistentMap
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable
 
     from ottla.protocol.wire.message import Message
     from ottla.protocol.wire.messages.clear_elr_record import ClearElrRecord
     from ottla.protocol.wire.messages.partition_change_record import PartitionChangeRecord
-    from ottla.protocol.wire.messages.partition_record import PartitionRecord
     from ottla.protocol.wire.messages.remove_topic_record import RemoveTopicRecord
     from ottla.protocol.wire.messages.topic_record import TopicRecord
 
@@ -71,23 +71,19 @@ def remove_topic(image: TopicsImage, record: RemoveTopicRecord) -> TopicsImage:
     return TopicsImage(image.topics.remove(topic.id), image.ids.remove(topic.name))
 
 
-def add_partition(image: TopicsImage, record: PartitionRecord) -> TopicsImage:
-    """Add a partition, or replace it."""
-    return add_partitions(image, [record])
-
-
-def add_partitions(image: TopicsImage, records: Sequence[PartitionRecord]) -> TopicsImage:
-    """Add partitions to one topic, replacing those that exist."""
+def update_partitions(image: TopicsImage, *records: PartitionRecord | PartitionChangeRecord) -> TopicsImage:
+    """Add, replace and change partitions of one topic."""
     topic = topic_named(image, records[0], records[0].topic_id)
-    return _with(image, topic, ((record.partition_id, partition_of(record)) for record in records))
-
-
-def change_partition(image: TopicsImage, record: PartitionChangeRecord) -> TopicsImage:
-    topic = topic_named(image, record, record.topic_id)
-    partition = topic.partitions.get(record.partition_id)
-    if partition is None:
-        raise ReplayError(record, f"topic {topic.name} has no partition {record.partition_id}")
-    return _with(image, topic, [(record.partition_id, merged(partition, record))])
+    updated: dict[int, PartitionRegistration] = {}
+    for record in records:
+        index = record.partition_id
+        if isinstance(record, PartitionRecord):
+            updated[index] = partition_of(record)
+        elif partition := updated.get(index) or topic.partitions.get(index):
+            updated[index] = merged(partition, record)
+        else:
+            raise ReplayError(record, f"topic {topic.name} has no partition {index}")
+    return _with(image, topic, updated.items())
 
 
 def clear_elr(image: TopicsImage, record: ClearElrRecord) -> TopicsImage:

@@ -70,7 +70,7 @@ class Timer(NamedTuple):
     deadline_ms: int
     event: Any
     awaits_commit: bool = False
-    """Whether the event also waits until all records that were written before the timer are committed."""
+    """Whether the event also waits for the commit of all appends before the one that sets the timer."""
 
 
 class Context(Generic[Record, Soft]):

@@ -18,7 +18,7 @@ from ottla.protocol.wire.messages.describe_topic_partitions_response import (
 )
 from ottla.server.core.metadata.partitions import PartitionRegistration
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.metadata_view import offline_replicas, usable_leader
+from ottla.server.requests.metadata_view import ReplicaView
 from ottla.server.requests.permissions import authorized_operations, permitted_topics
 
 
@@ -81,20 +81,21 @@ def _topic(
             name=name, error_code=error, topic_authorized_operations=operations
         ), None
     requested = [(index, partition) for index, partition in found.sorted_partitions() if index >= first]
+    view = ReplicaView(context, has_listener_error=True)
     topic = DescribeTopicPartitionsResponseTopic(
         name=name,
         topic_id=found.id,
         is_internal=is_internal(name),
-        partitions=[_partition(index, partition, context) for index, partition in requested[:limit]],
+        partitions=[_partition(index, partition, view) for index, partition in requested[:limit]],
         topic_authorized_operations=operations,
     )
     return topic, requested[limit][0] if len(requested) > limit else None
 
 
 def _partition(
-    index: int, partition: PartitionRegistration, context: RequestContext
+    index: int, partition: PartitionRegistration, view: ReplicaView
 ) -> DescribeTopicPartitionsResponsePartition:
-    error, leader = usable_leader(partition, context, has_listener_error=True)
+    error, leader = view.usable_leader(partition)
     return DescribeTopicPartitionsResponsePartition(
         error_code=error,
         partition_index=index,
@@ -104,5 +105,5 @@ def _partition(
         isr_nodes=list(partition.isr),
         eligible_leader_replicas=list(partition.elr),
         last_known_elr=list(partition.last_known_elr),
-        offline_replicas=offline_replicas(partition, context),
+        offline_replicas=view.offline_replicas(partition),
     )

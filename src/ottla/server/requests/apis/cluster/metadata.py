@@ -27,7 +27,7 @@ from ottla.server.core.metadata.brokers import BrokerRegistration
 from ottla.server.core.metadata.partitions import PartitionRegistration
 from ottla.server.core.metadata.topics import Topic
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.metadata_view import controller_for_clients, offline_replicas, usable_leader
+from ottla.server.requests.metadata_view import ReplicaView, controller_for_clients
 from ottla.server.requests.permission_log import TRACE
 from ottla.server.requests.permissions import NOT_REQUESTED, authorized_operations, cluster_operations
 from ottla.server.requests.steps import Steps
@@ -136,18 +136,17 @@ def _may_create(name: str, context: RequestContext) -> bool:
 
 
 def _topic(topic: Topic, context: RequestContext) -> MetadataResponseTopic:
+    view = ReplicaView(context, has_listener_error=context.version >= 6)
     return MetadataResponseTopic(
         name=topic.name,
         topic_id=topic.id,
         is_internal=is_internal(topic.name),
-        partitions=[_partition(index, each, context) for index, each in topic.sorted_partitions()],
+        partitions=[_partition(index, each, view) for index, each in topic.sorted_partitions()],
     )
 
 
-def _partition(
-    index: int, partition: PartitionRegistration, context: RequestContext
-) -> MetadataResponsePartition:
-    error, leader = usable_leader(partition, context, has_listener_error=context.version >= 6)
+def _partition(index: int, partition: PartitionRegistration, view: ReplicaView) -> MetadataResponsePartition:
+    error, leader = view.usable_leader(partition)
     return MetadataResponsePartition(
         error_code=error,
         partition_index=index,
@@ -155,7 +154,7 @@ def _partition(
         leader_epoch=partition.leader_epoch,
         replica_nodes=list(partition.replicas),
         isr_nodes=list(partition.isr),
-        offline_replicas=offline_replicas(partition, context),
+        offline_replicas=view.offline_replicas(partition),
     )
 
 
