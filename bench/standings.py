@@ -1,11 +1,11 @@
-"""Where Ottla stands beside its peers, by the most important figure of each case."""
+"""Where Ottla stands beside its peers, by the most important figures of each case."""
 
 from collections.abc import Iterable
 from itertools import groupby
 from statistics import median
 
 from bench.figures import DOUBLED
-from bench.results import Row
+from bench.results import Row, main_figures
 
 NOISE = 1.1
 """Smaller differences change their direction from run to run."""
@@ -14,12 +14,14 @@ NOISE = 1.1
 def compared(rows: Iterable[Row]) -> list[Row]:
     """Return the first figure of each case that has a peer."""
     firsts = (next(figures) for _, figures in groupby(rows, lambda row: row.case))
-    return [row for row in firsts if row.cost is not None and row.figure != DOUBLED]
+    return [row for row in firsts if _has_peer(row)]
 
 
 def behind(rows: Iterable[Row]) -> list[Row]:
-    """Return the cases in which a peer wins, the largest difference first."""
-    return sorted((row for row in compared(rows) if _cost(row) > NOISE), key=_cost, reverse=True)
+    """Return the worst main figure of each case in which a peer wins, the largest difference first."""
+    cases = groupby(filter(_has_peer, main_figures(rows)), lambda row: row.case)
+    worst = (max(figures, key=_cost) for _, figures in cases)
+    return sorted((row for row in worst if _cost(row) > NOISE), key=_cost, reverse=True)
 
 
 def typical_costs(rows: Iterable[Row]) -> list[tuple[str, float]]:
@@ -28,6 +30,10 @@ def typical_costs(rows: Iterable[Row]) -> list[tuple[str, float]]:
     return sorted(
         ((title, median(map(_cost, found))) for title, found in sections), key=lambda each: -each[1]
     )
+
+
+def _has_peer(row: Row) -> bool:
+    return row.cost is not None and row.figure != DOUBLED
 
 
 def _cost(row: Row) -> float:

@@ -28,6 +28,11 @@ def test_the_cases_that_a_peer_wins_are_listed_with_the_largest_difference_first
     assert "in 2 of 3 cases" in summary(results(*rows))
 
 
+def test_a_case_is_lost_if_the_peer_wins_its_second_figure() -> None:
+    rate = row(REQUESTS, 1, 2)
+    assert behind([row(CPU_PER_REQUEST, 1, 2), rate]) == [rate]
+
+
 def test_a_core_serves_as_many_requests_as_fit_into_a_second() -> None:
     ((_, rate),) = per_core([row(CPU_PER_REQUEST, 30, 1, "produce 100 B, 64 connections")])
     assert rate == "33,000 /s"

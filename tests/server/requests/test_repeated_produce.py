@@ -13,6 +13,11 @@ from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.records import Record
 from ottla.protocol.wire.messages.end_txn_request import EndTxnRequest
 from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
+from ottla.protocol.wire.messages.partition_record import PartitionRecord
+from ottla.server.core.log.origin import Origin
+from ottla.server.core.metadata.partitions import partition_of
+from ottla.server.core.replication.leader import StateChanged
+from ottla.server.runtime.loop.clock import Clock
 from ottla.sim.checkers.whole_node import partitions_of
 from tests.server.requests.node_in_process import (
     Client,
@@ -161,5 +166,27 @@ def test_a_repeat_of_a_fenced_producer_is_refused() -> None:
             epoch = (await client.ask("init_producer_id", 4, successor)).producer_epoch
             await add_partition(client, producer_id, epoch)
             assert await produce(client, 9, producer_id, 1) is ErrorCode.INVALID_PRODUCER_EPOCH
+
+    asyncio.run(run())
+
+
+def test_the_retry_of_a_committed_batch_does_not_wait_for_later_records() -> None:
+    async def run() -> None:
+        async with a_node() as node, node.connection() as client:
+            request = a_produce_request(await node.create_topic("topic"))
+            request.acks, request.timeout_ms = -1, 1
+            record = Record(0, 0, None, b"v")
+            batch = build_batch([record], producer_id=1, producer_epoch=0, base_sequence=0)
+            request.topic_data[0].partition_data[0].records = batch
+            await client.ask("produce", 13, request)
+            (partition,) = partitions_of(node.node)
+            joined = PartitionRecord(replicas=[1, 2], isr=[1, 2], leader=1, leader_epoch=0, partition_epoch=1)
+            partition.step(StateChanged(partition_of(joined)), Clock().now())  # broker 2 never fetches
+            partition.append(build_batch([record]), Clock().now(), Origin.CLIENT, 1)
+            assert not partition.is_committed
+            with called_files() as files:
+                (result,) = (await client.ask("produce", 13, request)).responses[0].partition_responses
+            assert (result.error_code, result.base_offset) == (ErrorCode.NONE, 0)
+            assert GENERAL_PATH not in files
 
     asyncio.run(run())

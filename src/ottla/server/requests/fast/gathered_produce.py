@@ -53,6 +53,7 @@ def _append(partition: Partition, gathered: list[_Gathered], now: Now, started_s
         return
     required_acks = min(repeated.acks for _, repeated, _ in gathered)  # the strictest
     offsets = append_run(partition, [repeat for _, _, repeat in gathered], now, required_acks)
+    last = partition.log.log_end_offset - 1
     for (connection, repeated, (correlation, _, end)), first in zip(gathered, offsets, strict=False):
-        response = repeated.response(correlation, first, NO_TIMESTAMP, now, end - SIZE_BYTES, started_s)
+        response = repeated.response(correlation, first, last, NO_TIMESTAMP, now, end - SIZE_BYTES, started_s)
         connection.respond_to_gathered(response)

@@ -16,7 +16,7 @@ from struct import Struct
 
 from ottla.protocol.authorization import Operation, Resource, ResourceType
 from ottla.protocol.errors import ErrorCode
-from ottla.protocol.ids import ProducerIdAndEpoch
+from ottla.protocol.ids import Offset, ProducerIdAndEpoch
 from ottla.protocol.now import Now
 from ottla.protocol.records.batch import (
     HEADER_SIZE,
@@ -147,22 +147,28 @@ class RepeatedProduce:
         return self.repeat(data, start)
 
     def response(
-        self, correlation: bytes, first: int, append_time: int, now: Now, request_bytes: int, started_s: float
+        self,
+        correlation: bytes,
+        first: int,
+        last: int,
+        append_time: int,
+        now: Now,
+        request_bytes: int,
+        started_s: float,
     ) -> ResponseFrame | Deferred[ResponseFrame]:
-        """Count a request whose batch was appended at the offset `first`, and return the response."""
+        """Count a request whose batch is at the offset `first`. Its response awaits the commit of `last`."""
         template = self._template or self._create_template()
         response = template.filled(correlation, first, append_time, self.partition.log.log_start_offset)
-        if self.acks == ALL_IN_SYNC and not self.partition.is_committed:
-            committed = self._wait_for_commit(response, [correlation], now)
+        if self.acks == ALL_IN_SYNC and self.partition.replica.high_watermark <= last:
+            committed = self._wait_for_commit(Offset(last + 1), response, [correlation], now)
             return self._counts.record_pending(committed, request_bytes, started_s)
         self._counts.record_repeat(response, request_bytes, started_s)
         return response
 
     def _wait_for_commit(
-        self, response: bytes, correlations: list[bytes], now: Now
+        self, end: Offset, response: bytes, correlations: list[bytes], now: Now
     ) -> Deferred[ResponseFrame]:
-        deadline_ms = now.mono_ms + self._timeout_ms
-        deferred = self.partition.wait_committed(self.partition.log.log_end_offset, deadline_ms, now)
+        deferred = self.partition.wait_committed(end, now.mono_ms + self._timeout_ms, now)
         return deferred.then(partial(self._check_commit, self.partition, response, correlations))
 
     def _check_commit(
@@ -180,11 +186,12 @@ class RepeatedProduce:
         """Append a single repeat, which costs a third less than a run of one."""
         correlation, batch, end = repeat
         try:
-            first, _, _, append_time, _, _ = self.partition.append(batch, now, _CLIENT, self.acks)
+            first, last, _, append_time, _, _ = self.partition.append(batch, now, _CLIENT, self.acks)
         except (AppendRefused, TooMuchWork, OSError):
             set_base_offset(batch, 0)  # the log may have set the offset before it refused the batch
             return start, None
-        return end, self.response(correlation, first, append_time, now, end - start - SIZE_BYTES, started_s)
+        request_bytes = end - start - SIZE_BYTES
+        return end, self.response(correlation, first, last, append_time, now, request_bytes, started_s)
 
     def _append_run(
         self, start: int, repeats: list[Repeat], now: Now, started_s: float
@@ -204,7 +211,7 @@ class RepeatedProduce:
         end = repeats[len(offsets) - 1][2]
         request_bytes = end - start - len(offsets) * SIZE_BYTES
         if self.acks == ALL_IN_SYNC and not self.partition.is_committed:
-            committed = self._wait_for_commit(responses, correlations, now)
+            committed = self._wait_for_commit(self.partition.log.log_end_offset, responses, correlations, now)
             return end, self._counts.record_pending(committed, request_bytes, started_s, len(offsets))
         self._counts.record(responses, request_bytes, started_s, len(offsets))
         return end, responses
