@@ -119,5 +119,5 @@ def test_a_truncation_lowers_the_checkpoints_so_that_new_records_are_recovered_a
     assert partition is not None
     assert isinstance(partition.replica, FollowerReplica)
     carry_out(partition, partition.replica, [TruncateTo(Offset(3))], at())
-    assert read_offsets(disk, f"/data/{RECOVERY_POINTS}") == {name: 3}
+    assert read_offsets(disk, f"/data/{RECOVERY_POINTS}") == {name: 2}  # a roll at 3 may follow
     assert directory.cleaned_offset(name) == 2

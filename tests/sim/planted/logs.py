@@ -9,7 +9,6 @@ from ottla.protocol.records.record_spans import RecordSpan
 from ottla.server.core.log import loading, partition_log, producer_rules, recovery
 from ottla.server.core.log.batch_filter import BatchFilter
 from ottla.server.core.log.flusher import Flusher
-from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.offset_index import OffsetIndex
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.producer_log import ProducerLog
@@ -37,10 +36,8 @@ def _recovery_removes_a_valid_batch() -> Plant:
 def _recovery_keeps_a_torn_batch_at_the_end() -> Plant:
     recover = recovery.recover_segment
 
-    def without_cutting(
-        segment: Segment, producers: ProducerLog, epochs: LeaderEpochs
-    ) -> Generator[None, None, int]:
-        segment.size += yield from recover(segment, producers, epochs)
+    def without_cutting(segment: Segment, *args: Any) -> Generator[None, None, int]:
+        segment.size += yield from recover(segment, *args)
         return 0
 
     return instead(loading, "recover_segment", without_cutting)

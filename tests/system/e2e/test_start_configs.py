@@ -129,6 +129,7 @@ def test_log_flush_interval_ms_flushes_logs_periodically(tmp_path: Path) -> None
     with serving(tmp_path, *keys) as node:
         node.create("t")
         node.produce("t")
+        node.produce("t")  # the checkpoint stays one record before the end
         wait_until(
             lambda: "t 0 1" in _read_if_exists(tmp_path / "data/recovery-point-offset-checkpoint"),
             timeout_s=_SOON_S,

@@ -46,6 +46,8 @@ class Flusher:
         self._names = [directory, directory.rpartition("/")[0]]
         """Directories with new files whose names are not synced."""
         self._generation = 0
+        self._indexes_synced_at = -1 if changed else end_offset
+        """The end of the log when the indexes of the active segment were last complete and synced."""
 
     def flush(self, end_offset: int, done: FlushCallback | None = None) -> None:
         """Sync all records below `end_offset`, then call `done`. Call it immediately if they are on disk."""
@@ -63,11 +65,22 @@ class Flusher:
         """Return whether the log has changed since it was opened."""
         return self._changed or end_offset != self._opened_at or self._generation > 0
 
+    def checkpoint_max(self, end_offset: int) -> int:
+        """Return the highest recovery point that a checkpoint may have.
+
+        The next segment may start at `end_offset`. With a checkpoint at that offset, recovery would trust
+        the indexes of the segment before, although they are synced only after the roll.
+        """
+        if end_offset == self._indexes_synced_at:
+            return end_offset
+        return max(end_offset - 1, self._segments.active.base_offset)
+
     def flush_now(self, end_offset: int) -> None:
         """Sync everything before returning, for a clean stop. Raises OSError."""
         if self.failure is not None:
             raise self.failure
         self._epochs.save()
+        self._sync_names_next()
         for file in self._unsynced_files(end_offset):
             file.sync()
         for directory in self._names:
@@ -76,6 +89,7 @@ class Flusher:
 
     def flush_all_later(self, end_offset: int, done: FlushCallback) -> None:
         """Do what `flush_now` does in the background, then call `done`. The log must not change any more."""
+        self._sync_names_next()
         files, names = self._unsynced_files(end_offset), [*self._names]
 
         def save_epochs(error: OSError | None) -> None:
@@ -108,7 +122,12 @@ class Flusher:
     def _all_synced(self, end_offset: int) -> None:
         assert end_offset >= self.recovery_point, "records on disk stay on disk"
         self._snapshots.unsynced, self._names, self._limit = {}, [], _NO_LIMIT
-        self.recovery_point = end_offset
+        self.recovery_point = self._indexes_synced_at = end_offset
+
+    def _sync_names_next(self) -> None:
+        """Include the folder in the next sync: segments, snapshots and transaction indexes are new files."""
+        if self._directory not in self._names:
+            self._names.append(self._directory)
 
     def rolled(self, base_offset: int) -> None:
         """Called after a new segment at `base_offset` became active. The next sync includes its name.
@@ -118,10 +137,9 @@ class Flusher:
         synced too.
         """
         assert self.recovery_point <= base_offset, "only records that were appended can be on disk"
-        self._limit = base_offset - 1
+        self._limit = min(self._limit, base_offset - 1)
         self.recovery_point = min(self.recovery_point, self._limit)
-        if self._directory not in self._names:
-            self._names.append(self._directory)
+        self._sync_names_next()
 
     def truncated(self, end_offset: int) -> None:
         """Called after a truncation. A running sync does not cover the records that replace the old ones."""
@@ -129,13 +147,13 @@ class Flusher:
         self.recovery_point = min(self.recovery_point, end_offset)
         self._waiting = [(min(flush_end, end_offset), done) for flush_end, done in self._waiting]
         self._generation += 1
+        self._indexes_synced_at = -1
 
     def restarted(self, end_offset: int) -> None:
         """Called after the log started again at `end_offset`, in a file whose name is not synced yet."""
         assert len(self._segments) == 1, "a log starts again with one segment"
         self.truncated(end_offset)
-        if self._directory not in self._names:
-            self._names.append(self._directory)
+        self._sync_names_next()
 
     def abandon(self) -> None:
         """The log is deleted: fail all waiting calls, and ignore the result of a running sync."""

@@ -33,7 +33,8 @@ class LeaderEpochs:
     def __init__(self, disk: Disk, path: str, entries: list[EpochStart] | None = None) -> None:
         self._disk, self.path = disk, path
         self._entries: list[EpochStart] = entries or []
-        self._observed: list[EpochStart] = []
+        self._observed = self._entries
+        """While the log is opened: the entries of the file, corrected by the batches that were read."""
         self.unsaved = False
         """Whether the file lacks an epoch."""
         self.latest = self._entries[-1].epoch if self._entries else UNDEFINED_EPOCH
@@ -75,18 +76,26 @@ class LeaderEpochs:
         """Return the content that the caller must write to the file, or None if it lacks no epoch."""
         return self._content() if self.unsaved else None
 
-    def observe(self, epoch: int, start_offset: int) -> None:
-        """Note the epoch of a batch during recovery. `settle` must follow."""
+    def observe(self, epoch: int, first_offset: int, last_offset: int) -> None:
+        """Note the epoch of a batch while the log is opened, in any order. `settle` must follow.
+
+        The batch overrules the file. After a power cut, the file may have the epoch of lost batches, while
+        the log has the truncated batches that they had replaced.
+        """
         assert epoch >= 0, "batches without an epoch start none"
-        if epoch > (self._observed[-1].epoch if self._observed else UNDEFINED_EPOCH):
-            self._observed.append(EpochStart(epoch, start_offset))
+        entries = self._observed
+        slot = bisect_right(entries, last_offset, key=_start) - 1
+        if slot >= 0 and entries[slot].epoch == epoch and entries[slot].start_offset <= first_offset:
+            return
+        before = [e for e in entries if e.epoch <= epoch and e.start_offset < first_offset]
+        if not before or before[-1].epoch < epoch:
+            before.append(EpochStart(epoch, first_offset))
+        self._observed = before + [e for e in entries if e.epoch > epoch and e.start_offset > last_offset]
 
     def settle(self, start_offset: int, end_offset: int) -> None:
-        """Add the observed epochs after recovery of a log from `start_offset` to `end_offset`."""
+        """Use the observed epochs for a log from `start_offset` to `end_offset`."""
         assert start_offset <= end_offset, "a log starts before it ends"
-        kept = [entry for entry in self._entries if entry.start_offset < end_offset]
-        latest = kept[-1].epoch if kept else UNDEFINED_EPOCH
-        entries = _from(start_offset, kept + [entry for entry in self._observed if entry.epoch > latest])
+        entries = _from(start_offset, self._observed)
         self._replace([entry for entry in entries if entry.start_offset < end_offset])
         self._observed = []
 

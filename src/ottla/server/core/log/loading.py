@@ -6,11 +6,13 @@ compaction leaves gaps and empty segments, which stay when the topic is no longe
 """
 
 from collections.abc import Generator, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.protocol.now import Now
 from ottla.protocol.ports import Disk, Entropy
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.checkpoint_file import CheckpointDamaged
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
@@ -34,6 +36,8 @@ from ottla.server.core.log.segment_files import (
 )
 from ottla.server.core.log.segments import Segments
 from ottla.server.core.log.transaction_index import IndexDamaged
+
+_HEADERS_PER_STEP = 1000
 
 
 class RecoveringSegment(NamedTuple):
@@ -149,18 +153,13 @@ class _LogLoader:
 
     def run(self) -> LoadingSteps:
         self._snapshots.find(self._names)
-        has_lost_epochs = yield from self._load_epochs()
+        yield from self._load_epochs()
         yield from self._load_segments()
         if self._clean and len(self._segments) and not self._segments.active.is_complete():
             # The file was truncated after the stop, for example by an incomplete copy.
             self._clean = False
         if not self._clean:
             yield from self._recover()
-        if has_lost_epochs:
-            # After the file of epochs is repaired, the next start trusts the segments again.
-            for segment in self._segments:
-                self._sync(segment)
-                yield None
         end = self._segments.active.next_offset() if len(self._segments) else -1
         if end < self._log_start:
             yield from self._restart_empty(end)
@@ -169,6 +168,7 @@ class _LogLoader:
         active.update_index_room()
         begin = self._segments.first.base_offset
         start = max(self._log_start, begin)
+        yield from self._read_epochs(start, end)
         self._epochs.settle(start, end)
         self._remove_stray_snapshots()
         for segment in self._segments:
@@ -190,18 +190,32 @@ class _LogLoader:
             first_gap=self._first_gap,
         )
 
-    def _load_epochs(self) -> Generator[LoadingStep, None, bool]:
-        """Return whether their file is damaged. Recovery then reads all segments."""
+    def _load_epochs(self) -> Generator[LoadingStep, None, None]:
         assert not len(self._segments), "epochs are loaded before the recovery of segments adds to them"
-        if EPOCHS_FILE not in self._names:
-            return False
-        try:
-            self._epochs = LeaderEpochs.load(self._folder.disk, self._epochs.path)
-        except CheckpointDamaged as damage:
-            yield RebuiltEpochs(str(damage))
-            self._clean, self._recover_from = False, 0
-            return True
-        return False
+        if EPOCHS_FILE in self._names:
+            try:
+                self._epochs = LeaderEpochs.load(self._folder.disk, self._epochs.path)
+            except CheckpointDamaged as damage:
+                yield RebuiltEpochs(str(damage))
+                self._folder.disk.remove(self._epochs.path)
+
+    def _read_epochs(self, start: int, end: int) -> Generator[None, None, None]:
+        """Find the epochs before the first one in their file, in the segments that recovery has not read.
+
+        The file may be lost, or a crash has moved the start of the log back to its checkpoint.
+        """
+        known_from = min([end, *(entry.start_offset for entry in self._epochs.entries()[:1])])
+        for segment in self._segments.between(start, known_from) if start < known_from else ():
+            if self._is_unflushed(segment.base_offset):
+                return
+            with suppress(CorruptBatch):  # reads report the damage
+                for count, (_, header) in enumerate(segment.batches_from(0)):
+                    if header.base_offset >= known_from:
+                        return
+                    if header.leader_epoch >= 0:
+                        self._epochs.observe(header.leader_epoch, header.base_offset, header.last_offset)
+                    if count % _HEADERS_PER_STEP == 0:
+                        yield
 
     def _load_segments(self) -> Generator[LoadingStep | None, None, None]:
         assert not len(self._segments), "segments are loaded once"
@@ -287,7 +301,9 @@ class _LogLoader:
         yield from self._producers.rebuild(
             self._segments, self._log_start, segment.base_offset, self._now.wall_ms
         )
-        lost = yield from recover_segment(segment, self._producers, self._epochs)
+        following = self._segments.higher(segment.base_offset)
+        next_base = None if following is None else following.base_offset
+        lost = yield from recover_segment(segment, self._producers, self._epochs, next_base)
         self._producers.take_snapshot()
         return lost
 

@@ -391,7 +391,7 @@ class PartitionLog(ReadableLog):
         assert offset <= self.log_end_offset, "a log starts before it ends"
         self.log_start_offset = offset
         self.epochs.truncate_from_start(offset)
-        self._producers.log_start_advanced(offset)
+        self._state.replicated_to(offset)  # producers stay known
         return True
 
     def delete_expired(self, now: Now, high_watermark: Offset) -> list[Deletion]:
@@ -467,6 +467,15 @@ class PartitionLog(ReadableLog):
     def recovery_point(self) -> Offset:
         """All records below this offset are on disk."""
         return Offset(self._flusher.recovery_point)
+
+    @property
+    def checkpoint_max(self) -> int:
+        """The highest recovery point that a checkpoint may have. A truncation lowers it."""
+        return self._flusher.checkpoint_max(self.log_end_offset)
+
+    @property
+    def recovery_point_to_checkpoint(self) -> int:
+        return min(self.recovery_point, self.checkpoint_max)
 
     @property
     def must_flush(self) -> bool:

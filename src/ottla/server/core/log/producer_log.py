@@ -47,14 +47,6 @@ class ProducerLog:
             assert self.snapshots.latest == self.end_offset, "no snapshot contains truncated records"
             self.snapshot_offset = self.end_offset
 
-    def log_start_advanced(self, log_start: int) -> None:
-        """Called after the log start moved to `log_start`. Producers stay known."""
-        self.state.replicated_to(log_start)
-        self.end_offset = max(self.end_offset, log_start)
-        latest = self.snapshots.latest
-        self.snapshot_offset = log_start if latest is None else latest
-        assert self.snapshot_offset <= self.end_offset, "a snapshot contains only records of the log"
-
     def restart_at(self, offset: int) -> None:
         """Remove all state, because the log starts again at `offset`."""
         self.state.clear()

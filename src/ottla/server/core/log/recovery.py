@@ -30,17 +30,20 @@ class SegmentOverflow(Exception):
 
 
 def recover_segment(
-    segment: Segment, producers: ProducerLog, epochs: LeaderEpochs
+    segment: Segment, producers: ProducerLog, epochs: LeaderEpochs, next_base: int | None = None
 ) -> Generator[None, None, int]:
     """Rebuild the indexes of `segment`, in short steps, and return the number of damaged bytes at its end.
 
     They are truncated when the segment becomes inactive. `producers` must have the state before the
-    segment, and have the state after it when this ends. Raises SegmentOverflow, OSError.
+    segment, and have the state after it when this ends. `next_base` is the base offset of the next segment.
+    Raises SegmentOverflow, OSError.
     """
     segment.clear_indexes()
     position = 0
     step_end, batches = _STEP_BYTES, 0
     for at, header, data in _valid_batches(segment):
+        if next_base is not None and header.last_offset >= next_base:
+            break  # truncated before the roll, but the truncation had not reached the disk
         _apply_batch(segment, producers, epochs, at, header, data)
         position, batches = at + header.size, batches + 1
         if position >= step_end or batches == _STEP_BATCHES:
@@ -63,7 +66,7 @@ def _apply_batch(
     assert len(data) == header.size, "only complete batches are recovered"
     segment.update_indexes(position, header.size, header.last_offset, header.max_timestamp)
     if header.leader_epoch >= 0:
-        epochs.observe(header.leader_epoch, header.base_offset)
+        epochs.observe(header.leader_epoch, header.base_offset, header.last_offset)
     if header.producer_id >= 0:
         staged = Staged()
         producers.state.stage(staged, data, 0, header, header.base_offset, Origin.REPLICATION)

@@ -309,7 +309,7 @@ class LogDirectory:
         Otherwise, the records that are appended next would count as flushed and compacted. Raises OSError.
         """
         log = self._logs[partition]
-        if self._files[RECOVERY_POINTS].may_exceed(partition, log.log_end_offset):
+        if self._files[RECOVERY_POINTS].may_exceed(partition, log.checkpoint_max):
             self.checkpoint_recovery_points()
         if self._cleaned_offsets.get(partition, 0) > log.segments.active.base_offset:
             self.set_cleaned_offset(partition, log.segments.active.base_offset)
@@ -328,7 +328,7 @@ class LogDirectory:
         return {partition: offset for partition, offset in offsets.items() if partition in self._logs}
 
     def _recovery_points(self) -> dict[TopicPartition, int]:
-        return {partition: log.recovery_point for partition, log in self._logs.items()}
+        return {partition: log.recovery_point_to_checkpoint for partition, log in self._logs.items()}
 
     def _starts(self) -> dict[TopicPartition, int]:
         """Return the start offsets of logs that start inside their first segment."""
