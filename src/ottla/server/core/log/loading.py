@@ -7,6 +7,7 @@ compaction leaves gaps and empty segments, which stay when the topic is no longe
 
 from collections.abc import Generator, Sequence
 from contextlib import suppress
+from itertools import takewhile
 from typing import NamedTuple
 
 from ottla.protocol.ids import Offset, TopicPartition
@@ -16,7 +17,7 @@ from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.checkpoint_file import CheckpointDamaged
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
-from ottla.server.core.log.leader_epochs import LeaderEpochs
+from ottla.server.core.log.leader_epochs import UNDEFINED_EPOCH, LeaderEpochs
 from ottla.server.core.log.leftovers import clear_leftovers
 from ottla.server.core.log.log_folder import LogFolder
 from ottla.server.core.log.partition_log import PartitionLog
@@ -38,6 +39,7 @@ from ottla.server.core.log.segments import Segments
 from ottla.server.core.log.transaction_index import IndexDamaged
 
 _HEADERS_PER_STEP = 1000
+_EPOCH_MAX = 2**31 - 1
 
 
 class RecoveringSegment(NamedTuple):
@@ -174,7 +176,7 @@ class _LogLoader:
         for segment in self._segments:
             if segment is not active:
                 segment.index.release()
-        yield from self._producers.rebuild(self._segments, start, end, self._now.wall_ms)
+        yield from self._load_producers(start, end)
         assert self._first_gap is None or start <= self._first_gap < end, "records follow a gap"
         return PartitionLog(
             self._folder,
@@ -202,17 +204,23 @@ class _LogLoader:
     def _read_epochs(self, start: int, end: int) -> Generator[None, None, None]:
         """Find the epochs before the first one in their file, in the segments that recovery has not read.
 
-        The file may be lost, or a crash has moved the start of the log back to its checkpoint.
+        The file may be lost, or a crash has moved the start of the log back to its checkpoint. But the
+        file lacks nothing if it starts after messages without epochs, or where the epochs started again.
         """
-        known_from = min([end, *(entry.start_offset for entry in self._epochs.entries()[:1])])
-        for segment in self._segments.between(start, known_from) if start < known_from else ():
+        epoch_max, known_from = next(iter(self._epochs.entries()), (_EPOCH_MAX, end))
+        known_from = min(known_from, end)
+        segments = self._segments.between(start, known_from) if start < known_from else []
+        with suppress(CorruptBatch):
+            if not 0 <= _epoch_before(known_from, segments) <= epoch_max:
+                return
+        for segment in segments:
             if self._is_unflushed(segment.base_offset):
                 return
             with suppress(CorruptBatch):  # reads report the damage
                 for count, (_, header) in enumerate(segment.batches_from(0)):
                     if header.base_offset >= known_from:
                         return
-                    if header.leader_epoch >= 0:
+                    if 0 <= header.leader_epoch <= epoch_max:
                         self._epochs.observe(header.leader_epoch, header.base_offset, header.last_offset)
                     if count % _HEADERS_PER_STEP == 0:
                         yield
@@ -292,8 +300,7 @@ class _LogLoader:
                 assert self._segments.active is segment, "the log ends where its first damage was"
                 return
             segment.become_inactive()
-            may_be_lost = is_before_gap and later[0].base_offset > max(self._log_start, self._recovery_point)
-            if may_be_lost and self._first_gap is None:
+            if is_before_gap and self._first_gap is None and later[0].base_offset > self._log_start:
                 self._first_gap = Offset(max(end, self._log_start))
 
     def _recover_segment(self, segment: Segment) -> Generator[None, None, int]:
@@ -306,6 +313,18 @@ class _LogLoader:
         lost = yield from recover_segment(segment, self._producers, self._epochs, next_base)
         self._producers.take_snapshot()
         return lost
+
+    def _load_producers(self, start: int, end: int) -> Generator[None, None, None]:
+        """Rebuild the state of producers at the end of the log.
+
+        If the snapshots of a clean stop are missing, this reads all batches. Damage in them must not prevent
+        the start, and the active segment gets a snapshot, so that a truncation does not read them again.
+        """
+        offsets = [end]
+        if self._clean and self._snapshots.latest is None:
+            start, offsets = end, [self._segments.active.base_offset, end]
+        for offset in offsets:
+            yield from self._producers.rebuild(self._segments, start, offset, self._now.wall_ms)
 
     def _restart_empty(self, end: int) -> Generator[LoadingStep, None, None]:
         """Create an empty log at the checkpointed start, because its segments ended before that, at `end`."""
@@ -334,6 +353,15 @@ class _LogLoader:
             if offset != strays[-1] or offset < newest:
                 self._snapshots.remove(offset)
         assert len(set(self._snapshots.offsets) - bases) <= 1, "at most one snapshot has no segment"
+
+
+def _epoch_before(offset: int, segments: Sequence[Segment]) -> int:
+    """Return the leader epoch of the last batch that starts before `offset`. Raises CorruptBatch."""
+    for segment in reversed(segments):
+        headers = (header for _, header in segment.batches_from(segment.index.lookup(offset - 1)))
+        if earlier := list(takewhile(lambda header: header.base_offset < offset, headers)):
+            return earlier[-1].leader_epoch
+    return UNDEFINED_EPOCH
 
 
 def _is_sound(segment: Segment) -> bool:
