@@ -15,8 +15,8 @@ _CLASSES_MAX: Final = 1_000
 _CLASS: Final = re.compile(r"\[|\\[dswDSW]")
 """Any class. If case is ignored, RE2 needs several microseconds for each."""
 _REPETITIONS_MAX: Final = 10_000
-_REPETITION: Final = re.compile(r"\{(?:[0-9]+,)?([1-9][0-9]{0,2}|1000),?\}")
-"""The largest number in `{n}`, `{n,}` or `{n,m}`. RE2 makes as many copies before it checks its limit."""
+_REPETITION: Final = re.compile(r"\\x\{|\\.|\{(?:[0-9]+,)?([1-9][0-9]{0,2}|1000),?\}")
+"""The largest number in `{n}`, `{n,}` or `{n,m}`, or an escape. RE2 copies before it checks its limit."""
 
 
 class Pattern(Protocol):
@@ -38,7 +38,7 @@ def compile_expression(expression: str) -> Pattern:
         raise ValueError(f"more than {_WIDE_CLASSES_MAX} Unicode classes")
     if len(_CLASS.findall(expression)) > _CLASSES_MAX:
         raise ValueError(f"more than {_CLASSES_MAX} character classes")
-    if sum(map(int, _REPETITION.findall(expression))) > _REPETITIONS_MAX:
+    if sum(int(count or 0) for count in _REPETITION.findall(expression)) > _REPETITIONS_MAX:
         raise ValueError(f"more than {_REPETITIONS_MAX} counted repetitions")
     options = re2.Options()
     options.max_mem = _PROGRAM_BYTES_MAX

@@ -172,6 +172,10 @@ def test_an_expression_with_many_long_repetitions_is_refused_before_it_is_compil
         compile_expression("a{0,1000}b{1000,}c{1000}" * 4)
 
 
+def test_the_code_of_a_character_is_no_repetition() -> None:
+    assert compile_expression(r"\x{1000}" * 11).fullmatch("\u1000" * 11)
+
+
 def _commit(partitions: int, metadata_bytes: int) -> OffsetCommitRequest:
     offsets = [
         OffsetCommitRequestPartition(partition_index=index, committed_metadata="m" * metadata_bytes)

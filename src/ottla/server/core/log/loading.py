@@ -99,7 +99,7 @@ def open_log(
     `clean` says that the log directory was closed by a clean stop. `log_start_offset` and `recovery_point`
     are the checkpointed ones. `has_gaps` says that compaction may have left gaps in the offsets; if it is
     False, recovery ends the log at the first gap.
-    Raises SegmentOverflow and OSError.
+    Raises SegmentOverflow, CorruptBatch and OSError.
     """
     folder = LogFolder(disk, directory, entropy)
     names = disk.list(directory)
