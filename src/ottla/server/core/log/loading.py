@@ -322,7 +322,7 @@ class _LogLoader:
         """
         offsets = [end]
         if self._clean and self._snapshots.latest is None:
-            start, offsets = end, [self._segments.active.base_offset, end]
+            start, offsets = end, sorted({self._segments.active.base_offset, end})
         for offset in offsets:
             yield from self._producers.rebuild(self._segments, start, offset, self._now.wall_ms)
 
