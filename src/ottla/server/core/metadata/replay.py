@@ -77,7 +77,7 @@ def apply_all(image: MetadataImage, records: Iterable[Message]) -> MetadataImage
 def group_by_topic(records: Iterable[Message]) -> Iterator[tuple[bytes | None, list[Any]]]:
     """Group consecutive records: those for partitions of a topic with its id, all others with None.
 
-    A topic may have thousands of partitions. Applying their records together takes a third of the time.
+    A topic may have thousands of partitions. Applying their records together takes at most half the time.
     """
     for topic_id, run in groupby(records, _topic_of_partition):
         yield topic_id, list(run)

@@ -25,8 +25,6 @@ _KEYS: Final[Mapping[str, tuple[str, Callable[[Any], Any]]]] = {
     "RegisterControllerRecord": ("controllers", lambda record: record.controller_id),
     "UnregisterControllerRecord": ("controllers", lambda record: record.controller_id),
     "TopicRecord": ("topics", lambda record: record.topic_id),
-    "PartitionRecord": ("partitions", lambda record: (record.topic_id, record.partition_id)),
-    "PartitionChangeRecord": ("partitions", lambda record: (record.topic_id, record.partition_id)),
     "RemoveTopicRecord": ("topics", lambda record: record.topic_id),
     "ConfigRecord": ("configs", resource_of),
     "ClientQuotaRecord": ("client_quotas", entity_of),
@@ -42,7 +40,7 @@ _KEYS: Final[Mapping[str, tuple[str, Callable[[Any], Any]]]] = {
 def touched_by(image: MetadataImage, record: Message) -> Iterator[tuple[str, Any]]:
     """Yield the field and key of each value that `record` may change.
 
-    `image` is the one before the record.
+    `image` is the one before the record. The loader handles the records of partitions itself, topic by topic.
     """
     name = type(record).__name__
     if name in _KEYS:
