@@ -2,6 +2,7 @@
 
 import os
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import NamedTuple
 from unittest.mock import patch
 
@@ -10,6 +11,7 @@ from bench.cases.case import Case
 from bench.contenders import Contender
 from bench.figures import Figure, Figures
 from bench.results import OURS, Row, Summary
+from bench.warm_up import when_warm
 
 
 class Measurement(NamedTuple):
@@ -74,14 +76,15 @@ class Comparison:
         ]
 
     def _measure(self, measurement: Measurement) -> None:
-        sources = str(measurement.contender.checkout / "src")
+        case, contender = measurement
+        sources = str(contender.checkout / "src")
         try:
             with patch.dict(os.environ, PYTHONPATH=sources, OTTLA_SOURCES=sources):
-                figures = measurement.case.measure(measurement.contender)
+                figures = when_warm(partial(case.measure, contender), contender.shared_pids, contender.scale)
         except Exception as error:  # noqa: BLE001  continue, and report failures at the end
             self.failed[str(measurement)] = repr(error)
         else:
-            by = self._measured.setdefault(measurement.case.title, {})
+            by = self._measured.setdefault(case.title, {})
             by.setdefault(measurement.subject, []).append(figures)
 
 

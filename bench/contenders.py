@@ -29,8 +29,8 @@ SERVER_FLAGS = (
     "-XX:+ExplicitGCInvokesConcurrent -Djava.awt.headless=true"
 )
 """JVM flags of kafka-server-start.sh, without the redundant `-server`."""
-_OVERRIDE_TEST_FLAGS = "-XX:TieredStopAtLevel=4 -XX:-UseSerialGC"
-"""Revert the JVM flags with which tests shorten the start of Apache Kafka."""
+_OVERRIDE_TEST_FLAGS = "-XX:TieredStopAtLevel=4 -XX:-UseSerialGC -Dauthorizer.log.level=INFO"
+"""Revert the JVM flags with which tests shorten the start of Apache Kafka, and log each permitted request."""
 
 
 class Contender:
@@ -85,6 +85,9 @@ class Contender:
             self._warm_up(nodes)
         return self._shared[key]
 
+    def shared_pids(self) -> list[int]:
+        return [pid for nodes in self._shared.values() for pid in nodes.pids()]
+
     def close(self) -> None:
         for nodes in self._shared.values():
             nodes.kill()
@@ -100,7 +103,7 @@ class Contender:
     def _warm_up(self, nodes: Nodes) -> None:
         """Send small requests until the nodes have used `warm_up_cpu_s`.
 
-        On a busy machine the JIT compiler runs later.
+        This is only a head start: `when_warm` completes it for each measurement.
         """
         with nodes.topic() as topic:
             nodes.append(topic, 100)

@@ -71,10 +71,13 @@ class Nodes:
 
         The clock id is that of clock_getcpuclockid(3).
         """
-        return sum(time.clock_gettime(~pid << 3 | 2) for pid in self._pids())
+        return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.pids())
+
+    def pids(self) -> list[int]:
+        return [node.process.pid for node in self.each if node.process is not None]
 
     def memory_mb(self, kind: str = "Rss") -> float:
-        return memory_mb(self._pids(), kind)
+        return memory_mb(self.pids(), kind)
 
     def create(
         self,
@@ -146,9 +149,6 @@ class Nodes:
         return CreatableTopic(
             name=name, num_partitions=-1, replication_factor=-1, assignments=assignments, configs=configs
         )
-
-    def _pids(self) -> list[int]:
-        return [node.process.pid for node in self.each if node.process is not None]
 
 
 def memory_mb(pids: Sequence[int], kind: str) -> float:

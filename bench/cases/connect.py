@@ -16,6 +16,7 @@ from bench.cases.case import Case, case
 from bench.contenders import SERVER_FLAGS, Contender
 from bench.figures import CPU_PER_RECORD, CPU_SHARE, CPU_TIME, PROPORTIONAL, RECORDS, TIME, Figures
 from bench.nodes import memory_mb
+from bench.warm_up import when_warm
 
 _JVM_FLAGS = (*SERVER_FLAGS.split(), "-Xms256M", "-Xmx2G", "-XX:MaxInlineLevel=15")
 """Those of connect-distributed.sh. The later sizes of the heap replace the earlier ones."""
@@ -145,12 +146,13 @@ def _file_to_file(contender: Contender, converter: str, transform: Mapping[str, 
     """Measure a warm worker. A record costs the CPU time of the source and the sink together."""
     with new_worker(contender, 1) as worker:
         copy, count = _Copy(worker.start(), "lines-0", converter, transform), int(_LINES * contender.scale)
-        warm_s = worker.cpu_s + 2 * contender.warm_up_cpu_s  # Java's worker needs longer than its broker
-        while worker.cpu_s < warm_s:
-            copy.run(count // 3)
-        before_s = worker.cpu_s
-        time_s = copy.run(count)
-        return {CPU_PER_RECORD: (worker.cpu_s - before_s) / count * 1e6, RECORDS: count / time_s}
+
+        def measure() -> Figures:
+            before_s = worker.cpu_s
+            time_s = copy.run(count)
+            return {CPU_PER_RECORD: (worker.cpu_s - before_s) / count * 1e6, RECORDS: count / time_s}
+
+        return when_warm(measure, lambda: worker.pids, contender.scale)
 
 
 CASES = [

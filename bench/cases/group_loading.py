@@ -10,6 +10,7 @@ from bench.client import BlockingClient
 from bench.contenders import Contender
 from bench.figures import CPU_TIME, TIME, Figures
 from bench.nodes import TIMEOUT_S, Nodes
+from bench.warm_up import when_warm
 from ottla.protocol.topics import GROUP_METADATA_TOPIC
 from ottla.protocol.wire.messages.alter_partition_reassignments_request import (
     AlterPartitionReassignmentsRequest,
@@ -35,15 +36,19 @@ _TOPIC = "read"
 
 @case("a group coordinator loads 200,000 commits", BOTH, once=True)
 def loading(contender: Contender) -> Figures:
-    """Move the only partition of the offsets to the other node. Both nodes have loaded it once before."""
+    """Move the only partition of the offsets to the other node. Both nodes have loaded it before."""
     with contender.new(2, {"offsets.topic.num.partitions": "1"}) as nodes:
         nodes.start()
         nodes.create([GROUP_METADATA_TOPIC], configs={"cleanup.policy": "compact"})
         nodes.create([_TOPIC], _PARTITIONS)
         _commit(nodes, int(_OFFSETS * contender.scale))
-        _move_coordinator(nodes, [2, 1])
-        _move_coordinator(nodes, [1, 2])
-        return _move_coordinator(nodes, [2, 1])
+
+        def there_and_back() -> Figures:
+            _move_coordinator(nodes, [2, 1])
+            return _move_coordinator(nodes, [1, 2])
+
+        there_and_back()
+        return when_warm(there_and_back, nodes.pids, contender.scale)
 
 
 def _commit(nodes: Nodes, count: int) -> None:

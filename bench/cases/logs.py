@@ -96,16 +96,15 @@ def retention(contender: Contender) -> Figures:
 
 def _upkeep(contender: Contender, held: dict[str, str], wanted: dict[str, str]) -> Figures:
     """Fill a log configured with `held`, then apply `wanted` and measure until the log shrinks to a tenth."""
-    count = int(200_000 * contender.scale)
-    with contender.new(settings=_FREQUENT_LOG_TASKS) as nodes:
-        nodes.start()
-        nodes.create(["worn"], configs={"segment.bytes": str(_SEGMENT_BYTES)} | held)
-        _fill(nodes.bootstrap, "worn", count)
-        log = nodes.each[0].directory / "data/worn-0"
+    nodes, count = contender.shared(settings=_FREQUENT_LOG_TASKS), int(200_000 * contender.scale)
+    with nodes.topic(configs={"segment.bytes": str(_SEGMENT_BYTES)} | held) as topic:
+        _fill(nodes.bootstrap, topic, count)
+        log = nodes.each[0].directory / f"data/{topic}-0"
+        left_bytes = count * 100 + _SEGMENT_BYTES  # the active segment stays
 
         def work() -> None:
-            _alter(nodes.bootstrap, "worn", wanted)
-            wait_until(lambda: _size(log) < count * 100, timeout_s=TIMEOUT_S, interval_s=POLL_S)
+            _alter(nodes.bootstrap, topic, wanted)
+            wait_until(lambda: _size(log) < left_bytes, timeout_s=TIMEOUT_S, interval_s=POLL_S)
 
         figures = _timed(nodes, work)
     megabytes = count / 1e3

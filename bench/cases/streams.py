@@ -32,8 +32,9 @@ from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 
 _OTTLA, _AT_LEAST_ONCE, _JAVA = "ottla.streams", "ottla.streams at least once", "Kafka Streams in Java"
 _COLUMNS = {_OTTLA: OURS, _AT_LEAST_ONCE: OURS, _JAVA: KAFKA}
-_RECORDS, _KEYS = 2_000_000, 1_000
-_START_S, _WARM_UP_S, _MEASURED_S, _RESULT_S = 60, 8, 6, 120
+_RECORDS, _KEYS = 4_000_000, 1_000
+"""The JIT compiler of Java is busy during the first two million records, which are not measured."""
+_START_S, _WARM_UP_S, _MEASURED_S, _RESULT_S = 60, 12, 6, 120
 _KEPT = {"retention.ms": "-1"}
 """Records have timestamps of 1970, so the broker would delete them during a measurement."""
 _SETTLE_S = 8

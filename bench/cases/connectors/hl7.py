@@ -16,6 +16,7 @@ from bench.cases.beside_library import OURS, TOPIC, produce, rates, running_work
 from bench.cases.case import case
 from bench.contenders import Contender
 from bench.figures import Figures
+from bench.warm_up import when_warm
 
 _MESSAGES = 10_000
 _SENDERS = 8
@@ -38,13 +39,15 @@ def _send(port: int, count: int) -> None:
         list(threads.map(send, range(_SENDERS)))
 
 
-def _warm_cpu_s(peer: Hapi, work: Callable[[], object]) -> float:
+def _warm_cpu_s(peer: Hapi, work: Callable[[], object], scale: float) -> float:
     clock = ~peer.process.pid << 3 | 2
-    work()
-    work()
-    before_s = time.clock_gettime(clock)
-    work()
-    return time.clock_gettime(clock) - before_s
+
+    def measure() -> float:
+        before_s = time.clock_gettime(clock)
+        work()
+        return time.clock_gettime(clock) - before_s
+
+    return when_warm(measure, lambda: [peer.process.pid], scale)
 
 
 @case("MLLP source, beside HAPI", OURS)
@@ -56,7 +59,7 @@ def source(contender: Contender) -> Figures:
         connector_s = worker_cpu_s(worker, lambda: _send(port, count))
     with hapi("server", hapi_port, "quiet") as server:
         server.read()
-        library_s = _warm_cpu_s(server, lambda: _send(hapi_port, count))
+        library_s = _warm_cpu_s(server, lambda: _send(hapi_port, count), contender.scale)
     return rates(count, connector_s=connector_s, library_s=library_s)
 
 
@@ -82,7 +85,9 @@ def sink(contender: Contender) -> Figures:
             deliver([admission("first")])
             connector_s = worker_cpu_s(worker, lambda: deliver(messages))
         with hapi("client", port) as client:
-            library_s = _warm_cpu_s(client, lambda: [client.ask(each.decode()) for each in messages])
+            library_s = _warm_cpu_s(
+                client, lambda: [client.ask(each.decode()) for each in messages], contender.scale
+            )
     return rates(count, connector_s=connector_s, library_s=library_s)
 
 

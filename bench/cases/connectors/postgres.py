@@ -1,5 +1,7 @@
 """Change capture. In the place of a library stands Debezium, in a warm worker of Apache Kafka."""
 
+import itertools
+
 from tests.support.paths import ROOT
 from tests.support.postgres import Postgres, postgres_server
 from tests.system.connect.worker_process import distributed
@@ -11,12 +13,13 @@ from bench.cases.connect import Worker
 from bench.cases.connectors.sql import CREATE, PLAIN_JSON, insert, wait_for_records
 from bench.contenders import Contender
 from bench.figures import Figures
+from bench.warm_up import when_warm
 
 _ROWS = 100_000
 
 
-def _cpu_s(worker: Worker, server: Postgres, count: int, warm_ups: int) -> float:
-    database = server.database()
+def _cpu_s(worker: Worker, server: Postgres, scale: float) -> float:
+    database, count = server.database(), int(_ROWS * scale)
     database.execute(CREATE)
 
     def capture(first: int, last: int) -> None:
@@ -27,22 +30,26 @@ def _cpu_s(worker: Worker, server: Postgres, count: int, warm_ups: int) -> float
     keys |= {"key.converter": "JsonConverter", "key.converter.schemas.enable": "false"}
     worker.put("capture", CONNECTOR, topic_prefix=database.name, **keys)
     capture(0, 0)
-    warm = 1 + warm_ups * count
-    capture(1, warm)
-    return worker_cpu_s(worker, lambda: capture(warm + 1, warm + count))
+    firsts = itertools.count(1, count)
+
+    def measure() -> float:
+        first = next(firsts)
+        return worker_cpu_s(worker, lambda: capture(first, first + count - 1))
+
+    return when_warm(measure, lambda: worker.pids, scale)
 
 
 @case("change capture, beside Debezium", OURS)
 def capture(contender: Contender) -> Figures:
     count = int(_ROWS * contender.scale)
     with postgres_server() as server, running_worker(contender) as worker:
-        connector_s = _cpu_s(worker, server, count, warm_ups=0)
+        connector_s = _cpu_s(worker, server, contender.scale)
         plugins = worker.directory / "plugins"
         plugins.mkdir()
         (plugins / "debezium").symlink_to(ROOT / "build/peers/debezium")
         keys = distributed("java") | {"plugin.path": str(plugins), "offset.flush.interval.ms": "10000"}
         with Worker(worker.directory, worker.bootstrap, keys, is_java=True) as java:
-            library_s = _cpu_s(java.start(), server, count, warm_ups=3)
+            library_s = _cpu_s(java.start(), server, contender.scale)
     return rates(count, connector_s=connector_s, library_s=library_s)
 
 

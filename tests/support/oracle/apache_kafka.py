@@ -41,7 +41,7 @@ Configuration:
     Console: {name: out, PatternLayout: {pattern: "[%d] %p %m (%c)%n"}}
   Loggers:
     Root: {level: INFO, AppenderRef: {ref: out}}
-    Logger: {name: kafka.authorizer.logger, level: TRACE}
+    Logger: {name: kafka.authorizer.logger, level: "${sys:authorizer.log.level:-TRACE}"}
 """
 
 
