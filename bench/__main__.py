@@ -30,6 +30,8 @@ def main() -> int:
             documents.update(results)
         for title, reason in (results.absent | results.failed).items():
             print(f"{title}: {reason}")
+        for title in results.cold:
+            print(f"the JVM was not yet warm: {title}")
         for verdict in short_of_kafka(results.rows) + above_limits(results.rows):
             print(f"short of the budget: {verdict}")
         for change in slower(results.rows):

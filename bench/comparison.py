@@ -1,6 +1,7 @@
 """Measure cases on all contenders alternately, so that disturbances of the machine affect all of them."""
 
 import os
+import warnings
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
@@ -11,7 +12,7 @@ from bench.cases.case import Case
 from bench.contenders import Contender
 from bench.figures import Figure, Figures
 from bench.results import OURS, Row, Summary
-from bench.warm_up import when_warm
+from bench.warm_up import NotWarm, when_warm
 
 
 class Measurement(NamedTuple):
@@ -51,6 +52,7 @@ class Comparison:
         self.measurements = [each for each in planned if each.is_possible]
         self._measured: dict[str, dict[str, list[Figures]]] = {}
         self.failed: dict[str, str] = {}
+        self.cold: set[str] = set()
 
     def run(self, show_progress: Callable[[str], None]) -> None:
         """Run all measurements, then stop all nodes.
@@ -79,13 +81,18 @@ class Comparison:
         case, contender = measurement
         sources = str(contender.checkout / "src")
         try:
-            with patch.dict(os.environ, PYTHONPATH=sources, OTTLA_SOURCES=sources):
+            with (
+                patch.dict(os.environ, PYTHONPATH=sources, OTTLA_SOURCES=sources),
+                warnings.catch_warnings(record=True, action="always", category=NotWarm) as warned,
+            ):
                 figures = when_warm(partial(case.measure, contender), contender.shared_pids, contender.scale)
         except Exception as error:  # noqa: BLE001  continue, and report failures at the end
             self.failed[str(measurement)] = repr(error)
         else:
             by = self._measured.setdefault(case.title, {})
             by.setdefault(measurement.subject, []).append(figures)
+            if any(each.category is NotWarm for each in warned):
+                self.cold.add(case.title)
 
 
 def _summaries(figure: Figure, by: Mapping[str, Sequence[Figures]]) -> dict[str, Summary]:

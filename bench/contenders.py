@@ -29,8 +29,16 @@ SERVER_FLAGS = (
     "-XX:+ExplicitGCInvokesConcurrent -Djava.awt.headless=true"
 )
 """JVM flags of kafka-server-start.sh, without the redundant `-server`."""
-_OVERRIDE_TEST_FLAGS = "-XX:TieredStopAtLevel=4 -XX:-UseSerialGC -Dauthorizer.log.level=INFO"
+_OVERRIDE_TEST_FLAGS = (
+    "-XX:TieredStopAtLevel=4 -XX:-UseSerialGC -XX:+BytecodeVerificationRemote -Dauthorizer.log.level=INFO"
+)
 """Revert the JVM flags with which tests shorten the start of Apache Kafka, and log each permitted request."""
+_SOCKET_BUFFERS = (
+    "socket.send.buffer.bytes",
+    "socket.receive.buffer.bytes",
+    "replica.socket.receive.buffer.bytes",
+)
+"""With -1, the kernel chooses their sizes, as it does for Ottla."""
 
 
 class Contender:
@@ -42,6 +50,7 @@ class Contender:
     """The source of every part of Ottla that a measurement starts."""
     warm_up_cpu_s = 0.3
     environment: Mapping[str, str] = MappingProxyType({})
+    best_settings: Mapping[str, str] = MappingProxyType({})
 
     def __init__(self, directory: Path, scale: float) -> None:
         """`scale` multiplies the load of each measurement; 1 is the default load."""
@@ -65,7 +74,7 @@ class Contender:
             self._next_directory(),
             combined=count,
             apache=range(1, count + 1) if self.apache else (),
-            properties={**SETTINGS, **replicas, **settings},
+            properties={**SETTINGS, **self.best_settings, **replicas, **settings},
         )
         for node in cluster.nodes.values():
             cluster.format(node)
@@ -118,6 +127,7 @@ class ApacheKafka(Contender):
     apache = True
     warm_up_cpu_s = 20.0
     environment = MappingProxyType({"_JAVA_OPTIONS": f"{SERVER_FLAGS} {_OVERRIDE_TEST_FLAGS}"})
+    best_settings = MappingProxyType(dict.fromkeys(_SOCKET_BUFFERS, "-1"))
 
     def unformatted(self) -> Nodes:
         """Return a formatted node, as Apache Kafka is formatted by a separate command."""

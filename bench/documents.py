@@ -1,7 +1,7 @@
 """Insert results into the documentation, between `<!-- make bench -->` and `<!-- end -->`."""
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from itertools import groupby
 from textwrap import fill
@@ -19,6 +19,7 @@ from ottla import KAFKA_VERSION
 
 _MARKED_SECTION = re.compile(r"(<!-- make bench -->\n).*?(?=<!-- end -->)", re.DOTALL)
 _WIDTH = 120
+_COLD = " †"
 _SPANISH_NUMBERS = str.maketrans(",.", ".,")
 
 
@@ -75,15 +76,19 @@ def spanish(results: Results) -> str:
 def sections(results: Results) -> str:
     """Return a table for each section."""
     return "\n".join(
-        _section(title, [*rows]) for title, rows in groupby(results.rows, lambda row: row.section)
+        _section(title, [*rows], results.cold)
+        for title, rows in groupby(results.rows, lambda row: row.section)
     )
 
 
-def _section(title: str, rows: Sequence[Row]) -> str:
+def _section(title: str, rows: Sequence[Row], cold: Collection[str]) -> str:
     titles, has_peer = titles_of(rows), any(row.cost for row in rows)
     columns = [*titles, "Ottla / peer"] if has_peer else titles
     lines = [
-        _line(f"{row.case}: {row.figure.name}", _cells(row, *titles)[: len(columns)])
+        _line(
+            f"{row.case}: {row.figure.name}{_COLD if row.case in cold else ''}",
+            _cells(row, *titles)[: len(columns)],
+        )
         for row in main_figures(rows)
     ]
     missed = "".join(f"- {each}\n" for each in short_of_kafka(rows) + above_limits(rows))

@@ -8,17 +8,20 @@ every second. With `--refresh-ms 200` (its topic.metadata.refresh.interval.ms) i
 """
 
 import argparse
+import os
 import signal
 import tempfile
 import time
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
+from unittest.mock import patch
 
 from tests.support.waiting import wait_until
 from tests.system.e2e.our_cluster import OurCluster, our_cluster
 from tests.system.e2e.replicated import Replicated
 
+from bench.contenders import ApacheKafka
 from bench.pulse import Pulse, changing, producing
 
 _CALM_S = 3.0
@@ -72,6 +75,7 @@ def measure(case: Case, runs: int, refresh_ms: int, *, apache: bool) -> list[flo
     nodes = (1, 2, 3) if case.combined else (1, 2, 3, 101, 102, 103)
     with (
         tempfile.TemporaryDirectory() as directory,
+        patch.dict(os.environ, ApacheKafka.environment),
         our_cluster(Path(directory), **size, apache=nodes if apache else ()) as cluster,
     ):
         return [_pause(cluster, case, f"run-{number}", refresh_ms) for number in range(runs)]

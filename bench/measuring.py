@@ -62,6 +62,7 @@ def _section(section: str, cases: Sequence[Case], contenders: Sequence[Contender
         print(table(rows), end="\n\n", flush=True)
     results.rows += rows
     results.failed |= comparison.failed
+    results.cold += sorted(comparison.cold)
 
 
 def _show_progress(text: str) -> None:

@@ -2,7 +2,7 @@
 
 import signal
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from functools import partial
 from itertools import count
@@ -13,6 +13,7 @@ from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode
 
 from bench.client import BlockingClient
+from bench.figures import CPU_TIME, TIME, Figures
 from bench.frames import commit_error, commit_frame, produce_error, produce_frame
 from ottla.protocol.wire.messages.create_topics_request import (
     CreatableReplicaAssignment,
@@ -72,6 +73,12 @@ class Nodes:
         The clock id is that of clock_getcpuclockid(3).
         """
         return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.pids())
+
+    def timed(self, work: Callable[[], object]) -> Figures:
+        """Return the time that `work` takes, and the CPU time of the nodes meanwhile."""
+        before, began = self.cpu_s, time.perf_counter()
+        work()
+        return {TIME: time.perf_counter() - began, CPU_TIME: self.cpu_s - before}
 
     def pids(self) -> list[int]:
         return [node.process.pid for node in self.each if node.process is not None]

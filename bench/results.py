@@ -81,6 +81,8 @@ class Results:
     absent: dict[str, str] = field(default_factory=dict)
     """Reasons why contenders were not measured, by title."""
     failed: dict[str, str] = field(default_factory=dict)
+    cold: list[str] = field(default_factory=list)
+    """Titles of the cases in which a JVM was still compiling when the time for its warm-up ended."""
 
     def write(self, path: Path) -> None:
         path.write_text(self.json(), encoding="utf-8")

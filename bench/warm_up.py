@@ -5,6 +5,7 @@ each kind of request has its own code, and a new kind makes the JVM compile shar
 """
 
 import time
+import warnings
 from collections import Counter
 from collections.abc import Callable, Iterable
 from contextlib import suppress
@@ -15,26 +16,39 @@ _Result = TypeVar("_Result")
 _COMPILERS = ("C1 Compiler", "C2 Compiler")
 """The names of HotSpot's threads start with these."""
 _SHARE_MAX, _NEGLIGIBLE_NS = 0.05, 20_000_000
-_PATIENCE_S = 90
+_QUIET_PASSES, _PATIENCE_S = 2, 90
+
+
+class NotWarm(UserWarning):
+    """A JVM compiled in each pass, so the result is worse than it can be."""
 
 
 def when_warm(measure: Callable[[], _Result], pids: Callable[[], Iterable[int]], scale: float) -> _Result:
-    """Repeat a measurement until compilers use at most 5 % of the CPU time of the processes `pids`.
+    """Repeat a measurement, and return the result of the second pass that is quiet.
 
-    Returns the last result. Gives up with a warning after 90 s times `scale`. Processes without a JVM are
+    In a quiet pass, compilers use at most 5 % of the CPU time of the processes `pids`. Gives up 90 s times
+    `scale` after the first pass, and warns with NotWarm if none was quiet. Processes without a JVM are
     measured once.
     """
-    ends_s = time.monotonic() + _PATIENCE_S * scale
-    while True:
-        before = _threads_ns(pids())
-        result = measure()
-        used = _threads_ns(pids()) - before
-        compiling_ns = sum(ns for (name, _), ns in used.items() if name.startswith(_COMPILERS))
-        if compiling_ns <= max(_SHARE_MAX * used.total(), _NEGLIGIBLE_NS):
-            return result
-        if time.monotonic() > ends_s:
-            print(f"\nNot warm yet: the JVM compiled for {compiling_ns / used.total():.0%} of its CPU time.")
-            return result
+    result, is_quiet = _pass(measure, pids)
+    if not any(name.startswith(_COMPILERS) for name, _ in _threads_ns(pids())):
+        return result
+    quiet, ends_s = int(is_quiet), time.monotonic() + _PATIENCE_S * scale
+    while quiet < _QUIET_PASSES and time.monotonic() < ends_s:
+        result, is_quiet = _pass(measure, pids)
+        quiet += is_quiet
+    if not quiet:
+        warnings.warn("the JIT compiler has not finished", NotWarm, stacklevel=2)
+    return result
+
+
+def _pass(measure: Callable[[], _Result], pids: Callable[[], Iterable[int]]) -> tuple[_Result, bool]:
+    """Return the result of one pass, and whether it was quiet."""
+    before = _threads_ns(pids())
+    result = measure()
+    used = _threads_ns(pids()) - before
+    compiling_ns = sum(ns for (name, _), ns in used.items() if name.startswith(_COMPILERS))
+    return result, compiling_ns <= max(_SHARE_MAX * used.total(), _NEGLIGIBLE_NS)
 
 
 def _threads_ns(pids: Iterable[int]) -> Counter[tuple[str, str]]:

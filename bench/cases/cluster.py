@@ -30,8 +30,12 @@ def latency(contender: Contender) -> Figures:
 
 @case("three nodes, memory")
 def memory(contender: Contender) -> Figures:
-    nodes = contender.shared(_NODES)
-    return {RESIDENT: nodes.memory_mb(), PROPORTIONAL: nodes.memory_mb("Pss")}
+    """Measure new nodes that have replicated the same records."""
+    with contender.new(_NODES) as nodes:
+        nodes.start()
+        nodes.create(["kept"], partitions=_NODES)
+        produce(nodes.bootstrap, "kept", int(BYTES / 1_000 * contender.scale), text(1_000))
+        return {RESIDENT: nodes.memory_mb(), PROPORTIONAL: nodes.memory_mb("Pss")}
 
 
 def _gap(contender: Contender) -> Figures:
@@ -40,4 +44,4 @@ def _gap(contender: Contender) -> Figures:
     return {PAUSE: failover.measure(struck, 1, refresh_ms=300_000, apache=contender.apache)[0]}
 
 
-CASES = [throughput, latency, memory, Case("kill -9 of a broker that leads", _gap, BOTH)]
+CASES = [memory, Case("kill -9 of a broker that leads", _gap, BOTH), throughput, latency]

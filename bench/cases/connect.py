@@ -21,13 +21,9 @@ from bench.warm_up import when_warm
 _JVM_FLAGS = (*SERVER_FLAGS.split(), "-Xms256M", "-Xmx2G", "-XX:MaxInlineLevel=15")
 """Those of connect-distributed.sh. The later sizes of the heap replace the earlier ones."""
 _JSON = "org.apache.kafka.connect.json.JsonConverter"
-_PROPERTIES = {
-    **distributed("bench"),
-    "key.converter": _JSON,
-    "value.converter": _JSON,
-    "offset.flush.interval.ms": "10000",
-}
-"""The converters and the interval are those of Kafka's connect-distributed.properties."""
+TUNING = {"offset.flush.interval.ms": "10000", "producer.batch.size": "262144"}
+"""The interval is that of Kafka's connect-distributed.properties, and Java is faster with larger batches."""
+_PROPERTIES = {**distributed("bench"), "key.converter": _JSON, "value.converter": _JSON, **TUNING}
 _TRANSFORMS = "org.apache.kafka.connect.transforms"
 _HOIST = {
     "transforms": "t",

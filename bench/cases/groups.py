@@ -3,12 +3,14 @@
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
+from functools import partial
+from statistics import median
 from typing import Any
 
 from bench.cases.case import BOTH, case
 from bench.client import BlockingClient
 from bench.contenders import Contender
-from bench.figures import CPU_PER_REQUEST, CPU_TIME, REQUESTS, TIME, Figures
+from bench.figures import CPU_PER_REQUEST, REQUESTS, Figures
 from bench.nodes import Nodes
 from ottla.protocol.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest
 from ottla.protocol.wire.messages.consumer_group_heartbeat_request import (
@@ -21,6 +23,7 @@ from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest, Sy
 
 _TIMEOUT_MS = 30_000
 _LEAVING = -1
+_MEMBER_CHANGES = 5_000
 _PROTOCOL_TYPE = "bench"
 """Not "consumer": the coordinator would parse the metadata of consumers."""
 
@@ -83,12 +86,24 @@ def rebalance(contender: Contender, size: int) -> Figures:
             member.join(b"")
             member.joined()  # the response has the member id for the next JoinGroup request
         _round(members, b"first")
-        before, began = nodes.cpu_s, time.perf_counter()
-        _round(members, b"second")
-        figures = {TIME: time.perf_counter() - began, CPU_TIME: nodes.cpu_s - before}
+        figures = _medians(
+            [
+                nodes.timed(partial(_round, members, b"%d" % number))
+                for number in _repetitions(contender, size)
+            ]
+        )
         for member in members:
             member.leave()
     return figures
+
+
+def _repetitions(contender: Contender, size: int) -> range:
+    """Count enough changes of a group that a JVM compiles the code for a member."""
+    return range(max(1, round(_MEMBER_CHANGES * contender.scale / size)))
+
+
+def _medians(measured: Sequence[Figures]) -> Figures:
+    return {figure: median(each[figure] for each in measured) for figure in measured[0]}
 
 
 def _round(members: list[_Member], metadata: bytes) -> None:
@@ -173,12 +188,22 @@ def join(contender: Contender, size: int) -> Figures:
     """Measure until a new consumer has its partitions. The others send their heartbeats without pauses."""
     nodes = contender.shared()
     with _consumers(nodes, size) as members:
-        joining = _Consumer(nodes.client(), members[0].group, size)
-        before, began = nodes.cpu_s, time.perf_counter()
+        return _medians(
+            [_join_and_leave(nodes, members, size + number) for number in _repetitions(contender, size)]
+        )
+
+
+def _join_and_leave(nodes: Nodes, members: Sequence[_Consumer], number: int) -> Figures:
+    joining = _Consumer(nodes.client(), members[0].group, number)
+
+    def join_group() -> None:
         while not joining.owned:
             _beat([joining, *members])
-        figures = {TIME: time.perf_counter() - began, CPU_TIME: nodes.cpu_s - before}
-        joining.leave()
+
+    figures = nodes.timed(join_group)
+    joining.leave()
+    while _beat(members):
+        pass
     return figures
 
 

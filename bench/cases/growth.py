@@ -62,10 +62,10 @@ def _doubled(contender: Contender, cost: Callable[[Contender, int], float], coun
 CASES = [
     Case(title, partial(_doubled, cost=cost, count=count))
     for title, cost, count in (
+        ("500 and 1,000 topics created", _topics, 500),
         ("produce, 200 and 400 connections", _connections, 200),
         ("produce beside 1,000 and 2,000 idle partitions", _partitions, 1_000),
         ("fetch from a log of 100 and 200 MB", _log, 100_000),
-        ("500 and 1,000 topics created", _topics, 500),
         ("rebalance of 50 and 100 members", _group, 50),
     )
 ]

@@ -1,7 +1,6 @@
 """Creation of many topics and partitions, log recovery, compaction and retention."""
 
 import time
-from collections.abc import Callable
 from math import inf
 from pathlib import Path
 
@@ -13,7 +12,7 @@ from bench.cases.case import BOTH, SINGLE, case
 from bench.cases.clients import produce
 from bench.contenders import Contender
 from bench.figures import CPU_PER_MB, CPU_TIME, RESIDENT, RESTART, THROUGHPUT, TIME, Figures
-from bench.nodes import POLL_S, TIMEOUT_S, Nodes
+from bench.nodes import POLL_S, TIMEOUT_S
 
 _KEYS = 1_000
 _SEGMENT_BYTES = 4 << 20
@@ -23,12 +22,6 @@ _FREQUENT_LOG_TASKS = {
     "log.retention.check.interval.ms": "100",
 }
 """Settings that run retention and compaction at once instead of after 30 seconds, and every 100 ms."""
-
-
-def _timed(nodes: Nodes, work: Callable[[], object]) -> Figures:
-    before, began = nodes.cpu_s, time.perf_counter()
-    work()
-    return {TIME: time.perf_counter() - began, CPU_TIME: nodes.cpu_s - before}
 
 
 @case("1,000 topics in one call", SINGLE)
@@ -41,7 +34,7 @@ def topics(contender: Contender) -> Figures:
             nodes.create([f"many-{number}" for number in range(1_000)])
             nodes.append("many-999", 100)
 
-        return _timed(nodes, work)
+        return nodes.timed(work)
 
 
 @case("10,000 idle partitions", BOTH, once=True)
@@ -55,7 +48,7 @@ def partitions(contender: Contender) -> Figures:
                 nodes.create([f"wide-{number}"], partitions=1_000)
             nodes.append("wide-9", 100)  # brokers create partitions after the response, too
 
-        created = _timed(nodes, work)
+        created = nodes.timed(work)
         memory_mb = nodes.memory_mb()
         nodes.stop()
         began = time.perf_counter()
@@ -106,7 +99,7 @@ def _upkeep(contender: Contender, held: dict[str, str], wanted: dict[str, str]) 
             _alter(nodes.bootstrap, topic, wanted)
             wait_until(lambda: _size(log) < left_bytes, timeout_s=TIMEOUT_S, interval_s=POLL_S)
 
-        figures = _timed(nodes, work)
+        figures = nodes.timed(work)
     megabytes = count / 1e3
     return {CPU_PER_MB: figures[CPU_TIME] / megabytes * 1e3, THROUGHPUT: megabytes / figures[TIME]}
 

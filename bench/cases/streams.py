@@ -17,7 +17,7 @@ from threading import Thread
 from typing import NamedTuple
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
-from tests.support.oracle.apache_kafka import KAFKA_LIB
+from tests.support.oracle.apache_kafka import KAFKA_LIB, compiled
 from tests.support.paths import FRAMEWORKS
 
 from bench.cases.case import Case
@@ -26,15 +26,19 @@ from bench.contenders import Contender
 from bench.figures import CPU_PER_RECORD, RECORDS, TIME, Figures
 from bench.nodes import ROOT
 from bench.results import KAFKA, OURS
+from bench.warm_up import when_warm
 from ottla.client import Admin
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 
 _OTTLA, _AT_LEAST_ONCE, _JAVA = "ottla.streams", "ottla.streams at least once", "Kafka Streams in Java"
 _COLUMNS = {_OTTLA: OURS, _AT_LEAST_ONCE: OURS, _JAVA: KAFKA}
+_JAVA_APP = ROOT / "bench/StreamsApp.java"
 _RECORDS, _KEYS = 4_000_000, 1_000
 """The JIT compiler of Java is busy during the first two million records, which are not measured."""
-_START_S, _WARM_UP_S, _MEASURED_S, _RESULT_S = 60, 12, 6, 120
+_START_S, _MEASURED_S, _RESULT_S = 60, 6, 120
+_WARM_UP_S, _JAVA_WARM_UP_S = 8, 60
+"""Slow libraries are measured after this time, even if they have not processed half of the records."""
 _KEPT = {"retention.ms": "-1"}
 """Records have timestamps of 1970, so the broker would delete them during a measurement."""
 _SETTLE_S = 8
@@ -52,6 +56,7 @@ class _Sample(NamedTuple):
 
 def _run(contender: Contender, library: str, step: str) -> Figures:
     nodes, count = contender.shared(), int(_RECORDS * contender.scale)
+    warm_up_s = (_JAVA_WARM_UP_S if library == _JAVA else _WARM_UP_S) * contender.scale
     with nodes.topic(configs=_KEPT) as topic:
         nodes.create([f"{topic}-out", f"{topic}-table"], configs=_KEPT)
         _write(nodes.bootstrap, f"{topic}-table", _KEYS)
@@ -60,11 +65,9 @@ def _run(contender: Contender, library: str, step: str) -> Figures:
             TemporaryDirectory() as directory,
             _running(library, step, nodes.bootstrap, topic, directory) as pid,
         ):
-            samples = [*_samples(nodes.bootstrap, topic, pid, count)]
+            samples = [*_samples(nodes.bootstrap, topic, pid, count, warm_up_s + _MEASURED_S)]
     warm = [
-        each
-        for each in samples
-        if each.offset >= count / 2 or each.time_s > samples[0].time_s + _WARM_UP_S * contender.scale
+        each for each in samples if each.offset >= count / 2 or each.time_s > samples[0].time_s + warm_up_s
     ]
     if len(warm) < 2:
         raise RuntimeError(f"it committed {len(samples)} times, and only {len(warm)} times after its warm-up")
@@ -94,7 +97,14 @@ def _running(library: str, step: str, bootstrap: str, topic: str, directory: str
     """Run an application, and yield its process id."""
     arguments = [step, bootstrap, topic, directory]
     if library == _JAVA:
-        command = ["java", "-Xmx1G", "-cp", f"{KAFKA_LIB}/*", str(ROOT / "bench/StreamsApp.java"), *arguments]
+        command = [
+            "java",
+            "-Xmx1G",
+            "-cp",
+            f"{KAFKA_LIB}/*:{compiled(_JAVA_APP)}",
+            _JAVA_APP.stem,
+            *arguments,
+        ]
     else:
         python = sys.executable if library.startswith("ottla") else str(FRAMEWORKS / "bin/python")
         command = [python, "-m", "bench.stream_apps", library, *arguments]
@@ -107,7 +117,7 @@ def _running(library: str, step: str, bootstrap: str, topic: str, directory: str
         process.wait()
 
 
-def _samples(bootstrap: str, topic: str, pid: int, count: int) -> Iterator[_Sample]:
+def _samples(bootstrap: str, topic: str, pid: int, count: int, duration_s: float) -> Iterator[_Sample]:
     """Yield a sample after each commit, until all records are processed or the time is over."""
     consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": topic, "log_level": 0})
     ends_s, last = time.monotonic() + _START_S, 0
@@ -115,7 +125,7 @@ def _samples(bootstrap: str, topic: str, pid: int, count: int) -> Iterator[_Samp
         offset = consumer.committed([TopicPartition(topic, 0)], 10)[0].offset
         if offset > last:
             if not last:
-                ends_s = time.monotonic() + _WARM_UP_S + _MEASURED_S
+                ends_s = time.monotonic() + duration_s
             last = offset
             yield _Sample(time.monotonic(), time.clock_gettime(~pid << 3 | 2), offset)
         time.sleep(0.01)
@@ -129,20 +139,23 @@ def _latency(contender: Contender, library: str) -> Figures:
         nodes.create([f"{topic}-out"], configs=_KEPT)
         results = _results(nodes.bootstrap, topic)
         producer = Producer({"bootstrap.servers": nodes.bootstrap, "linger.ms": 0, "log_level": 0})
-        with _running(library, "map", nodes.bootstrap, topic, directory):
-            producer.produce(topic, b"72", b"ana")
-            next(results)
 
-            def send() -> None:
-                for _ in range(count):
-                    producer.produce(topic, b"72", b"ana")
-                    producer.poll(0.005)
+        def send() -> None:
+            for _ in range(count):
+                producer.produce(topic, b"72", b"ana")
+                producer.poll(0.005)
 
+        def measure() -> Figures:
             sending = Thread(target=send)
             sending.start()
             latencies = [time.time() * 1e3 - timestamp for timestamp in islice(results, count)]
             sending.join()
-    return percentiles(latencies)
+            return percentiles(latencies)
+
+        with _running(library, "map", nodes.bootstrap, topic, directory) as pid:
+            producer.produce(topic, b"72", b"ana")
+            next(results)
+            return when_warm(measure, lambda: [pid], contender.scale)
 
 
 def _restart(contender: Contender, library: str) -> Figures:
@@ -153,6 +166,8 @@ def _restart(contender: Contender, library: str) -> Figures:
         nodes.create([f"{topic}-latest-changelog"], configs={"cleanup.policy": "compact"})
         _write(nodes.bootstrap, f"{topic}-latest-changelog", count, keys=count, value=b"v" * 1_000)
         _write(nodes.bootstrap, topic, 1)
+        if library == _JAVA:
+            compiled(_JAVA_APP)
         began_s = time.monotonic()
         with _running(library, "latest", nodes.bootstrap, topic, directory):
             next(_results(nodes.bootstrap, topic))

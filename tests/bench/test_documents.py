@@ -22,6 +22,12 @@ def test_a_ratio_is_bold_if_the_peer_is_better() -> None:
     assert "| **0.50** |" in sections(results(row(REQUESTS, 1, 2)))
 
 
+def test_a_case_is_marked_if_the_peer_was_not_yet_warm() -> None:
+    both = results(row(REQUESTS, 1, 2, "warm"), row(REQUESTS, 1, 2, "cold"))
+    both.cold.append("cold")
+    assert [line[:6] for line in sections(both).splitlines() if "†" in line] == ["| cold"]
+
+
 def test_the_cases_that_a_peer_wins_are_listed_with_the_largest_difference_first() -> None:
     rows = [row(CPU_PER_REQUEST, 2, 1, "twice"), row(REQUESTS, 9, 1, "won"), row(REQUESTS, 1, 3, "a third")]
     assert [each.case for each in behind(rows)] == ["a third", "twice"]

@@ -9,7 +9,7 @@ from tests.system.connectors.debezium_cases import CONNECTOR
 
 from bench.cases.beside_library import OURS, rates, running_worker, worker_cpu_s
 from bench.cases.case import case
-from bench.cases.connect import Worker
+from bench.cases.connect import TUNING, Worker
 from bench.cases.connectors.sql import CREATE, PLAIN_JSON, insert, wait_for_records
 from bench.contenders import Contender
 from bench.figures import Figures
@@ -47,7 +47,7 @@ def capture(contender: Contender) -> Figures:
         plugins = worker.directory / "plugins"
         plugins.mkdir()
         (plugins / "debezium").symlink_to(ROOT / "build/peers/debezium")
-        keys = distributed("java") | {"plugin.path": str(plugins), "offset.flush.interval.ms": "10000"}
+        keys = distributed("java") | TUNING | {"plugin.path": str(plugins)}
         with Worker(worker.directory, worker.bootstrap, keys, is_java=True) as java:
             library_s = _cpu_s(java.start(), server, contender.scale)
     return rates(count, connector_s=connector_s, library_s=library_s)

@@ -51,12 +51,12 @@ def java(
     """Return the command that runs `main`, a Java class or source file, with all of Kafka's jars."""
     class_path = f"{jars(version)}/*"
     if main.endswith(".java"):
-        class_path += f":{_compiled(Path(main), version)}"
+        class_path += f":{compiled(Path(main), version)}"
         main = Path(main).stem
     return ["java", *flags, *_FAST_START, "-cp", class_path, main, *arguments]
 
 
-def _compiled(source: Path, version: str) -> Path:
+def compiled(source: Path, version: str = LATEST) -> Path:
     """Return the folder with the classes of a source file. All runs and processes share one compilation."""
     digest = hashlib.sha256(source.read_bytes()).hexdigest()[:16]
     classes = ROOT / "build/java" / f"{source.stem}-{version}-{digest}"
