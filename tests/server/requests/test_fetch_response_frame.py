@@ -15,7 +15,7 @@ from ottla.protocol.wire.messages.fetch_response import (
     PartitionData,
 )
 from ottla.server.core.log.partition_log import Slice
-from ottla.server.requests.data.fetch_response_frame import FileBackedResponse
+from ottla.server.requests.data.fetch_response_frame import COPIED_MAX, FileBackedResponse
 
 VERSIONS = range(4, 19)
 
@@ -74,7 +74,8 @@ def a_response(version: int, records: list[bytes]) -> FetchResponse:
 
 @pytest.mark.parametrize("version", VERSIONS)
 @pytest.mark.parametrize(
-    "records", [[b"", b"", b""], [b"abc", b"", b""], [b"", b"z" * 300, b"end"], [b"", b"z" * 20_000, b"end"]]
+    "records",
+    [[b"", b"", b""], [b"abc", b"", b""], [b"", b"z" * 300, b"end"], [b"", b"z" * COPIED_MAX, b"end"]],
 )
 def test_both_encodings_give_the_same_bytes(version: int, records: list[bytes]) -> None:
     expected = bytearray(4)

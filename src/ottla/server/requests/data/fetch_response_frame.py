@@ -29,8 +29,8 @@ from ottla.server.requests.data.large_frame import Part, send_or_copy, size_of
 _FLEXIBLE_FROM = 12
 _HEAD = Struct(">ii")
 _INT32 = Struct(">i")
-COPIED_MAX = 16 * 1024
-"""Bytes of records up to which copying them is cheaper."""
+COPIED_MAX = 64 * 1024
+"""Bytes of records up to which copying them is cheaper. `FrameMemory` reuses only larger buffers."""
 _LEADERS_FROM = 16
 _NOT_LEADER: frozenset[int] = frozenset({ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH})
 _UNFOUND = frozenset(
