@@ -1,6 +1,7 @@
 """Measure cases on all contenders alternately, so that disturbances of the machine affect all of them."""
 
 import os
+import time
 import warnings
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
@@ -13,6 +14,8 @@ from bench.contenders import Contender
 from bench.figures import Figure, Figures
 from bench.results import OURS, Row, Summary
 from bench.warm_up import NotWarm, when_warm
+
+_SHORT_S = 5
 
 
 class Measurement(NamedTuple):
@@ -85,7 +88,7 @@ class Comparison:
                 patch.dict(os.environ, PYTHONPATH=sources, OTTLA_SOURCES=sources),
                 warnings.catch_warnings(record=True, action="always", category=NotWarm) as warned,
             ):
-                figures = when_warm(partial(case.measure, contender), contender.shared_pids, contender.scale)
+                figures = self._figures(measurement)
         except Exception as error:  # noqa: BLE001  continue, and report failures at the end
             self.failed[str(measurement)] = repr(error)
         else:
@@ -93,6 +96,17 @@ class Comparison:
             by.setdefault(measurement.subject, []).append(figures)
             if any(each.category is NotWarm for each in warned):
                 self.cold.add(case.title)
+
+    def _figures(self, measurement: Measurement) -> Figures:
+        """Measure, and do it again if this is the first measurement and a short one.
+
+        In a virtual machine, the first write to a page of memory is slow. That can triple a short result.
+        """
+        case, contender = measurement
+        warm = partial(when_warm, partial(case.measure, contender), contender.shared_pids, contender.scale)
+        is_first, began_s = measurement.subject not in self._measured.get(case.title, {}), time.monotonic()
+        figures = warm()
+        return warm() if is_first and time.monotonic() - began_s < _SHORT_S * contender.scale else figures
 
 
 def _summaries(figure: Figure, by: Mapping[str, Sequence[Figures]]) -> dict[str, Summary]:

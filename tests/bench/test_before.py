@@ -34,7 +34,7 @@ def test_each_contender_starts_its_own_sources(tmp_path: Path) -> None:
 
     contenders = [Contender(tmp_path / "now", 1), Before(tmp_path / "before", 1, Path("/old"))]
     Comparison([Case("start", measure)], contenders, 1).run(lambda _: None)
-    assert started == [str(ROOT / "src"), "/old/src"]
+    assert [*dict.fromkeys(started)] == [str(ROOT / "src"), "/old/src"]
 
 
 def test_other_libraries_are_not_measured_twice(tmp_path: Path) -> None:

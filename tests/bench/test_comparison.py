@@ -1,0 +1,25 @@
+from itertools import count
+from pathlib import Path
+
+from bench.cases.case import Case
+from bench.comparison import Comparison
+from bench.contenders import Contender
+from bench.figures import TIME
+from bench.results import OURS
+
+
+def counted_passes(contender: Contender) -> list[float]:
+    """Return the numbers of the passes whose results two repetitions keep."""
+    passes = count(1)
+    comparison = Comparison([Case("start", lambda _: {TIME: next(passes)})], [contender], 2)
+    comparison.run(lambda _: None)
+    (row,) = comparison.rows("Start")
+    return [*row.by[OURS].values]
+
+
+def test_a_short_first_pass_only_warms_the_machine(tmp_path: Path) -> None:
+    assert counted_passes(Contender(tmp_path, scale=1)) == [2, 3]
+
+
+def test_a_long_first_pass_counts(tmp_path: Path) -> None:
+    assert counted_passes(Contender(tmp_path, scale=0)) == [1, 2]
