@@ -76,6 +76,7 @@ def a_response(version: int, records: list[bytes]) -> FetchResponse:
 @pytest.mark.parametrize(
     "records",
     [[b"", b"", b""], [b"abc", b"", b""], [b"", b"z" * 300, b"end"], [b"", b"z" * COPIED_MAX, b"end"]],
+    ids=["none", "first", "small", "large"],
 )
 def test_both_encodings_give_the_same_bytes(version: int, records: list[bytes]) -> None:
     expected = bytearray(4)
