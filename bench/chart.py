@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from html import escape
 
-_WIDTH, _LABELS, _BARS, _LINE = 720, 390, 270, 20
+_WIDTH, _LABELS, _BARS, _LINE = 760, 450, 260, 20
 _GREY, _BETTER, _WORSE = "#7c858e", "#14998f", "#d9822b"
 
 

@@ -1,6 +1,8 @@
 """The partitions of a large broker change in passes, so that no decision blocks the controller."""
 
 from collections.abc import Callable
+from cProfile import Profile
+from pstats import Stats
 from typing import Any
 
 import pytest
@@ -8,9 +10,9 @@ import pytest
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Ticket
 from ottla.server.core.controller.activation import Activate
-from ottla.server.core.controller.failover import CHANGES_PER_PASS_MAX, ContinueFailover
+from ottla.server.core.controller.failover import CHANGES_PER_PASS_MAX, NEXT_PASS_MS, ContinueFailover
 from ottla.server.core.controller.machine import ControllerMachine
-from ottla.server.core.controller.partition_search import is_any, led_by
+from ottla.server.core.controller.partition_search import is_any, led_by, replica_directories
 from ottla.server.core.controller.registration import RegisterBroker, UnregisterBroker
 from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistration
 from tests.server.core.controller.cluster import Cluster, a_registration, directory, incarnation
@@ -120,6 +122,45 @@ def test_a_broker_that_returns_gets_its_partitions_in_passes() -> None:
     assert _led_by(cluster, 1) == CHANGES_PER_PASS_MAX
     cluster.pass_ms(100)
     assert _led_by(cluster, 1) == _MANY
+
+
+def _returning_broker(passes: int) -> Cluster:
+    """Return a cluster in which broker 1 is back, and has the first of the partitions that only it has."""
+    cluster = Cluster(elr=True).start_brokers(1, 2, 3)
+    cluster.create_topic("wide", [(1,)] * passes * CHANGES_PER_PASS_MAX)
+    cluster.heartbeat(1, want_fence=True)
+    cluster.pass_ms(200)
+    cluster.heartbeat(1)
+    return cluster
+
+
+def test_all_partitions_are_searched_for_offline_replicas_only_before_and_after_the_elections() -> None:
+    cluster = _returning_broker(passes=8)
+    with Profile() as profile:
+        cluster.pass_ms(200)
+    assert _led_by(cluster, NO_LEADER) == 0
+    assert Stats(profile).get_stats_profile().func_profiles[replica_directories.__name__].ncalls == "2"
+
+
+def test_a_broker_that_is_fenced_during_elections_loses_its_partitions_first() -> None:
+    cluster = _returning_broker(passes=8)
+    cluster.create_topic("other", [(2, 3)] * _MANY)
+    cluster.pass_ms(2 * NEXT_PASS_MS)
+    cluster.heartbeat(2, want_fence=True)
+    cluster.pass_ms(2 * NEXT_PASS_MS)
+    assert not is_any(cluster.image, led_by(2))
+    assert _led_by(cluster, NO_LEADER) > 0
+    cluster.pass_ms(200)
+    assert _led_by(cluster, NO_LEADER) == 0
+
+
+def test_elections_are_followed_by_the_moves_whose_pass_they_have_replaced() -> None:
+    cluster = _returning_broker(passes=3)
+    cluster.create_topic("other", [(2, 3)] * _MANY)
+    cluster.heartbeat(2, want_fence=True)
+    cluster.run(ContinueFailover(is_electing=True))
+    cluster.pass_ms(200)
+    assert not is_any(cluster.image, led_by(2))
 
 
 @pytest.mark.parametrize("is_replaced", [False, True], ids=["same controller", "new controller"])

@@ -35,18 +35,28 @@ class ContinueFailover(NamedTuple):
 
     first_topic: bytes = ZERO
     """The topic in which the last pass ended. The search starts there, and not in topics that are done."""
+    is_electing: bool = False
+    """The last pass elected leaders. Elections then come first, because finding no moves takes a search of
+    all partitions. A replica that goes offline schedules a pass that starts with the moves again."""
 
     def decide(self, context: ControllerContext) -> None:
+        first, second = (self._elect, self._move) if self.is_electing else (self._move, self._elect)
+        context.write(*(first(context) or second(context)))
+
+    def _move(self, context: ControllerContext) -> list[MetadataRecord]:
         broker_id, records = _next_moves(context, self.first_topic)
-        if not records:
-            context.write(*elections(context, first_topic=self.first_topic))
-            return
-        session = context.soft.sessions.get(broker_id)
-        if session is not None and session.shutdown_offset != NOT_SHUTTING_DOWN:
-            last = context.state.next_offset + len(records) - 1
-            context.soft = context.soft.with_session(broker_id, session._replace(shutdown_offset=last))
-        context.write(*records)
-        schedule_pass(context, _last_topic(records))
+        if records:
+            session = context.soft.sessions.get(broker_id)
+            if session is not None and session.shutdown_offset != NOT_SHUTTING_DOWN:
+                last = context.state.next_offset + len(records) - 1
+                context.soft = context.soft.with_session(broker_id, session._replace(shutdown_offset=last))
+            schedule_pass(context, _last_topic(records))
+        return records
+
+    def _elect(self, context: ControllerContext) -> list[MetadataRecord]:
+        if records := elections(context, first_topic=self.first_topic):
+            schedule_pass(context, _last_topic(records), is_electing=True)
+        return records
 
 
 def moves_from(
@@ -101,14 +111,15 @@ def _offline_replicas(image: MetadataImage) -> Iterator[tuple[int, list[Uuid] | 
             yield broker_id, failed
 
 
-def schedule_pass(context: ControllerContext, first_topic: bytes = ZERO) -> None:
+def schedule_pass(
+    context: ControllerContext, first_topic: bytes = ZERO, *, is_electing: bool = False
+) -> None:
     """Do the next pass while the quorum replicates this one, but only after it has committed the one before.
 
     The response to a heartbeat waits for all earlier records, so passes must not run far ahead of the quorum.
     """
-    context.set_timer(
-        ContinueFailover.__name__, NEXT_PASS_MS, ContinueFailover(first_topic), awaits_commit=True
-    )
+    event = ContinueFailover(first_topic, is_electing)
+    context.set_timer(ContinueFailover.__name__, NEXT_PASS_MS, event, awaits_commit=True)
 
 
 def _one_pass(context: ControllerContext, records: list[MetadataRecord]) -> list[MetadataRecord]:
