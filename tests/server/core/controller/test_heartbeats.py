@@ -210,6 +210,16 @@ class TestDirectories:
         assert broker is not None
         assert broker.directories == (directory(1, 0),)
 
+    def test_a_returning_broker_leads_nothing_in_a_directory_that_it_reports_as_failed(self) -> None:
+        cluster = Cluster(30).start_brokers(1)
+        cluster.create_topic("foo", [[1]])
+        cluster.register(1, log_dirs=[directory(1, 0), directory(1, 1)])
+        cluster.heartbeat(1, want_fence=True)
+        for _ in range(2):
+            cluster.heartbeat(1, offline_log_dirs=[directory(1, 0)])
+            assert not is_any(cluster.image, led_by(1))
+        assert cluster.image.brokers.is_active(1)
+
     def test_a_failed_directory_is_written_once(self) -> None:
         cluster = self.start()
         cluster.heartbeat(1, offline_log_dirs=[directory(1, 1)])
@@ -249,3 +259,12 @@ def test_partitions_are_found_by_leader_and_isr() -> None:
     assert not is_any(cluster.image, in_isr(1))
     for condition in (led_by(2), in_isr(2)):
         assert [key.partition_id for key in partitions_where(cluster.image, condition)] == [0]
+
+
+def test_a_delayed_heartbeat_does_not_make_a_broker_leader_after_its_controlled_shutdown() -> None:
+    cluster = Cluster().start_brokers(1)
+    cluster.create_topic("foo", [[1]])
+    cluster.heartbeat(1, want_shut_down=True)
+    assert cluster.heartbeat(1, want_shut_down=True).should_shut_down
+    assert cluster.heartbeat(1).is_fenced
+    assert not is_any(cluster.image, led_by(1))

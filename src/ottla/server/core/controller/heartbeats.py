@@ -28,9 +28,12 @@ class BrokerHeartbeat(NamedTuple):
         broker = registered(context, request.broker_id, request.broker_epoch)
         session = context.soft.session(broker.id, broker.epoch)
         current = _state_of(broker, session)
-        following = self._next(context, current, session)
+        after_failure = offline_directories(context, broker, request.offline_log_dirs)
+        # Unfencing elects the broker at once, by an image that does not know this failure yet.
+        may_lead = not after_failure and not broker.in_controlled_shutdown
+        following = self._next(context, current, session, may_lead=may_lead)
         records = [] if following is current else _transition(context, broker, following)
-        records += offline_directories(context, broker, request.offline_log_dirs)
+        records += after_failure
         records += cordoned_directories(context, broker, request.cordoned_log_dirs)
         response = BrokerHeartbeatResponse(
             is_caught_up=self._has_read_its_registration(context),
@@ -58,13 +61,15 @@ class BrokerHeartbeat(NamedTuple):
     def refused(self, error: ApiError) -> BrokerHeartbeatResponse:
         return BrokerHeartbeatResponse(error_code=error.code)
 
-    def _next(self, context: ControllerContext, current: BrokerState, session: BrokerSession) -> BrokerState:
+    def _next(
+        self, context: ControllerContext, current: BrokerState, session: BrokerSession, *, may_lead: bool
+    ) -> BrokerState:
         request = self.request
         match current:
             case BrokerState.FENCED:
                 if request.want_shut_down:
                     return BrokerState.SHUTDOWN_NOW
-                if not request.want_fence and self._has_read_its_registration(context):
+                if may_lead and not request.want_fence and self._has_read_its_registration(context):
                     return BrokerState.UNFENCED
                 return BrokerState.FENCED
             case BrokerState.UNFENCED:
