@@ -15,6 +15,8 @@ from ottla.protocol.wire.messages.metadata_request import MetadataRequest, Metad
 from ottla.testing import Kafka
 from tests.system.differential.recorder import Connection
 
+pytest_plugins = ["ottla.testing.plugin"]
+
 VERSIONS = (7, 11, 12, 13, 16, 18)
 RECORDS = 30
 READ_COMMITTED = 1
