@@ -17,7 +17,7 @@ export PYTHONPATH := src
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: start test integration coverage check lint types wheel messages docs diagrams site bench budgets simulate chaos fuzz
-.PHONY: screenshots hospital buttons proof oracle peers lock clean
+.PHONY: screenshots hospital buttons nightly oracle peers lock clean
 
 start: $(VENV)/run $(COMPILED)
 	@$(RUN) -m ottla start $(ARGS)
@@ -95,8 +95,8 @@ bench: $(VENV)/test $(COMPILED) $(KAFKA)/complete $(FRAMEWORKS)/frameworks $(fil
 budgets: $(VENV)/test $(COMPILED)
 	@$(RUN) -m bench.budgets $(ARGS)
 
-proof: $(VENV)/test $(COMPILED) $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS)
-	$(RUN) $(PYTEST) -n 3 --proof $(ARGS)
+nightly: $(VENV)/test $(COMPILED) $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS)
+	$(RUN) $(PYTEST) -n 3 --slow $(ARGS)
 
 # Update the lock files to the latest versions of all packages, with hashes.
 lock: $(VENV)/test

@@ -2,7 +2,7 @@
 
 - Quick tests need only Python. They run by default.
 - Integration tests (`--integration`) use Apache Kafka or other clients, or start many processes.
-- Proofs (`--proof`, which runs all three suites) take long.
+- Slow tests (`--slow`, which runs all three suites) take long.
 
 If the command line names files or folders, their quick and integration tests both run. A test that needs a
 missing tool is skipped, or fails the run if OTTLA_REQUIRE_ALL is set.
@@ -27,6 +27,9 @@ from tests.docs.engine import missing_docker
 from tests.support import postgres
 from tests.support.oracle.apache_kafka import LATEST, jars
 from tests.support.paths import FRAMEWORKS, ROOT
+from tests.support.seeded import EFFORT
+
+pytest_plugins = ["tests.support.journal"]
 
 _TESTS = ROOT / "tests"
 _INTEGRATION_FOLDERS = (_TESTS / "system", _TESTS / "docs", _TESTS / "cli/kafka")
@@ -39,7 +42,7 @@ class Suite(Enum):
 
     QUICK = 120
     INTEGRATION = 420
-    PROOF = 7200
+    SLOW = 1200 * EFFORT
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -60,16 +63,16 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--integration", action="store_true", help="run the integration tests, not the quick ones"
     )
-    parser.addoption("--proof", action="store_true", help="run all tests, including the long proofs")
+    parser.addoption("--slow", action="store_true", help="run all tests, including the slow ones")
     parser.addoption("--timeout-factor", type=float, default=1, help="multiply the time limits of tests")
     parser.addoption(
-        "--seeds", default="1-30", help="seeds of the random directories, such as 17 or 31-60 (default: 1-30)"
+        "--seeds", default=f"1-{4 * EFFORT}", help="seeds of the random directories, such as 17 or 31-60"
     )
 
 
 def pytest_configure(config: pytest.Config) -> None:
     gc.set_threshold(20_000)  # imports and simulations would spend much of their time on collections
-    examples = 200 if config.getoption("--proof") else 40
+    examples = 40 * EFFORT
     # Tests must not fail on a busy machine.
     settings.register_profile(
         "ottla", max_examples=examples, deadline=None, suppress_health_check=[HealthCheck.too_slow]
@@ -86,7 +89,8 @@ def pytest_configure(config: pytest.Config) -> None:
         " java, kcat, go, node, docker, frameworks, krb5kdc, prometheus, gssapi, rocksdict)",
     )
     config.addinivalue_line("markers", "integration: run by `make integration`, not by `make test`")
-    config.addinivalue_line("markers", "proof: takes long, run only by `make proof`")
+    config.addinivalue_line("markers", "slow: takes long, run only by `make nightly`")
+    config.addinivalue_line("markers", "alone: `make nightly` runs no other test at the same time")
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
@@ -112,8 +116,8 @@ def pytest_collection_finish() -> None:
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, exitstatus: int) -> None:
-    if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and not terminalreporter.config.getoption("--proof"):
-        terminalreporter.write_line("No test was selected. Tests that are marked `proof` need `make proof`.")
+    if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and not terminalreporter.config.getoption("--slow"):
+        terminalreporter.write_line("No test was selected. Tests that are marked `slow` need `make nightly`.")
     reasons = Counter(
         report.longrepr[2].removeprefix("Skipped: ")
         for report in terminalreporter.stats.get("skipped", [])
@@ -124,7 +128,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, exitstatu
 
 
 def _selected_suites(config: pytest.Config) -> set[Suite]:
-    if config.getoption("--proof"):
+    if config.getoption("--slow"):
         return set(Suite)
     if [Path(argument).absolute() for argument in config.args] != [_TESTS]:
         return {Suite.QUICK, Suite.INTEGRATION}
@@ -133,8 +137,8 @@ def _selected_suites(config: pytest.Config) -> set[Suite]:
 
 def _suite(item: pytest.Item) -> Suite:
     marks = {mark.name for mark in item.iter_markers()}
-    if "proof" in marks:
-        return Suite.PROOF
+    if "slow" in marks:
+        return Suite.SLOW
     if marks & {"integration", "needs"} or _is_in_integration_folder(item.path):
         return Suite.INTEGRATION
     return Suite.QUICK

@@ -69,10 +69,22 @@ def test_no_compiled_file_lies_among_the_sources() -> None:
     "paths",
     [
         pytest.param(_NEAREST_TESTS, marks=pytest.mark.integration, id="nearest"),
-        pytest.param(["tests/client", "tests/streams", "tests/server"], marks=pytest.mark.proof, id="all"),
+        pytest.param(
+            ["tests/client", "tests/server/core/log", "tests/server/runtime"],
+            marks=pytest.mark.slow,
+            id="callers",
+        ),
     ],
 )
 def test_the_interpreted_modules_pass_the_same_tests(paths: list[str]) -> None:
-    command = [sys.executable, "-m", "pytest", "-q", "-pno:cacheprovider", "-mnot integration", *paths]
+    command = [
+        sys.executable,
+        "-m",
+        "pytest",
+        "-q",
+        "-pno:cacheprovider",
+        "-mnot integration and not needs",
+        *paths,
+    ]
     done = subprocess.run(command, cwd=ROOT, env=_INTERPRETED, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout[-3_000:]

@@ -10,7 +10,7 @@ from ottla.testing import broker
 from tests.support.oracle.apache_kafka import OLDEST, apache_kafka
 
 _APACHE = pytest.mark.needs("kafka")
-_OLDEST = [pytest.mark.needs(f"kafka-{OLDEST}"), pytest.mark.proof]
+_OLDEST = [pytest.mark.needs(f"kafka-{OLDEST}"), pytest.mark.slow]
 _NO_RETENTION = {"log.retention.ms": "-1"}
 """Tests write records with old timestamps, which the next retention check would delete."""
 

@@ -46,7 +46,7 @@ def _cases(
             *case,
             marks=[
                 *([pytest.mark.needs("kafka")] if system == "apache" else []),
-                *([] if is_in_short_form(*case) else [pytest.mark.proof]),
+                *([] if is_in_short_form(*case) else [pytest.mark.slow]),
             ],
         )
         for api, system, (kind, state) in product(_APIS, ("ottla", "apache"), states)

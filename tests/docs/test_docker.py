@@ -16,7 +16,7 @@ from tests.support.oracle.ports import free_ports
 from tests.support.paths import FRAMEWORKS, ROOT
 from tests.support.waiting import wait_until
 
-pytestmark = [pytest.mark.proof, pytest.mark.needs("docker")]
+pytestmark = [pytest.mark.slow, pytest.mark.alone, pytest.mark.needs("docker")]
 
 IMAGE_PAGE = list(blocks(ROOT / "docs/image.md"))
 IN_JAVA = """

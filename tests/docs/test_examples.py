@@ -34,7 +34,7 @@ def test_an_example_works(block: Block, tmp_path: Path) -> None:
     run(block, Path(sys.executable), tmp_path)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("frameworks")
 @pytest.mark.parametrize("block", [block for block in EXAMPLES if "faststream" in block.text], ids=str)
 def test_an_example_with_a_framework_works(block: Block, tmp_path: Path) -> None:

@@ -34,7 +34,7 @@ def repeat_until_printed(runner: PageRunner, command: Block, output: Block) -> N
     wait_until(is_matched, timeout_s=240, interval_s=1, details=lambda: mismatches[-1])
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_every_block_of_the_guide_works_in_a_running_hospital(tmp_path: Path) -> None:
     start, greeting, *steps = blocks(ROOT / "docs/guide.md")
     assert start.text == "make hospital\n"

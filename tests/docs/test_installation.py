@@ -28,7 +28,7 @@ def run(commands: str, directory: Path) -> str:
     return completed.stdout
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_the_project_of_the_tutorial_works_in_a_new_environment(tmp_path: Path) -> None:
     found = list(blocks(ROOT / "docs/python-tutorial.md"))
     [installation] = [block.text for block in found if "pip install" in block.text]

@@ -102,7 +102,7 @@ def test_a_backup_is_not_unpacked_over_newer_files(tmp_path: Path) -> None:
     assert "Not restored" in subprocess.run(command, capture_output=True, text=True).stdout
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_no_record_is_lost_in_any_procedure(machine: Machine) -> None:
     start(machine)
     machine.tool("kafka-topics", "--create", "--topic", "numbers", "--partitions", "4")

@@ -22,7 +22,7 @@ from tests.support.postgres import PASSWORD, USER, postgres_server
 from tests.support.waiting import wait_for_output, wait_until
 from tests.system.connectors.mosquitto import Device, Mosquitto
 
-pytestmark = pytest.mark.proof
+pytestmark = pytest.mark.slow
 
 NAME, OTHER = "Zacarias Quixote", "Ana Garcia"
 APPLICATION = """

@@ -79,7 +79,7 @@ def test_each_diagram_has_its_picture_and_no_picture_is_unused() -> None:
     assert set(PICTURES.iterdir()) == set(sources()), "Run `make diagrams`."
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("chromium")
 def test_each_page_fits_a_phone_and_loads_nothing_from_other_sites(
     site: Path, address: str, page: Page
@@ -98,7 +98,7 @@ def test_each_page_fits_a_phone_and_loads_nothing_from_other_sites(
     assert failed == []
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("chromium")
 def test_the_language_switch_leads_to_the_same_page_or_else_to_the_home_page(
     address: str, page: Page

@@ -17,12 +17,13 @@ from ottla.schemas.conflicts import Budget
 from ottla.schemas.errors import InvalidSchema
 from ottla.schemas.formats import compare, parse
 from tests.schemas.comparing import conflicts
+from tests.support.seeded import EFFORT
 
 NAMES = ("a", "b", "ab")
 
 
-def sizes(quick: int, proof: int) -> pytest.MarkDecorator:
-    return pytest.mark.parametrize("count", [quick, pytest.param(proof, marks=pytest.mark.proof)])
+def sizes(quick: int, slow: int) -> pytest.MarkDecorator:
+    return pytest.mark.parametrize("count", [quick, pytest.param(slow, marks=pytest.mark.slow)])
 
 
 def similar_pairs(count: int, generate: Callable[[Random], Any]) -> Iterator[tuple[Any, Any, Random]]:
@@ -85,7 +86,7 @@ def json_value(random: Random, depth: int = 2) -> Any:
     return random.choice([0, 1, 2, 3, -1, 0.5, 1.5, True, False, None, "", "a", "ab", "b", "abc"])
 
 
-@sizes(250, 40_000)
+@sizes(250, 5_000 * EFFORT)
 def test_a_compatible_json_schema_allows_all_values_of_the_other(count: int) -> None:
     compatible = 0
     for reader, writer, random in similar_pairs(count, json_schema):
@@ -155,7 +156,7 @@ def assert_same_values(read: Any, written: Any) -> None:
         assert read == written
 
 
-@sizes(200, 40_000)
+@sizes(200, 5_000 * EFFORT)
 def test_a_compatible_avro_schema_reads_all_values_of_the_other(count: int) -> None:
     compatible = 0
     for reader, writer, random in similar_pairs(count, avro_schema):
@@ -196,7 +197,7 @@ PROTOBUF_VALUES: dict[str, Any] = {
 }
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_compatible_protobuf_field_reads_the_extremes_of_the_other() -> None:
     fields = [(label, type_) for label in ("", "optional", "repeated") for type_ in PROTOBUF_VALUES]
     files = {

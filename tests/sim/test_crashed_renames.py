@@ -106,7 +106,7 @@ def _survives(turn: int, is_kept: bool) -> bool:
 
 @pytest.mark.parametrize(
     "is_kept",
-    [False, pytest.param(True, marks=pytest.mark.proof)],
+    [False, pytest.param(True, marks=pytest.mark.slow)],
     ids=["the old name stays", "the new name is there"],
 )
 def test_a_power_loss_at_a_rename_loses_no_acknowledged_record(is_kept: bool) -> None:

@@ -54,13 +54,13 @@ def test_two_processes_simulate_the_same() -> None:
     assert _traces(sys.executable, "0", _SHORT_FORM) == _traces(sys.executable, "4711", _SHORT_FORM)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize("hash_seed", ["1", "4711"])
 def test_the_hash_seed_does_not_matter(hash_seed: str, traces: list[str]) -> None:
     assert _traces(sys.executable, hash_seed) == traces
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize("python", _OTHER_PYTHONS)
 def test_the_version_of_python_does_not_matter(python: str, traces: list[str]) -> None:
     reason = _why_not(python)

@@ -10,7 +10,7 @@ LEADER, FOLLOWER, OTHER = Role.LEADER, Role.FOLLOWER, Role.OTHER_FOLLOWER
 # The seed draws latencies and the clients' requests.
 pytestmark = [
     pytest.mark.integration,
-    pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.proof)]),
+    pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.slow)]),
 ]
 
 
@@ -55,13 +55,13 @@ def test_leaders_die_one_after_the_other(seed: int) -> None:
     )
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_an_old_leader_does_not_know_that_it_was_replaced(seed: int) -> None:
     """KIP-320: consumers and replicas continued to fetch from the old leader."""
     simulate(seed, Fault(2.0, Kind.SPLIT, LEADER, 8.0), Fault(12.0, Kind.SPLIT, LEADER, 4.0))
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_leader_fails_before_it_learns_that_its_isr_has_grown(seed: int) -> None:
     simulate(
         seed,
@@ -71,7 +71,7 @@ def test_a_leader_fails_before_it_learns_that_its_isr_has_grown(seed: int) -> No
     )
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_replica_that_has_lost_records_returns_before_the_controller_notices(seed: int) -> None:
     """KIP-903: it rejoined the ISR because of the records that it had before the restart."""
     simulate(seed, Fault(2.0, Kind.POWER, FOLLOWER, 0.05), Fault(2.5, Kind.KILL, LEADER, 4.0))
@@ -87,7 +87,7 @@ def test_the_last_replica_in_sync_loses_power(seed: int) -> None:
     )
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_the_last_replica_in_sync_returns_first_with_an_empty_disk(seed: int) -> None:
     """KIP-966: it led again, and the other replicas truncated their logs."""
     simulate(
@@ -98,18 +98,18 @@ def test_the_last_replica_in_sync_returns_first_with_an_empty_disk(seed: int) ->
     )
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_controllers_lose_power_one_after_the_other(seed: int) -> None:
     """A voter that had lost unsynced records voted for a candidate without all committed records."""
     simulate(seed, *(Fault(2.0 + 0.4 * turn, Kind.POWER, Role.ACTIVE, 1.0) for turn in range(12)))
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_coordinators_move_while_offsets_are_committed(seed: int) -> None:
     simulate(seed, *(Fault(2.0 + 3 * turn, Kind.KILL, Role.COORDINATOR, 1.0) for turn in range(5)))
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_nodes_that_were_isolated_for_long_load_a_snapshot(seed: int) -> None:
     simulate(
         seed,
@@ -119,6 +119,6 @@ def test_nodes_that_were_isolated_for_long_load_a_snapshot(seed: int) -> None:
     )
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_broker_with_an_empty_disk_gets_everything_back(seed: int) -> None:
     simulate(seed, Fault(3.0, Kind.WIPE, FOLLOWER, 4.0), Fault(12.0, Kind.WIPE, LEADER, 4.0))

@@ -16,7 +16,7 @@ _FORGOTTEN_S = 70
 """Longer than `file.delete.delay.ms` and the longest request timeout."""
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_topics_that_are_created_and_deleted_leave_no_reference_cycles() -> None:
     world = SimWorld(1)
     machine = single_node(world)

@@ -34,7 +34,7 @@ _SHORT_FORM = {
     "the last stable offset ignores transactions",
 }
 """Continuous integration plants these bugs, which are found within seconds."""
-_BUGS = [pytest.param(bug, marks=() if bug.name in _SHORT_FORM else pytest.mark.proof) for bug in ALL]
+_BUGS = [pytest.param(bug, marks=() if bug.name in _SHORT_FORM else pytest.mark.slow) for bug in ALL]
 
 
 @pytest.fixture(autouse=True)
@@ -48,7 +48,7 @@ def test_the_simulation_finds_a_planted_bug(bug: PlantedBug) -> None:
     assert bug.first_find(_TRIES) is not None
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize(("world", "seed"), sorted({(bug.world, bug.seed) for bug in ALL}))
 def test_the_seed_succeeds_without_the_bug(world: str, seed: int) -> None:
     Run(world, seed).outcome()

@@ -24,7 +24,7 @@ _CLIENTS: dict[str, tuple[type, dict[str, Any]]] = {
     "share consumer": (ShareConsumer, _GROUP),
 }
 _SHORT_FORM = ("producer", "transactional producer", "consumer member")
-_KINDS = [pytest.param(kind, marks=() if kind in _SHORT_FORM else pytest.mark.proof) for kind in _CLIENTS]
+_KINDS = [pytest.param(kind, marks=() if kind in _SHORT_FORM else pytest.mark.slow) for kind in _CLIENTS]
 _WITHIN_S = 200
 _ITERATIONS_MAX = 300_000
 
@@ -42,7 +42,7 @@ async def _use(client: Any) -> None:
             await client.send("pulse", "72")
 
 
-@pytest.mark.parametrize("value_ms", [0, pytest.param(1, marks=pytest.mark.proof)])
+@pytest.mark.parametrize("value_ms", [0, pytest.param(1, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("kind", _KINDS)
 def test_a_client_ends_its_calls_with_any_time_setting_near_zero(kind: str, value_ms: int) -> None:
     class_, given = _CLIENTS[kind]

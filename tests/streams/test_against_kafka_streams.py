@@ -23,7 +23,7 @@ def test_the_comparison_finds_a_planted_bug(bug: PlantedBug) -> None:
 
 @pytest.mark.integration
 @pytest.mark.needs("kafka", "kafka-streams-test-utils")
-@pytest.mark.proof
+@pytest.mark.slow
 def test_kafka_streams_gives_the_same_results_for_other_inputs() -> None:
     records = list(inputs(seed=26, count=500))
     outputs = by_topology(run_kafka_streams(records).splitlines())

@@ -62,7 +62,7 @@ def full_disk(file_bytes_max: int) -> Iterator[None]:
 
 @each_database
 @pytest.mark.parametrize(
-    "kept_share", [0.5, pytest.param(0, marks=pytest.mark.proof), pytest.param(0.95, marks=pytest.mark.proof)]
+    "kept_share", [0.5, pytest.param(0, marks=pytest.mark.slow), pytest.param(0.95, marks=pytest.mark.slow)]
 )
 def test_state_is_complete_or_empty_whichever_file_is_truncated(
     database: Database, kept_share: float, tmp_path: Path

@@ -201,7 +201,7 @@ def test_wrong_arguments_are_refused(options: dict[str, Any], message: str) -> N
 
 @pytest.mark.integration
 @pytest.mark.parametrize(("name", "seed"), [("hopping_on_close", 1), ("session_on_close", 2)])
-@pytest.mark.proof
+@pytest.mark.slow
 def test_faults_neither_repeat_nor_lose_a_final_result(name: str, seed: int) -> None:
     with_faults, without_faults = results_with_and_without_faults(name, seed)
     assert with_faults == without_faults

@@ -30,7 +30,7 @@ _PROPERTIES = {
 
 
 @pytest.mark.parametrize(
-    "is_on_disk", [pytest.param(False, marks=pytest.mark.proof), True], ids=["memory", "disk"]
+    "is_on_disk", [pytest.param(False, marks=pytest.mark.slow), True], ids=["memory", "disk"]
 )
 def test_a_killed_application_counts_each_record_once(
     bootstrap: str, tmp_path: Path, *, is_on_disk: bool
@@ -73,7 +73,7 @@ def test_a_frozen_process_commits_nothing_that_others_have_processed(bootstrap: 
 
 
 @pytest.fixture(
-    params=["ottla", pytest.param("apache", marks=[pytest.mark.needs("kafka"), pytest.mark.proof])]
+    params=["ottla", pytest.param("apache", marks=[pytest.mark.needs("kafka"), pytest.mark.slow])]
 )
 def cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[OurCluster]:
     """Three brokers that the test may kill, and a controller. With four JVMs, the test takes minutes."""
@@ -88,7 +88,7 @@ def cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[OurClust
         yield running
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_counts_are_exact_although_processes_their_state_and_brokers_are_lost(
     cluster: OurCluster, tmp_path: Path
 ) -> None:

@@ -37,7 +37,7 @@ class Recent:
             self.context.forward(key, len(store.fetch(key, 0, now_ms)))
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_windows_and_sessions_survive_restarts_until_their_retention_ends() -> None:
     numbers, counts = Topic("numbers", key=str, value=int), Topic("counts", key=str, value=int)
     app = App("app")

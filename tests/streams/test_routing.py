@@ -124,7 +124,7 @@ def test_a_query_reads_only_the_given_partition_and_returns_its_position(ottla_s
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("fault", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.proof)])
+@pytest.mark.parametrize("fault", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.slow)])
 def test_standbys_answer_stale_queries_while_an_owner_is_down(bootstrap: str, fault: signal.Signals) -> None:
     async def work() -> None:
         ward, (failing_port, *ports) = Ward(bootstrap), free_ports(3)

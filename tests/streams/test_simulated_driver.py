@@ -84,7 +84,7 @@ def test_a_query_shows_the_records_that_are_sent_later() -> None:
         assert state == {"ana": 3}
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_loop_over_a_table_can_send_records() -> None:
     app = App("ward")
     counts = app.stream(PULSES).group_by_key().count("beats")

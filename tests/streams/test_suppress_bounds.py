@@ -11,7 +11,7 @@ from tests.streams.comparison.with_faults import results_with_and_without_faults
 NUMBERS, HOUR = Topic("numbers", key=str, value=int), timedelta(hours=1)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_full_buffer_emits_the_same_results_after_restarts() -> None:
     with_faults, without_faults = results_with_and_without_faults("suppress_until_full", seed=2)
     assert with_faults == without_faults

@@ -17,6 +17,7 @@ from tests.streams.comparison.outputs import by_topology, output_of, recorded_ou
 from tests.streams.comparison.timings import ALL_TIMINGS, TIMINGS, Timing
 from tests.streams.comparison.topologies import TOPOLOGIES
 from tests.streams.comparison.with_faults import results_with_and_without_faults
+from tests.support.seeded import EFFORT
 
 pytestmark = pytest.mark.integration
 
@@ -47,7 +48,7 @@ def test_no_timing_changes_the_results_of_a_topology(name: str) -> None:
 
 @pytest.mark.integration
 @pytest.mark.needs("kafka", "kafka-streams-test-utils")
-@pytest.mark.proof
+@pytest.mark.slow
 def test_all_timings_give_the_results_of_kafka_streams() -> None:
     records = as_one_backlog(inputs(seed=27, count=100))
     expected = by_topology(run_kafka_streams(records).splitlines())
@@ -64,7 +65,11 @@ def test_all_timings_give_the_results_of_kafka_streams() -> None:
     ("name", "seed"),
     [
         ("stream_table_join", 1),
-        *(pytest.param(name, seed, marks=pytest.mark.proof) for seed, name in enumerate(TOPOLOGIES, 500)),
+        *(
+            pytest.param(name, seed, marks=pytest.mark.slow)
+            for seed, name in enumerate(TOPOLOGIES, 500)
+            if seed % 3 < EFFORT
+        ),
     ],
 )
 def test_backlogs_and_asynchronous_steps_with_faults_do_not_change_the_results(name: str, seed: int) -> None:
@@ -114,7 +119,7 @@ def test_the_timings_find_a_planted_bug(name: str, plant: Callable[[], Plant]) -
 
 
 @pytest.mark.integration
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize("plant", [_only_the_results_of_calls_wait, _records_do_not_wait_for_a_late_input])
 def test_the_simulator_finds_a_planted_bug(plant: Callable[[], Plant]) -> None:
     with plant():

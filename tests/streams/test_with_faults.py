@@ -11,6 +11,7 @@ from ottla.testing.streams import SimulatedTestDriver
 from tests.sim.planted.planting import instead
 from tests.streams.comparison.topologies import TOPOLOGIES
 from tests.streams.comparison.with_faults import results_with_and_without_faults
+from tests.support.seeded import EFFORT
 
 pytestmark = pytest.mark.integration
 _FAILED_BEFORE = {
@@ -24,21 +25,18 @@ _FAILED_BEFORE = {
     "repartition": 201,
 }
 """Seeds with which closed windows accepted records again, timers were called twice, or tasks stood still."""
-_SHORT_FORM = ("cogroup_hopping", "stream_table_join", "suppress", "repartition")
-_REGRESSIONS = [
-    pytest.param(name, seed, marks=() if name in _SHORT_FORM else pytest.mark.proof)
-    for name, seed in _FAILED_BEFORE.items()
+_ALL = [
+    pytest.param(name, seed, marks=pytest.mark.slow) for seed, name in enumerate([*TOPOLOGIES] * EFFORT, 100)
 ]
-_ALL = [pytest.param(name, seed, marks=pytest.mark.proof) for seed, name in enumerate([*TOPOLOGIES] * 3, 100)]
 
 
-@pytest.mark.parametrize(("name", "seed"), [*_REGRESSIONS, *_ALL])
+@pytest.mark.parametrize(("name", "seed"), [*_FAILED_BEFORE.items(), *_ALL])
 def test_faults_do_not_change_the_results(name: str, seed: int) -> None:
     with_faults, without_faults = results_with_and_without_faults(name, seed)
     assert with_faults == without_faults
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_the_comparison_finds_tasks_that_forget_their_stream_time() -> None:
     with instead(Task, "saved_time", lambda self, name: SavedTime(-1)):
         results = (results_with_and_without_faults("suppress", seed) for seed in range(67, 80))

@@ -1,5 +1,6 @@
 """Shared by all tests with random histories: invariants, planted bugs that violate them, and virtual time."""
 
+import os
 from collections.abc import Callable
 from heapq import heappop, heappush
 from random import Random
@@ -7,6 +8,8 @@ from typing import NamedTuple
 
 import pytest
 
+EFFORT = int(os.environ.get("OTTLA_EFFORT") or 1)
+"""Multiplies the seeds, cases and rounds of slow tests: `make nightly EFFORT=10`."""
 _TRIES = 40
 
 
@@ -70,5 +73,8 @@ class Schedule:
 
 
 def blocks(count: int, *, quick: int) -> list[object]:
-    """Return the numbers of blocks of seeds, as parameters of a test. Only `make proof` runs all of them."""
-    return [pytest.param(block, marks=() if block < quick else pytest.mark.proof) for block in range(count)]
+    """Return the numbers of blocks of seeds, as parameters of a test. Only `make nightly` runs all."""
+    return [
+        pytest.param(block, marks=() if block < quick else pytest.mark.slow)
+        for block in range(count * EFFORT)
+    ]

@@ -131,7 +131,7 @@ def test_a_renewed_certificate_is_used_without_a_restart(cluster: WithLogins, tm
         assert call(f"{url}/public", tls=trusting(renewed.authority)).status == 200
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "implementation", ["ottla", pytest.param("apache", marks=pytest.mark.needs("kafka"))]
 )

@@ -6,7 +6,7 @@ from tests.cli.kafka.record import record_transcript
 from tests.cli.kafka.test_golden import our_nodes
 from tests.cli.kafka.transcript import GOLDEN, read_transcript, transcript_text
 
-pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 TRANSCRIPTS = (
     "acls",
     "cluster",

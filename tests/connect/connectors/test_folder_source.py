@@ -46,7 +46,7 @@ def test_it_resumes_exactly_after_any_row_of_any_file(tmp_path: Path) -> None:
     [
         "utf-8-sig",
         "utf-16",
-        *(pytest.param(each, marks=pytest.mark.proof) for each in ("utf-8", "utf-16-be")),
+        *(pytest.param(each, marks=pytest.mark.slow) for each in ("utf-8", "utf-16-be")),
     ],
 )
 def test_a_file_that_grows_byte_by_byte_gives_the_same_rows(encoding: str, tmp_path: Path) -> None:

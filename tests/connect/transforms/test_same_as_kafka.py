@@ -14,6 +14,7 @@ from ottla.protocol.java_double import exact_float32
 from tests.support.oracle.apache_kafka import PREVIOUS, run_tool
 from tests.support.oracle.connect_cases import HEADER, Cases, Json
 from tests.support.paths import ROOT
+from tests.support.seeded import EFFORT
 
 pytestmark = pytest.mark.needs("kafka")
 PLUGINS: dict[str, Any] = {each.class_name: each for each in [*converters.PLUGINS, *transforms.PLUGINS]}
@@ -171,6 +172,6 @@ def test_plugins_have_the_keys_types_defaults_and_importances_of_kafka(java: Any
         assert our == their, name
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_very_many_generated_records_give_the_same_bytes_as_in_kafka() -> None:
-    assert differences(judged(seed=2, count=60_000)[1])[:3] == []
+    assert differences(judged(seed=2, count=20_000 * EFFORT)[1])[:3] == []

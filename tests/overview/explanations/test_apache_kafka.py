@@ -12,7 +12,7 @@ from ottla.protocol.ids import TopicPartition
 from tests.support.oracle.apache_cluster import apache_cluster
 from tests.support.waiting import wait_until
 
-pytestmark = [pytest.mark.proof, pytest.mark.needs("kafka")]
+pytestmark = [pytest.mark.slow, pytest.mark.needs("kafka")]
 
 
 def test_groups_transactions_and_replicas_of_apache_kafka_are_explained(

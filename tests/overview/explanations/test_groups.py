@@ -218,7 +218,7 @@ def test_slow_processing_is_the_cause_although_the_member_has_joined_again(
 
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize(("leaves", "cause"), [(True, "member-left"), (False, "session-expired")])
 def test_a_member_that_left_is_told_from_one_that_vanished(protocol: str, leaves: bool, cause: str) -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:

@@ -13,7 +13,7 @@ from ottla.protocol.ids import TopicPartition
 from ottla.streams import App, Topic
 from ottla.testing import Kafka, broker
 
-pytestmark = pytest.mark.proof
+pytestmark = pytest.mark.slow
 
 
 def answers(kafka: Kafka, group: str, capsys: pytest.CaptureFixture[str]) -> dict[str, Any]:

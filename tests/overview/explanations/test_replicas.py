@@ -69,7 +69,7 @@ def test_an_offline_partition_names_the_brokers_that_have_all_records(commands_w
     commands_work(found)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_frozen_leader_is_not_replaced_without_a_controller(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await cluster.members.controllers[0].stop()
@@ -128,7 +128,7 @@ async def write_batches(cluster: SmallCluster, topic: str) -> None:
             await producer.send(topic, bytes(2_000))
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_replica_that_a_reassignment_adds_is_no_failure(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await cluster.client.call(create_topic("moved", assignment={0: [2]}))
@@ -143,7 +143,7 @@ def test_a_replica_that_a_reassignment_adds_is_no_failure(commands_work: Verify)
     commands_work(found)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_forgotten_throttle_is_named(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await throttle(cluster, ORDERS.topic)

@@ -22,7 +22,7 @@ from tests.overview.records.test_decoding import REGISTRY, masking, value_of
 from tests.overview.records.test_shown_fields import showing
 from tests.overview.records.topics import PLAIN, read_all, with_cluster, write
 
-pytestmark = pytest.mark.proof
+pytestmark = pytest.mark.slow
 _COUNT = 200_000
 _JSON = b'{"id":"p4711","name":"Ana Ruiz","pulse":72,"ward":"icu"}'
 _HL7 = b"MSH|^~\\&|ADT|NORTH|||20260101||ADT^A01|1|P|2.5.1\rPID|1||p4711||Ruiz^Ana||19800203|F\rPV1|1|I|ICU\r"
@@ -51,6 +51,7 @@ def _value(kind: str) -> bytes:
 
 @pytest.mark.parametrize(("mask", "text"), [("none", "p0815"), *((each, "0815") for each in _MASKS)])
 @pytest.mark.parametrize("kind", ["JSON", "Avro", "Protobuf", "HL7"])
+@pytest.mark.alone
 def test_a_search_reads_enough_records_per_second_of_cpu(
     kafka: Kafka, kind: str, mask: str, text: str
 ) -> None:

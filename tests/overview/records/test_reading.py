@@ -41,7 +41,7 @@ NUMBERS = [f"<{number}>" for number in range(600)]
 
 @pytest.fixture(
     scope="module",
-    params=["ottla", pytest.param("apache", marks=[pytest.mark.needs("kafka"), pytest.mark.proof])],
+    params=["ottla", pytest.param("apache", marks=[pytest.mark.needs("kafka"), pytest.mark.slow])],
 )
 def kafka(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Kafka]:
     if request.param == "ottla":

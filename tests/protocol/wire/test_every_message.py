@@ -26,7 +26,7 @@ def test_written_data_can_be_read_again(message: type[Message]) -> None:
 
 
 @each_message
-@pytest.mark.parametrize("sizes", [60, pytest.param(10**9, marks=pytest.mark.proof)])
+@pytest.mark.parametrize("sizes", [60, pytest.param(10**9, marks=pytest.mark.slow)])
 def test_an_incomplete_message_is_refused(message: type[Message], sizes: int) -> None:
     for version in versions(message):
         data = written(invented(message, version, 0), version)

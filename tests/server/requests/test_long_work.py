@@ -36,7 +36,7 @@ from tests.support.waiting import wait_until_async
 pytestmark = pytest.mark.integration
 
 WAIT_MAX_S = 0.5
-SIZES = pytest.mark.parametrize("headers", [1_500_000, pytest.param(5_000_000, marks=pytest.mark.proof)])
+SIZES = pytest.mark.parametrize("headers", [1_500_000, pytest.param(5_000_000, marks=pytest.mark.slow)])
 
 
 def with_headers(count: int) -> bytes:

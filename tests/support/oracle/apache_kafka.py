@@ -19,7 +19,7 @@ LATEST = KAFKA_VERSION
 PREVIOUS = "4.3.1"
 """The release before `LATEST`. Tests share clusters and directories with it, and use its Kafka Connect."""
 OLDEST = "4.0.2"
-"""The oldest release that shares clusters and directories with Ottla. Only `make proof` downloads it."""
+"""The oldest release that shares clusters and directories with Ottla. Only `make nightly` downloads it."""
 
 
 def jars(version: str) -> Path:

@@ -15,7 +15,7 @@ KINDS = [kind for kind in FAULTS if kind not in NEED_PRIVILEGES]
 @pytest.mark.parametrize(
     "kind",
     [
-        pytest.param(kind, marks=() if kind == KINDS[TODAY % len(KINDS)] else pytest.mark.proof)
+        pytest.param(kind, marks=() if kind == KINDS[TODAY % len(KINDS)] else pytest.mark.slow)
         for kind in KINDS
     ],
 )

@@ -52,7 +52,7 @@ def test_javascript_clients_work(client: str, tmp_path: Path) -> None:
     run_client(tmp_path, ["node", f"{client}.js"], HERE / "node")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("frameworks")
 def test_quix_streams_counts_records_with_a_state_store(tmp_path: Path) -> None:
     run_client(tmp_path, [str(FRAMEWORKS / "bin/python"), "frameworks/quix_streams.py"], HERE)

@@ -98,7 +98,7 @@ def test_tools_log_in(node: Secured, mechanism: str, tmp_path: Path, monkeypatch
 @pytest.mark.needs("kafka")
 @pytest.mark.parametrize(
     "mechanism",
-    [pytest.param(each, marks=() if each == "SCRAM-SHA-256" else pytest.mark.proof) for each in MECHANISMS],
+    [pytest.param(each, marks=() if each == "SCRAM-SHA-256" else pytest.mark.slow) for each in MECHANISMS],
 )
 def test_java_clients_log_in(
     node: Secured, mechanism: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

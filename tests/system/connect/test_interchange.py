@@ -20,7 +20,7 @@ def state_of(worker: WorkerProcess, name: str) -> str | None:
     return body["connector"]["state"] if status == 200 else None
 
 
-@pytest.mark.parametrize("support", ["enabled", pytest.param("disabled", marks=pytest.mark.proof)])
+@pytest.mark.parametrize("support", ["enabled", pytest.param("disabled", marks=pytest.mark.slow)])
 def test_distributed_workers_take_turns(support: str, tmp_path: Path, kafka: Kafka) -> None:
     topic, source, sink = kafka.topic(), tmp_path / "source", tmp_path / "sink"
     properties = distributed(uuid4().hex) | {"exactly.once.source.support": support}
@@ -38,7 +38,7 @@ def test_distributed_workers_take_turns(support: str, tmp_path: Path, kafka: Kaf
             worker.stop()
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_standalone_workers_take_turns_with_one_offset_file(tmp_path: Path, kafka: Kafka) -> None:
     topic, properties = kafka.topic(), {"offset.storage.file.filename": "offsets"}
     connectors = [tmp_path / f"{name}.properties" for name in "ab"]

@@ -1,4 +1,4 @@
-"""Our worker responds like Apache Kafka's. If OTTLA_RECORD is set, the proof updates the recording."""
+"""Our worker responds like Apache Kafka's. If OTTLA_RECORD is set, the slow test updates the recording."""
 
 import os
 import re
@@ -19,7 +19,7 @@ def test_our_responses_are_those_of_kafka_except_for_the_named_differences(tmp_p
     assert ours == kafka
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("kafka")
 def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:
     responses = record(tmp_path, is_apache=True)

@@ -107,7 +107,7 @@ class Deployment:
     ("support", "faults"),
     [
         ("enabled", ("kill a task", "stop a worker", "change the tasks")),
-        *(pytest.param(each, FAULTS * 2, marks=pytest.mark.proof) for each in ("enabled", "disabled")),
+        *(pytest.param(each, FAULTS * 2, marks=pytest.mark.slow) for each in ("enabled", "disabled")),
     ],
     ids=["exactly once, briefly", "exactly once", "at least once"],
 )

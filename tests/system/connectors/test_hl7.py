@@ -66,7 +66,7 @@ def test_with_tls_only_a_sender_with_a_certificate_is_heard(tmp_path: Path) -> N
         writing.join()
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("peer-hapi")
 def test_the_parser_finds_the_values_that_hapi_finds() -> None:
     with hapi("parser") as parser:
@@ -74,7 +74,7 @@ def test_the_parser_finds_the_values_that_hapi_finds() -> None:
             assert own_values(message) == parser.values(message)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("peer-hapi")
 def test_hapi_understands_the_acknowledgements(deployment: Deployment) -> None:
     (port,), topic = free_ports(1), deployment.kafka.topic(max_message_bytes=10_000)
@@ -92,7 +92,7 @@ def test_hapi_understands_the_acknowledgements(deployment: Deployment) -> None:
     assert "private" not in deployment.worker.log
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("peer-hapi")
 def test_hapi_receives_messages_and_refuses_one() -> None:
     (port,), messages = free_ports(1), [ODD[6], admission(2, name="Wrong"), admission(3)]
@@ -155,7 +155,7 @@ class Hospital:
                 connection.sendall(frame(b"MSH|^~\\&\rMSA|AA|%d\r" % number))
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_no_outage_loses_or_reorders_an_acknowledged_message(deployment: Deployment) -> None:
     (source_port, port), topic, worker = free_ports(2), deployment.kafka.topic(), deployment.worker
     json_keys = {"value_converter": "JsonConverter", "value_converter_schemas_enable": "false"}

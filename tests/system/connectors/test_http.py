@@ -113,7 +113,7 @@ def get(url: str) -> Any:
         return json.load(response)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("peer-hapi-fhir")
 def test_repeats_change_nothing_in_hapi_and_the_source_reads_it_all(hapi_url: str) -> None:
     def patient(number: str, **fields: object) -> dict[str, object]:
@@ -189,7 +189,7 @@ def check_outages(
     assert list(dict.fromkeys(received()))[: len(written)] == written
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_no_outage_loses_or_reorders_a_request(deployment: Deployment) -> None:
     (port,), topic, worker = (
         free_ports(1),
@@ -213,7 +213,7 @@ def test_no_outage_loses_or_reorders_a_request(deployment: Deployment) -> None:
     assert "private" not in worker.log
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_no_outage_loses_or_reorders_a_resource(deployment: Deployment) -> None:
     topic, worker, began_s = deployment.kafka.topic(), deployment.worker, time.monotonic()
     with SmallServer() as origin, SmallServer() as target:

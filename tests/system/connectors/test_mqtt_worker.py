@@ -95,7 +95,7 @@ def test_a_message_of_5_mb_affects_only_itself(deployment: Deployment, server: M
     assert "private" not in deployment.worker.log
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_fewer_tasks_lose_no_share_of_the_messages(deployment: Deployment, server: Mosquitto) -> None:
     topic, keys = deployment.kafka.topic(), {"mqtt_topics": "$share/kafka/ward/#"}
     put_source(deployment, server, topic, tasks_max=3, **keys)
@@ -106,7 +106,7 @@ def test_fewer_tasks_lose_no_share_of_the_messages(deployment: Deployment, serve
     deployment.worker.expect(lambda: set(sent) - set(first_appearances(deployment, topic)), equals=set())
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_filter_that_is_removed_brings_no_more_messages(deployment: Deployment, server: Mosquitto) -> None:
     topic = deployment.kafka.topic()
     put_source(deployment, server, topic)
@@ -117,7 +117,7 @@ def test_a_filter_that_is_removed_brings_no_more_messages(deployment: Deployment
     assert deployment.kafka.read(topic, 1, 60_000)[0].value == b"added"
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize("outage", OUTAGES)
 def test_the_source_loses_no_message_and_keeps_the_order(
     deployment: Deployment, server: Mosquitto, outage: str
@@ -147,7 +147,7 @@ def test_the_source_loses_no_message_and_keeps_the_order(
     assert kept(first_appearances(deployment, topic)) == kept(sent)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize("outage", OUTAGES)
 def test_the_sink_loses_no_record_and_keeps_the_order(
     deployment: Deployment, server: Mosquitto, outage: str

@@ -65,7 +65,7 @@ def test_the_example_of_the_page_archives_a_quiet_topic(deployment: Deployment, 
     assert SECRET not in deployment.worker.log
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_plain_json_becomes_parquet_and_a_wrong_record_a_dead_letter(
     deployment: Deployment, server: S3Server
 ) -> None:
@@ -86,7 +86,7 @@ def test_plain_json_becomes_parquet_and_a_wrong_record_a_dead_letter(
     assert "private" not in deployment.worker.log
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_topic_that_is_created_again_replaces_no_object(deployment: Deployment, server: S3Server) -> None:
     topic = deployment.kafka.topic()
     deployment.kafka.produce(topic, b"1", b"2", b"3")
@@ -100,7 +100,7 @@ def test_a_topic_that_is_created_again_replaces_no_object(deployment: Deployment
     deployment.worker.request("DELETE", f"/connectors/{topic}")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize("outage", OUTAGES)
 def test_each_record_is_in_one_object(deployment: Deployment, server: S3Server, outage: str) -> None:
     """Folders and objects depend on the clock, so a second attempt would not replace those of the first."""

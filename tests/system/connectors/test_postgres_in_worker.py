@@ -81,7 +81,7 @@ def replayed(events: list[Any]) -> dict[int, int]:
     return rows
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize("outage", OUTAGES)
 def test_each_change_arrives_once_with_outages_in_the_snapshot_and_after_it(
     deployment: Deployment, postgres: Postgres, database: Database, outage: str
@@ -111,7 +111,7 @@ def test_each_change_arrives_once_with_outages_in_the_snapshot_and_after_it(
     worker.request("DELETE", f"/connectors/{outage}")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_without_transactions_a_delete_after_an_unstored_offset_is_not_lost(
     database: Database, tmp_path: Path
 ) -> None:
@@ -134,7 +134,7 @@ def test_without_transactions_a_delete_after_an_unstored_offset_is_not_lost(
     assert events == [("r", {"id": 1}), ("r", {"id": 2}), ("d", {"id": 1}), ("r", {"id": 2})]
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_bad_input_affects_only_itself_and_is_not_logged(deployment: Deployment, database: Database) -> None:
     database.execute("""
         create table notes (id text primary key, note text, mg numeric);

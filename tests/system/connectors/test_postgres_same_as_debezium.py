@@ -17,7 +17,7 @@ from tests.system.connect.worker_process import WorkerProcess, distributed
 from tests.system.connectors.debezium_cases import BEFORE, CASES, CHANGES, CONNECTOR, LAST_RECORDS
 from tests.system.connectors.deployment import deployed
 
-pytestmark = [pytest.mark.proof, pytest.mark.needs("postgres", "kafka-4.3.1", "peer-debezium")]
+pytestmark = [pytest.mark.slow, pytest.mark.needs("postgres", "kafka-4.3.1", "peer-debezium")]
 Topics = dict[str, list[dict[str, Any]]]
 _JSON = "org.apache.kafka.connect.json.JsonConverter"
 _STREAMING = "select count(*) from pg_stat_replication where state = 'streaming'"

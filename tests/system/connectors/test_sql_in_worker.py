@@ -48,7 +48,7 @@ def insert_until(stop: threading.Event, database: Database, pause_s: float) -> N
             database.execute(insert.format(pause_s))
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize("outage", OUTAGES)
 def test_each_row_is_copied_once_and_in_order(
     deployment: Deployment, postgres: Postgres, database: Database, outage: str
@@ -82,7 +82,7 @@ def test_each_row_is_copied_once_and_in_order(
         worker.request("DELETE", f"/connectors/{name}-{outage}")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_bad_input_affects_only_itself_and_is_not_logged(deployment: Deployment, database: Database) -> None:
     database.execute("""
         create table notes (id serial primary key, note text);

@@ -11,7 +11,7 @@ from tests.support.waiting import wait_until
 from tests.system.console.browser import check_page
 from tests.system.e2e.our_cluster import our_cluster
 
-pytestmark = [pytest.mark.proof, pytest.mark.needs("chromium")]
+pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium")]
 _REPLICATED = {"offsets.topic.replication.factor": "2"}
 _SECTIONS = ["", "map", "topics", "groups", "connectors", "schemas", "transactions", "access", "access/acls"]
 _DETAILS = [

@@ -61,7 +61,7 @@ def test_offsets_are_reset_after_a_preview_and_the_group_is_deleted(
     expect(page.get_by_role("link", name=group)).to_have_count(0)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_stuck_member_is_shown_and_explained(page: Page, url: str, kafka: Kafka, admin: Admin) -> None:
     topic, group = "vitals", "ward"
     behind(kafka, admin, topic, group)
@@ -113,7 +113,7 @@ def test_a_partition_without_an_owner_is_marked_and_explained(
         expect(page.get_by_text("Ningún miembro lee admissions-3.")).to_be_visible()
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_share_group_has_members_and_its_offsets_can_be_reset(
     page: Page, url: str, kafka: Kafka, admin: Admin
 ) -> None:
@@ -132,7 +132,7 @@ def test_a_share_group_has_members_and_its_offsets_can_be_reset(
     expect(page.get_by_role("row").filter(has_text="scans-0").get_by_role("cell").nth(2)).to_have_text("0")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_the_topology_of_an_application_is_a_picture(
     page: Page, url: str, kafka: Kafka, admin: Admin
 ) -> None:

@@ -15,7 +15,7 @@ from tests.support.console import console
 from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import ottla_node
 
-pytestmark = pytest.mark.proof
+pytestmark = pytest.mark.slow
 TOPICS, PARTITIONS, GROUPS = 1_000, 10, 1_000
 
 
@@ -37,6 +37,7 @@ def resident_mb() -> float:
     return int(Path("/proc/self/statm").read_text().split()[1]) * 4096 / 1e6
 
 
+@pytest.mark.alone
 def test_pages_appear_within_a_second_with_1000_groups_and_10000_partitions(tmp_path: Path) -> None:
     with ottla_node(tmp_path) as kafka, closing(LoopThread()) as loop:
         loop.run(fill(kafka.bootstrap))

@@ -54,7 +54,7 @@ def test_a_message_is_found_by_typing_a_word_and_opens_in_its_row(page: Page, ur
     check_page(page, "messages-search")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_reading_starts_at_an_offset_or_a_local_time(page: Page, url: str, topic: str) -> None:
     page.goto(f"{url}/topics/{topic}/messages")
     page.get_by_text("Filter by time").click()
@@ -69,7 +69,7 @@ def test_reading_starts_at_an_offset_or_a_local_time(page: Page, url: str, topic
     check_page(page, "messages-filters")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_long_search_shows_its_progress_and_can_be_stopped(page: Page, url: str, topic: str) -> None:
     """The first step is short, and the second one gets no response."""
     page.route("**/messages?*", lambda route: None if route.request.method == "POST" else route.fallback())
@@ -83,7 +83,7 @@ def test_a_long_search_shows_its_progress_and_can_be_stopped(page: Page, url: st
     expect(page.locator(".row")).to_have_count(53)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_the_live_view_shows_what_arrives_also_after_a_pause(page: Page, url: str, kafka: Kafka) -> None:
     page.goto(f"{url}/topics/{(topic := kafka.topic())}/messages")
     expect(page.get_by_text("There are no messages to show.")).to_be_visible()
@@ -96,7 +96,7 @@ def test_the_live_view_shows_what_arrives_also_after_a_pause(page: Page, url: st
     check_page(page, "messages-live")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_the_page_of_a_topic_with_many_partitions_loads_its_rows_afterwards(
     page: Page, url: str, kafka: Kafka
 ) -> None:
@@ -105,7 +105,7 @@ def test_the_page_of_a_topic_with_many_partitions_loads_its_rows_afterwards(
     expect(page.locator(".row > .value")).to_have_text(["only"])
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_an_export_is_a_file_with_all_matches(page: Page, url: str, topic: str) -> None:
     page.goto(f"{url}/topics/{topic}/messages?q=pulse&order=oldest")
     with page.expect_download() as download:
@@ -147,7 +147,7 @@ def test_a_message_is_produced_with_a_schema_and_again(
     expect(page.get_by_text(SCRIPT)).to_have_count(3)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_masked_hl7_shows_its_other_fields_by_name_also_in_spanish(
     page: Page, masked: str, topic: str
 ) -> None:
@@ -161,7 +161,7 @@ def test_masked_hl7_shows_its_other_fields_by_name_also_in_spanish(
     check_page(page, "messages-masked-spanish")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_topic_with_a_list_of_fields_shows_only_these(page: Page, kafka: Kafka, topic: str) -> None:
     with console(kafka.bootstrap, {"show.*": "patient.id, pulse, MSH-9, PV1-3"}) as visitor:
         page.goto(f"{visitor.url}/topics/{topic}/messages")
@@ -173,7 +173,7 @@ def test_a_topic_with_a_list_of_fields_shows_only_these(page: Page, kafka: Kafka
         check_page(page, "message-listed-fields")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_large_export_ends_early_and_says_so(page: Page, url: str, kafka: Kafka) -> None:
     kafka.produce(topic := kafka.topic(), *[b"a"] * 5_001)
     page.goto(f"{url}/topics/{topic}/messages")

@@ -21,7 +21,7 @@ def click(page: Page, name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "is_java", [False, pytest.param(True, marks=[pytest.mark.proof, pytest.mark.needs("kafka-4.3.1")])]
+    "is_java", [False, pytest.param(True, marks=[pytest.mark.slow, pytest.mark.needs("kafka-4.3.1")])]
 )
 def test_a_connector_is_managed_and_its_dead_letters_are_found(
     page: Page, kafka: Kafka, tmp_path: Path, is_java: bool

@@ -8,7 +8,7 @@ import pytest
 from tests.support.oracle.apache_kafka import ApacheKafka
 from tests.system.differential.recording import SETTINGS, load, record_responses, save
 
-pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 
 
 def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:

@@ -119,7 +119,7 @@ def test_newlines_in_client_names_are_escaped_in_the_log(node: WatchedNode) -> N
     assert "x\\nforge" in node.output.read_text()
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("kafka")
 def test_the_tables_match_apache_kafka(tmp_path: Path) -> None:
     with apache_kafka(tmp_path / "kafka") as kafka:

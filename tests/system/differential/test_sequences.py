@@ -11,6 +11,7 @@ import pytest
 
 from tests.support.oracle.apache_kafka import java
 from tests.support.paths import ROOT
+from tests.support.seeded import EFFORT
 from tests.system.differential.programs import Program, Step, aborts_and_commits_in_turns, random_program
 from tests.system.e2e.our_cluster import our_cluster
 
@@ -47,9 +48,9 @@ def test_short_programs_have_the_predicted_results(tmp_path: Path) -> None:
     check_results(tmp_path, programs)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize("apache", [(), (1, 2, 3), (2,)], ids=["ottla", "apache", "mixed"])
 def test_long_programs_have_the_predicted_results(apache: Collection[int], tmp_path: Path) -> None:
     programs = [aborts_and_commits_in_turns(f"turns-{number}") for number in range(3)]
-    programs += [random_program(seed, 500) for seed in range(1, 9)]
+    programs += [random_program(seed, 500) for seed in range(1, 1 + 3 * EFFORT)]
     check_results(tmp_path, programs, apache)

@@ -31,7 +31,7 @@ def test_responses_are_the_same_as_those_of_kafka(tmp_path: Path) -> None:
         assert ours[label] == response, label
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("kafka")
 def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:
     with apache_kafka(tmp_path / "kafka", overrides=_SETTINGS) as kafka:

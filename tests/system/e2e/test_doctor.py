@@ -71,7 +71,7 @@ def test_a_server_with_another_protocol_is_reported(capsys: pytest.CaptureFixtur
     assert found[-1]["what"] == "it does not use Kafka's protocol"
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_dead_broker_is_not_taken_for_a_wrong_address(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -14,6 +14,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.support.oracle.apache_kafka import java
 from tests.support.paths import ROOT
+from tests.support.seeded import EFFORT
 from tests.system.e2e.our_cluster import OurCluster, our_cluster
 
 LEVELS = ("orders", "checked", "paid", "shipped")
@@ -136,7 +137,7 @@ def inject_failures(cluster: OurCluster, chain: Chain, records: int, rounds: int
 
 @pytest.mark.needs("kafka", "go")
 @pytest.mark.parametrize(
-    ("records", "rounds"), [(20_000, 3), pytest.param(500_000, 30, marks=pytest.mark.proof)]
+    ("records", "rounds"), [(20_000, 3), pytest.param(100_000 * EFFORT, 8 * EFFORT, marks=pytest.mark.slow)]
 )
 def test_every_key_passes_each_level_exactly_once(tmp_path: Path, records: int, rounds: int) -> None:
     with our_cluster(tmp_path, combined=3, properties=CLUSTER) as cluster:

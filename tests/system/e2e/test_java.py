@@ -50,7 +50,7 @@ def test_kafka_administration_tools_work(node: OttlaNode, tmp_path: Path) -> Non
     assert "LeaderId:               1" in tool(node, "MetadataQuorumCommand", "describe", "--status")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_kafka_console_tools_work(node: OttlaNode) -> None:
     tool(node, "TopicCommand", "--create", "--topic", "orders", "--partitions", "2")
     assert "PartitionCount: 2" in tool(node, "TopicCommand", "--describe", "--topic", "orders")

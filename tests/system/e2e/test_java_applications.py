@@ -15,7 +15,7 @@ from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode, ottla_node
 
-pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 PROGRAM = ROOT / "tests/support/java/CountingStream.java"
 CONNECTORS = "org.apache.kafka.connect.file"
 STORED = ("offset", "config", "status")

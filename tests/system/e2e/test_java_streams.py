@@ -83,7 +83,7 @@ def expect_counts(node: OttlaNode, expected: dict[bytes, bytes]) -> None:
         wait_until(read_counts, "the counts", equals=expected)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_another_process_takes_over_the_tasks_and_their_state(node: OttlaNode, tmp_path: Path) -> None:
     with (
         Producer(bootstrap_servers=node.bootstrap) as producer,
@@ -97,7 +97,7 @@ def test_another_process_takes_over_the_tasks_and_their_state(node: OttlaNode, t
             expect_counts(node, {b"a": b"2", b"b": b"2", b"c": b"2"})
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_process_that_joins_warms_up_a_task_before_it_gets_it(node: OttlaNode, tmp_path: Path) -> None:
     async def describe() -> DescribedStreamsGroup:
         async with Admin(bootstrap_servers=node.bootstrap) as admin:
@@ -183,7 +183,7 @@ def streams_groups(node: OttlaNode, *arguments: str) -> str:
     return subprocess.run([*command, *arguments], capture_output=True, text=True, timeout=60).stdout
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_the_tool_prints_the_same_as_that_of_kafka(node: OttlaNode, tmp_path: Path) -> None:
     def assert_same(*arguments: str) -> None:
         ours, theirs = streams_groups(node, *arguments), tool(node, COMMAND, *arguments)
@@ -207,7 +207,7 @@ def test_the_tool_prints_the_same_as_that_of_kafka(node: OttlaNode, tmp_path: Pa
     assert streams_groups(node, "--list") == tool(node, COMMAND, "--list") == ""
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_an_application_is_reset_like_by_the_tool_of_kafka(node: OttlaNode) -> None:
     def assert_same(*arguments: str) -> None:
         common = ["--application-id", "words", "--input-topics", "lines,nowhere", *arguments]

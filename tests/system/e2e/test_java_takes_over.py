@@ -41,7 +41,7 @@ def test_kafka_continues_with_ottlas_directory_after_a_kill(tmp_path: Path, rele
     hand_over(tmp_path, "kill", release)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_kafka_continues_with_ottlas_directory_after_a_clean_shutdown(tmp_path: Path) -> None:
     hand_over(tmp_path, "stop", LATEST)
 

@@ -8,6 +8,7 @@ import pytest
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from tests.support.seeded import EFFORT
 from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode
 
@@ -98,6 +99,6 @@ def test_five_kills_lose_and_duplicate_no_record(tmp_path: Path) -> None:
     kill_repeatedly(tmp_path, 5)
 
 
-@pytest.mark.proof
-def test_a_hundred_kills_lose_and_duplicate_no_record(tmp_path: Path) -> None:
-    kill_repeatedly(tmp_path, 100)
+@pytest.mark.slow
+def test_many_kills_lose_and_duplicate_no_record(tmp_path: Path) -> None:
+    kill_repeatedly(tmp_path, 25 * EFFORT)

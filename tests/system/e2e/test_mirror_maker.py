@@ -13,7 +13,7 @@ from tests.support.oracle.apache_kafka import PREVIOUS, java
 from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import ottla_node
 
-pytestmark = [pytest.mark.needs(f"kafka-{PREVIOUS}"), pytest.mark.proof]
+pytestmark = [pytest.mark.needs(f"kafka-{PREVIOUS}"), pytest.mark.slow]
 MIRROR = """
 clusters=one,two
 one.bootstrap.servers={one}

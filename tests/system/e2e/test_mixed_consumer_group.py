@@ -74,7 +74,7 @@ def committed_offsets(consumer: Consumer, partitions: set[int]) -> list[int]:
     return [each.offset for each in found]
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_both_share_a_topic_and_librdkafka_continues_where_the_killed_java_consumer_stopped(
     node: Served, java_consumer: subprocess.Popen[str], librdkafka: Consumer
 ) -> None:

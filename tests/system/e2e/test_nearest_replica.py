@@ -20,7 +20,7 @@ PROPERTIES = {
 }
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_consumer_reads_from_the_replica_in_its_rack(tmp_path: Path) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2, properties=PROPERTIES) as cluster:
         orders = Replicated(cluster.bootstrap)
@@ -38,7 +38,7 @@ def test_a_consumer_reads_from_the_replica_in_its_rack(tmp_path: Path) -> None:
         near.close()
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("kafka")
 def test_a_consumer_in_java_gets_new_records_from_a_follower_at_once(tmp_path: Path) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2, properties=PROPERTIES) as cluster:

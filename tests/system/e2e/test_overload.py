@@ -52,30 +52,18 @@ def p99(latencies: list[float]) -> float:
     return quantiles(latencies, n=100)[-1]
 
 
-def processor_wait_s(node: Served) -> float:
-    """Return how long the event-loop thread waited for a processor, in seconds."""
-    pid = node.process.pid
-    _, waited_ns, _ = Path(f"/proc/{pid}/task/{pid}/schedstat").read_text().split()
-    return int(waited_ns) / 1e9
-
-
-@pytest.mark.proof
+@pytest.mark.slow
+@pytest.mark.alone
 def test_ten_times_the_load_at_most_triples_the_latency_of_another_client(tmp_path: Path) -> None:
     with crowded(tmp_path / "calm", USUAL) as calm, crowded(tmp_path / "flooded", FLOOD) as flooded:
         connections = [Connection(node.port) for node in (calm, flooded)]
         latencies: list[list[float]] = [[], []]
-        waited, ends = processor_wait_s(flooded), time.monotonic() + SECONDS
+        ends = time.monotonic() + SECONDS
         while time.monotonic() < ends:
             for connection, noted in zip(connections, latencies, strict=True):
                 noted.append(latency(connection))
                 time.sleep(PACE_S)
-        waited = processor_wait_s(flooded) - waited
         for connection in connections:
             connection.close()
         assert flooded.end_offset("own") == len(latencies[1]), "no record is dropped"
-    slowdown = p99(latencies[1]) / p99(latencies[0])
-    if slowdown > SLOWDOWN_MAX and waited > SECONDS / 10:
-        pytest.skip(
-            "no record was dropped, but the machine was too busy with other processes to measure latency"
-        )
-    assert slowdown < SLOWDOWN_MAX
+    assert p99(latencies[1]) / p99(latencies[0]) < SLOWDOWN_MAX

@@ -13,7 +13,7 @@ from ottla.overview.records.reading import Step
 from tests.overview.records.topics import read_rest, texts, with_cluster, write
 from tests.system.e2e.our_cluster import our_cluster
 
-pytestmark = pytest.mark.proof
+pytestmark = pytest.mark.slow
 _MISSING = "Partition 1 is unavailable, so its messages are missing here."
 
 

@@ -24,7 +24,7 @@ def _is_in_sync(admin: AdminClient) -> bool:
     return full > _TOPICS * _PARTITIONS_EACH  # with the partition of the orders
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.timeout(1_800)
 def test_busy_brokers_hand_over_their_partitions_and_are_not_fenced_as_dead(tmp_path: Path) -> None:
     with our_cluster(tmp_path, combined=3) as cluster:

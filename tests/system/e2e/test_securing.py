@@ -91,7 +91,7 @@ def cluster(tmp_path: Path) -> Iterator[OurCluster]:
         yield running
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_cluster_is_secured_while_its_clients_write(cluster: OurCluster, tmp_path: Path) -> None:
     operator = Operator(cluster, tmp_path)
     application = Application({"bootstrap.servers": cluster.bootstrap})

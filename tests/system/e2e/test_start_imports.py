@@ -154,7 +154,8 @@ def test_a_start_imports_only_modules_that_the_first_record_needs(tmp_path: Path
     assert [name for name in sorted(imported) if name in NOT_NEEDED or name.startswith(below)] == []
 
 
-@pytest.mark.proof
+@pytest.mark.slow
+@pytest.mark.alone
 def test_the_first_record_is_acknowledged_within_300_ms(tmp_path: Path, port: int) -> None:
     took_ms = []
     for _ in range(7):

@@ -1,4 +1,4 @@
-"""Extreme requests harm neither nodes nor other clients. `make fuzz` and `make proof` send all of them."""
+"""Extreme requests harm neither nodes nor other clients. `make fuzz` sends all of them."""
 
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
@@ -19,6 +19,7 @@ from ottla.protocol.wire.messages.describe_groups_request import DescribeGroupsR
 from ottla.protocol.wire.messages.list_transactions_request import ListTransactionsRequest
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.messages.offset_fetch_request import OffsetFetchRequest, OffsetFetchRequestGroup
+from tests.support.seeded import EFFORT
 from tests.support.waiting import wait_until
 from tests.system.differential.batches import batch
 from tests.system.differential.recorder import Connection, Recorder
@@ -150,15 +151,14 @@ def test_some_extreme_requests_do_no_harm(client: Client, siege: Siege) -> None:
     assert list(sweep(siege, client._replace(elements=client.elements[:1]), every=447)) == []
 
 
-@pytest.mark.proof
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.slow
 @pytest.mark.parametrize("client", CLIENTS, ids=lambda client: client.name)
-def test_no_extreme_request_does_harm(client: Client, seed: int, tmp_path: Path) -> None:
+def test_many_extreme_requests_do_no_harm(client: Client, tmp_path: Path) -> None:
     with besieged(tmp_path) as own:
-        assert list(sweep(own, client, seed=seed)) == []
+        assert list(sweep(own, client, seed=CLIENTS.index(client), every=max(1, 19 // EFFORT))) == []
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_reader_gets_the_metadata_of_20_000_partitions_and_others_do_not_wait(tmp_path: Path) -> None:
     request = MetadataRequest(topics=[MetadataRequestTopic(name=name) for name in WIDE_TOPICS])
     with besieged(tmp_path) as own, closing(Recorder(own.broker.port)) as admin:

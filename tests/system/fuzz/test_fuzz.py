@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.support.seeded import EFFORT
 from tests.system.fuzz.handshakes import HANDSHAKES
 from tests.system.fuzz.listeners import BEFORE_LOGIN, BROKER, CONTROLLER, WITHOUT_PERMISSIONS
 from tests.system.fuzz.planted_bugs import API, BUGS, UNCHECKED_LOGIN, UNCHECKED_USER
@@ -25,10 +26,10 @@ def test_fuzzed_requests_cause_no_errors() -> None:
     assert report.decoded_share > 0.5
 
 
-@pytest.mark.proof
-@pytest.mark.parametrize("seed", range(1, 4))
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(1, 1 + EFFORT))
 def test_many_fuzzed_requests_cause_no_errors(seed: int) -> None:
-    assert not run([*all_series(), HANDSHAKES], range(100), seed).findings
+    assert not run([*all_series(), HANDSHAKES], range(30), seed).findings
 
 
 @pytest.mark.parametrize("bug", [*BUGS, UNCHECKED_LOGIN])

@@ -58,7 +58,7 @@ def wait_until_whole(hospital: ComposedCluster) -> None:
     wait_until(lambda: "green: " in hospital.log("check")[before:], **patience)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("postgres", "mosquitto", "curl")
 def test_the_check_is_green_also_after_a_broker_and_connect_were_killed(tmp_path: Path) -> None:
     with composed(tmp_path, first="examples/hospital/compose.yaml") as hospital:

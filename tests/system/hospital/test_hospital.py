@@ -33,10 +33,12 @@ def test_the_example_uses_only_the_public_api() -> None:
     }
 
 
-def test_the_hospital_serves_a_patient_and_stops_with_ctrl_c(tmp_path: Path) -> None:
+def test_the_hospital_survives_kill_everything_and_stops_with_ctrl_c(tmp_path: Path) -> None:
     with running_hospital(tmp_path) as hospital:
         wait_until(lambda: hospital.state()["check"]["state"], equals="green", timeout_s=200, interval_s=0.5)
         assert Visitor(hospital.board).get("/state", {"Host": "evil.example"}).status == 400
+        hospital.run("kill-everything")
+        hospital.wait_until_whole()
         pids = hospital.state()["processes"].values()
         hospital.process.send_signal(signal.SIGINT)
         wait_until(lambda: "Stopping" in hospital.output.read_text())
@@ -79,7 +81,7 @@ def test_a_mistyped_cluster_is_named_and_leaves_no_data(tmp_path: Path) -> None:
     assert not hospital.directory.exists()
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--secure",)])
 def test_the_check_is_green_after_each_button_and_after_a_restart(
     tmp_path: Path, options: tuple[str, ...]
@@ -98,7 +100,7 @@ def test_the_check_is_green_after_each_button_and_after_a_restart(
         hospital.wait_until_whole()
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("kafka")
 def test_the_services_run_unchanged_on_apache_kafka(tmp_path: Path) -> None:
     with (
@@ -110,7 +112,6 @@ def test_the_services_run_unchanged_on_apache_kafka(tmp_path: Path) -> None:
         hospital.wait_until_whole()
 
 
-@pytest.mark.proof
 def test_the_name_of_an_erased_patient_is_in_no_file(tmp_path: Path) -> None:
     name = "Zacarias Quixote"
 

@@ -36,7 +36,7 @@ def described(port: int) -> Any:
     return response.groups[0]
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_members_keep_their_epochs_and_partitions(kafka: ApacheKafka, tmp_path: Path) -> None:
     admin = AdminClient({"bootstrap.servers": kafka.bootstrap})
     admin.create_topics([NewTopic("t", 4, 1)])["t"].result(10)

@@ -18,7 +18,7 @@ from tests.support.waiting import wait_until
 from tests.system.e2e.ottla_node import OttlaNode
 
 pytestmark = pytest.mark.needs("kafka")
-NEEDS_PREVIOUS = [pytest.mark.needs(f"kafka-{PREVIOUS}"), pytest.mark.proof]
+NEEDS_PREVIOUS = [pytest.mark.needs(f"kafka-{PREVIOUS}"), pytest.mark.slow]
 PROGRAM = ROOT / "tests/support/java/EveryKindOfGroup.java"
 TOPICS = {"plain", "compacted", "transactional", "out", "__consumer_offsets", "__transaction_state"}
 CLASSES = {name: each.java_class for name, each in TOOLS.items()} | {

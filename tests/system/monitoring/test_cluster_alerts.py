@@ -11,7 +11,7 @@ from tests.support.waiting import wait_until
 from tests.system.e2e.composed import ComposedCluster, composed
 from tests.system.monitoring.prometheus import Prometheus, rules, targets_of, watching
 
-pytestmark = [pytest.mark.proof, pytest.mark.needs("prometheus")]
+pytestmark = [pytest.mark.slow, pytest.mark.needs("prometheus")]
 _OF_THE_MACHINE = {"OttlaDiskAlmostFull", "OttlaNodeOverloaded"}
 ALL = [rule["alert"] for rule in rules() if rule["alert"] not in _OF_THE_MACHINE]
 

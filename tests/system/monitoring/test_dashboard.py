@@ -35,7 +35,7 @@ def test_prometheus_accepts_the_files_unchanged() -> None:
     subprocess.run(["promtool", "check", "config", MONITORING / "prometheus.yml"], check=True)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("prometheus")
 def test_each_query_has_a_result(tmp_path: Path) -> None:
     with composed(tmp_path, "compose.console.yaml") as cluster:

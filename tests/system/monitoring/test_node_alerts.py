@@ -24,7 +24,7 @@ from tests.system.e2e.served import Served, serving
 from tests.system.e2e.test_failing_disk import BIG, break_big_files, directories, two_directories
 from tests.system.monitoring.prometheus import Prometheus, watching
 
-pytestmark = [pytest.mark.proof, pytest.mark.needs("prometheus")]
+pytestmark = [pytest.mark.slow, pytest.mark.needs("prometheus")]
 _OWN_MOUNTS = ["unshare", "--map-root-user", "--mount"]
 
 

@@ -16,7 +16,7 @@ from tests.support.waiting import wait_until
 from tests.system.differential.recorder import Connection
 from tests.system.e2e.served import serving
 
-pytestmark = [pytest.mark.proof, pytest.mark.needs("curl")]
+pytestmark = [pytest.mark.slow, pytest.mark.needs("curl")]
 PARTITIONS = 10_000
 
 
@@ -43,6 +43,7 @@ def longest_request_ms(connection: Connection, address: str, node_pid: int) -> f
 
 
 @pytest.mark.parametrize("topics", [10, PARTITIONS])
+@pytest.mark.alone
 def test_a_scrape_of_10_000_partitions_delays_no_request_by_20_ms(tmp_path: Path, topics: int) -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
     with serving(tmp_path, f"ottla.metrics.listener={address}") as node:

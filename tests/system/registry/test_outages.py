@@ -45,7 +45,7 @@ def test_reads_go_on_while_kafka_is_away_and_never_say_that_an_id_is_missing(tmp
         assert wait_until(lambda: register(url, "s", "long").get("id")) == 2
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_no_id_is_given_twice_and_no_schema_is_lost_whatever_is_killed(tmp_path: Path) -> None:
     acknowledged: dict[int, int] = {}
     numbers: Iterator[int] = count()
@@ -82,7 +82,8 @@ def test_no_id_is_given_twice_and_no_schema_is_lost_whatever_is_killed(tmp_path:
             assert acknowledged.items() <= {int(each["subject"][1:]): each["id"] for each in stored}.items()
 
 
-@pytest.mark.proof
+@pytest.mark.slow
+@pytest.mark.alone
 def test_ten_thousand_schemas_load_in_three_seconds_and_a_look_up_takes_under_a_millisecond(
     tmp_path: Path,
 ) -> None:

@@ -66,7 +66,7 @@ def test_protobuf_with_imports_is_exchanged_with_confluent(url: str) -> None:
     assert subjects(url) == ["stays-value", "ward/bed.proto"]
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("kafka")
 def test_the_registry_keeps_its_schemas_in_apache_kafka(tmp_path: Path) -> None:
     with apache_kafka(tmp_path) as node:
@@ -126,7 +126,7 @@ def answers(url: str) -> dict[str, Any]:
     return found
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.needs("peer-apicurio")
 def test_apicurio_accepts_and_refuses_the_same_changes(url: str, apicurio: str) -> None:
     ours, theirs = answers(url), answers(apicurio)

@@ -150,7 +150,7 @@ def test_a_planted_bug_is_found(directed: Directed) -> None:
 
 
 @pytest.mark.parametrize("directed", ALL, ids=str)
-@pytest.mark.proof
+@pytest.mark.slow
 def test_the_history_is_correct_without_the_bug(directed: Directed) -> None:
     for seed in range(_SEEDS):
         run_history(seed, directed.live)

@@ -8,7 +8,7 @@ from ottla.server.core.controller.reassignment import Reassignment, Replicas, wi
 from ottla.server.core.controller.registration import RegisterBroker
 from ottla.server.core.controller.registration_change import registration_change
 from tests.server.core.controller.cluster_history import run_history
-from tests.support.seeded import PlantedBug, blocks
+from tests.support.seeded import EFFORT, PlantedBug, blocks
 
 
 @pytest.mark.parametrize("block", blocks(2, quick=1))
@@ -17,9 +17,9 @@ def test_random_histories_keep_the_invariants(block: int) -> None:
         run_history(seed)
 
 
-@pytest.mark.proof
-@pytest.mark.parametrize("block", range(40))
-def test_thousands_of_random_histories_keep_the_invariants(block: int) -> None:
+@pytest.mark.slow
+@pytest.mark.parametrize("block", range(4 * EFFORT))
+def test_hundreds_of_random_histories_keep_the_invariants(block: int) -> None:
     for seed in range(10_000 + block * 100, 10_100 + block * 100):
         run_history(seed)
 

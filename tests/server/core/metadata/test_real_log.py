@@ -15,7 +15,7 @@ from ottla.server.core.raft.batches import BatchView, read_batches, read_records
 from tests.server.core.metadata.differences import content
 from tests.support.oracle.apache_kafka import ApacheKafka, apache_kafka, run_tool
 
-pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 
 
 def tool(node: ApacheKafka, name: str, *arguments: str) -> str:

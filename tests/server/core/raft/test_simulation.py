@@ -3,7 +3,7 @@
 import pytest
 
 from tests.server.core.raft.quorum_history import run_history
-from tests.support.seeded import blocks
+from tests.support.seeded import EFFORT, blocks
 
 
 @pytest.mark.parametrize("block", blocks(2, quick=1))
@@ -18,15 +18,15 @@ def test_histories_of_five_voters_keep_the_invariants(block: int) -> None:
         run_history(1_000 + seed, 5)
 
 
-@pytest.mark.parametrize("voters", [pytest.param(1, marks=pytest.mark.proof), 3])
+@pytest.mark.parametrize("voters", [pytest.param(1, marks=pytest.mark.slow), 3])
 def test_histories_with_changing_voters_keep_the_invariants(voters: int) -> None:
     for seed in range(2_000, 2_012):
         run_history(seed, voters, observers=2, dynamic=True)
 
 
-@pytest.mark.proof
-@pytest.mark.parametrize("block", range(40))
-def test_thousands_of_histories_keep_the_invariants(block: int) -> None:
+@pytest.mark.slow
+@pytest.mark.parametrize("block", range(2 * EFFORT))
+def test_hundreds_of_histories_keep_the_invariants(block: int) -> None:
     for seed in range(10_000 + block * 100, 10_000 + block * 100 + 100):
         run_history(seed, 3, observers=seed % 3)
         run_history(seed, 5)

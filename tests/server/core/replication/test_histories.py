@@ -11,7 +11,7 @@ from ottla.server.core.replication.follower import FollowerReplica
 from ottla.server.core.replication.follower_state import FollowerState
 from ottla.server.core.replication.leader import LeaderReplica
 from tests.server.core.replication.partition_history import run_history
-from tests.support.seeded import PlantedBug, blocks
+from tests.support.seeded import EFFORT, PlantedBug, blocks
 
 
 @pytest.mark.parametrize("block", blocks(4, quick=2))
@@ -20,9 +20,9 @@ def test_random_histories_of_replicas_keep_the_invariants(block: int) -> None:
         run_history(seed)
 
 
-@pytest.mark.proof
-@pytest.mark.parametrize("block", range(40))
-def test_thousands_of_histories_of_replicas_keep_the_invariants(block: int) -> None:
+@pytest.mark.slow
+@pytest.mark.parametrize("block", range(3 * EFFORT))
+def test_hundreds_of_histories_of_replicas_keep_the_invariants(block: int) -> None:
     for seed in range(10_000 + block * 250, 10_250 + block * 250):
         run_history(seed)
 

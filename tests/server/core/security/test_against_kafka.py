@@ -13,7 +13,7 @@ from tests.server.core.security.acl_model import SESSIONS, Scenario, random_scen
 from tests.support.oracle.apache_kafka import java
 from tests.support.paths import ROOT
 
-pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 SCENARIOS = [random_scenario(seed) for seed in range(3_000)]
 LOG4J = """Configuration:
   Appenders: {Console: {name: out, PatternLayout: {pattern: "%m%n"}}}

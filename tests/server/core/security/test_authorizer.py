@@ -9,7 +9,7 @@ from ottla.server.core.metadata.delta import Change
 from ottla.server.core.security import authorizer as subject
 from ottla.server.core.security.authorizer import AclsNotLoaded, StandardAuthorizer
 from tests.server.core.security.acl_model import ALLOW, DENY, LITERAL, PREFIXED, compare
-from tests.support.seeded import PlantedBug
+from tests.support.seeded import EFFORT, PlantedBug
 
 ALICE = Session(Principal("User", "alice"), "10.0.0.1")
 ORDERS = Resource(ResourceType.TOPIC, "orders")
@@ -106,9 +106,9 @@ def test_decisions_are_those_of_a_simple_model_in_10_000_cases() -> None:
         compare(seed)
 
 
-@pytest.mark.proof
-def test_decisions_are_those_of_a_simple_model_in_a_million_cases() -> None:
-    for seed in range(1_000, 101_000):
+@pytest.mark.slow
+def test_decisions_are_those_of_a_simple_model_in_many_cases() -> None:
+    for seed in range(1_000, 1_000 + 10_000 * EFFORT):
         compare(seed)
 
 

@@ -8,7 +8,7 @@ import pytest
 from tests.server.requests.configs.recording import record, recorded, responses_of
 from tests.support.oracle.apache_kafka import apache_kafka
 
-pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 
 
 def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:

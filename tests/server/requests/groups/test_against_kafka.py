@@ -12,7 +12,7 @@ from tests.server.requests.groups.test_responses import RECORDED
 from tests.server.requests.groups.transcript import Transcript
 from tests.support.oracle.apache_kafka import apache_kafka
 
-pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 
 
 def test_the_recorded_responses_are_those_of_kafka(tmp_path: Path) -> None:

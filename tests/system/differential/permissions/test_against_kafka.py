@@ -12,7 +12,7 @@ from tests.system.differential.permissions.section import record_responses
 from tests.system.differential.recorder import Recorder
 from tests.system.differential.recording import load, save
 
-pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 
 
 def test_the_recorded_decisions_and_responses_are_those_of_kafka(tmp_path: Path) -> None:

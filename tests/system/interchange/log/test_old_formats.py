@@ -108,7 +108,7 @@ def test_compaction_keeps_the_same_records(folder: Path, kafka: KafkaLog, tmp_pa
     assert records_in(kafka.ask("read")) == expected
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_cluster_replicates_old_segments_and_all_clients_read_them(folder: Path, kafka: KafkaLog) -> None:
     lines = [line.split() for line in records_in(kafka.ask("read"))]
     offsets = [int(words[1]) for words in lines]

@@ -15,7 +15,7 @@ from tests.system.e2e.traffic import Traffic
 from tests.system.interchange.killed_leaders import check_killed_leaders
 from tests.system.interchange.quorum.mixed_quorum import check_alive
 
-pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 Tool = Callable[..., str]
 
 

@@ -20,7 +20,7 @@ def test_controllers_of_both_implementations_become_active(tmp_path: Path, relea
     mixed(tmp_path, apache={103}, release=release)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize("apache", [{103}, {102, 103}], ids=["one-apache", "two-apache"])
 def test_killing_leaders_loses_no_record_and_stops_no_other_node(tmp_path: Path, apache: set[int]) -> None:
     mixed(tmp_path, apache, kills_leaders=True)

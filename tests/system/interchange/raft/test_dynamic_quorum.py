@@ -56,7 +56,7 @@ async def _join(directory: Path) -> None:
     assert all(held[batch.base_offset] == bytes(batch.data) for batch in ours.batches)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_controller_of_kafka_joins_a_quorum_of_ottla(tmp_path: Path) -> None:
     asyncio.run(asyncio.wait_for(_be_joined(tmp_path), 120))
 

@@ -38,7 +38,7 @@ def controller(directory: Path, own_port: int, release: str = LATEST) -> ApacheK
 
 
 @pytest.mark.parametrize("release", RELEASES[:2])  # `LiveVoter` sends request versions that 4.0 lacks
-@pytest.mark.proof
+@pytest.mark.slow
 def test_both_voters_become_leader_and_their_logs_stay_equal(tmp_path: Path, release: str) -> None:
     asyncio.run(asyncio.wait_for(_both_lead(tmp_path, release), 120))
 

@@ -55,7 +55,7 @@ def _describe(theirs: ApacheKafka) -> str:
     return run_tool(tool, "--bootstrap-server", theirs.bootstrap, "describe", "--replication").stdout
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_follower_of_kafka_fetches_ottlas_snapshot(tmp_path: Path) -> None:
     asyncio.run(asyncio.wait_for(_lead_with_a_snapshot(tmp_path), 120))
 

@@ -8,7 +8,7 @@ import pytest
 from tests.support.oracle.kafka_nodes import KafkaNodes
 from tests.system.interchange.random_directories.history import apache_kafka_writes, ottla_writes
 
-pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 
 
 def test_ottla_recovers_what_apache_kafka_wrote(seed: int, kafka: KafkaNodes) -> None:
@@ -22,5 +22,5 @@ def test_apache_kafka_recovers_what_ottla_wrote(seed: int, kafka: KafkaNodes) ->
 
 
 def _check(seed: int, test: str, differences: list[str]) -> None:
-    replay = f"make proof ARGS='tests/system/interchange/random_directories -k {test} --seeds {seed}'"
+    replay = f"make nightly ARGS='tests/system/interchange/random_directories -k {test} --seeds {seed}'"
     assert not differences, "\n".join([*differences, f"To see it again: {replay}"])

@@ -43,7 +43,7 @@ def test_brokers_of_both_implementations_lead_and_follow_with_equal_logs(
         wait_until(lambda: orders.log_of(ours) == orders.log_of(theirs), "equal segments")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_killing_leaders_of_both_implementations_loses_no_record(tmp_path: Path) -> None:
     """Run one broker of Ottla with brokers of Apache Kafka, and kill the leaders of both alternately."""
     apache = {APACHE, ANOTHER, *CONTROLLERS}

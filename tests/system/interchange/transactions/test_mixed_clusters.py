@@ -15,7 +15,7 @@ from tests.system.interchange.random_directories.broker import Broker
 from tests.system.interchange.transactions.producers import CLIENTS
 from tests.system.interchange.transactions.writer import PARTITIONS, Writer
 
-pytestmark = [pytest.mark.needs("kafka"), pytest.mark.proof]
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
 OURS, APACHE, CONTROLLER = 1, 2, 101
 ROUNDS = 4
 TIMEOUT_S = 60

@@ -15,7 +15,7 @@ from tests.support.waiting import wait_until
 from tests.system.e2e.our_cluster import OurCluster, our_cluster
 from tests.system.e2e.replicated import Replicated
 
-pytestmark = pytest.mark.proof
+pytestmark = pytest.mark.slow
 TRANSACTIONS, GROUPS, CONTROLLER = 1, 2, 101
 """Node ids: each kind of coordinator has its own broker."""
 PROPERTIES = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}

@@ -23,9 +23,9 @@ def kafka(tmp_path_factory: pytest.TempPathFactory) -> Iterator[KafkaNodes]:
     ("first", "ending"),
     [
         ("apache", "killed"),
-        pytest.param("apache", "stopped", marks=pytest.mark.proof),
-        pytest.param("ottla", "killed", marks=pytest.mark.proof),
-        pytest.param("ottla", "stopped", marks=pytest.mark.proof),
+        pytest.param("apache", "stopped", marks=pytest.mark.slow),
+        pytest.param("ottla", "killed", marks=pytest.mark.slow),
+        pytest.param("ottla", "stopped", marks=pytest.mark.slow),
     ],
 )
 def test_transactions_continue_after_a_move_to_the_other_system_and_back(

@@ -1,5 +1,5 @@
 # All tests, including the long ones.
-name: Proof
+name: Nightly
 
 on:
   schedule:
@@ -10,7 +10,7 @@ permissions:
   contents: read
 
 jobs:
-  proof:
+  nightly:
     runs-on: ubuntu-latest
     timeout-minutes: 360
     steps:
@@ -18,4 +18,4 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
-      - run: .ci/run tools proof
+      - run: .ci/run tools nightly
