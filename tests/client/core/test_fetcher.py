@@ -265,6 +265,15 @@ def test_the_preferred_read_replica_is_used_also_after_a_seek() -> None:
     assert fetcher.fetch().node == 2
 
 
+def test_a_preferred_read_replica_that_the_metadata_lacks_causes_a_refresh_and_a_back_off() -> None:
+    fetcher = redirected_to_node_2()
+    del fetcher.view.nodes[2]
+    assert fetcher.core.fetches(fetcher.now_ms) == []
+    assert fetcher.core.needs_metadata
+    fetcher.now_ms += 100
+    assert fetcher.fetch().node == 1
+
+
 def test_the_leader_is_used_after_an_error_of_the_preferred_read_replica() -> None:
     fetcher = redirected_to_node_2()
     fetcher.respond(fetcher.fetch(), code=ErrorCode.OFFSET_OUT_OF_RANGE)

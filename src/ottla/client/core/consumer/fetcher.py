@@ -228,13 +228,12 @@ class Fetcher:
             if not position.may_fetch or position.offset is None or position.not_before_ms > now_ms:
                 continue
             node, position.not_before_ms = self._view.leader(partition), 0
-            if node == NO_LEADER:
-                self.needs_metadata = True
-                position.not_before_ms = now_ms + self._settings.retry_backoff_ms
-                continue
-            if position.nearest_replica in self._view.nodes:
+            if node != NO_LEADER and position.nearest_replica is not None:
                 node = position.nearest_replica
-            if node not in self._busy_nodes:
+            if node not in self._view.nodes:
+                self.needs_metadata = True
+                self._retry_later(partition, now_ms)
+            elif node not in self._busy_nodes:
                 by_node.setdefault(node, {})[partition] = position.offset
         return [self._fetch(node, offsets) for node, offsets in by_node.items()]
 
