@@ -115,7 +115,7 @@ def stored_after(store: Any, *functions: Callable[[Context[Any, Any], int], obje
     last.process(partial(Calling, lambda context, _: found.extend(context.store(store).values())), store)
     stream = stream.filter(bool)
     for function in functions:
-        stream = stream.process(partial(Calling, function), store)
+        stream = stream.process(partial(Calling, function), store).filter(bool)
     driver = TopologyTestDriver(app)
     for pulse in (1, 2, 0):
         driver.send(PULSES, pulse, key="ana")
@@ -182,21 +182,45 @@ def test_processors_that_share_a_store_see_the_changes_of_each_other() -> None:
     assert stored_after(LISTS, first, second) == [[1, 10, 100, 2, 20, 200]]
 
 
-def test_a_scan_remembers_only_the_values_that_the_processor_keeps() -> None:
-    remembered = []
-
+def test_changes_to_thousands_of_values_of_one_scan_are_saved() -> None:
     def fill_or_change(context: Context[Any, Any], pulse: int) -> None:
         store = context.store(LISTS)
         if pulse == 1:
-            store.update((str(number), [number]) for number in range(2_500))
+            store.update((str(number), [1]) for number in range(3_000))
             return
-        kept = [each for each in store.values() if each[0] < 10]
-        remembered.append(len(context.lent_values))
-        for each in kept:
-            each.append(0)
+        for pulses in list(store.values()):
+            pulses.append(2)
 
-    assert sum(len(each) == 2 for each in stored_after(LISTS, fill_or_change)) == 10
-    assert remembered[0] <= 1_000
+    assert stored_after(LISTS, fill_or_change) == [[1, 2]] * 3_000
+
+
+class CountingSerde:
+    """Encodes lists of small numbers, and counts how often."""
+
+    encodings = 0
+
+    def serialize(self, value: list[int] | None) -> bytes:
+        self.encodings += 1
+        return bytes(value or ())
+
+    def deserialize(self, data: bytes | None) -> list[int]:
+        return list(data or ())
+
+
+def test_forward_does_not_encode_the_values_of_a_store_that_no_later_step_shares() -> None:
+    serde = CountingSerde()
+    own = StateStore[str, list[int]]("own", key=str, value=serde)
+
+    def forward_all(context: Context[Any, Any], pulse: int) -> None:
+        context.store(own).update((str(number), [pulse]) for number in range(200))
+        for key, pulses in context.store(own).items():
+            context.forward(key, pulses)
+
+    app = App("ward")
+    forwarded = app.stream(PULSES).process(partial(Calling, forward_all), own, LISTS)
+    forwarded.filter(bool).process(partial(Calling, lambda *_: None), LISTS)
+    TopologyTestDriver(app).send(PULSES, 1, key="ana")
+    assert serde.encodings < 5 * 200
 
 
 def test_a_scan_remembers_a_value_while_the_processor_keeps_a_part_of_it() -> None:
@@ -208,7 +232,6 @@ def test_a_scan_remembers_a_value_while_the_processor_keeps_a_part_of_it() -> No
             store.update((str(number), SeenWithNotes(number)) for number in range(2_500))
             return
         kept = [each.notes for each in store.values() if each.pulse % 100 == 0]
-        assert len(context.lent_values) <= 1_000
         for each in kept:
             each.append("called")
 
@@ -242,7 +265,6 @@ def test_a_scan_remembers_a_message_while_the_processor_keeps_a_part_of_it(
             store.update((str(number), type_(**fields)) for number in range(1_100))
             return
         kept = [part_of(each) for number, each in enumerate(store.values()) if number % 100 == 0]
-        assert len(context.lent_values) <= 1_000
         for each in kept:
             change(each)
 

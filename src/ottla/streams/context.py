@@ -1,5 +1,6 @@
 """The current record, stores, tables, timers and output of the processors that users write."""
 
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeVar, get_args
@@ -7,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeVar, get_
 from ottla.client.core.consumer.record import RawRecord
 from ottla.net.client_settings import check_choice
 from ottla.protocol.records.records import Header
+from ottla.streams.copying import copy_of
 from ottla.streams.lent_values import LentValues
 from ottla.streams.processor_stores import Opened, ProcessorStore
 from ottla.streams.table_values import ValueGetter
@@ -39,6 +41,9 @@ class _TaskAccess(Protocol):
 
     @property
     def only_writes(self) -> bool: ...
+
+    @property
+    def shared_stores(self) -> Sequence[str]: ...
 
     def record(self) -> RawRecord: ...
 
@@ -83,7 +88,7 @@ class BaseContext:
         self._task, self._is_in_timer = task, False
         self.timestamp = 0
         """Timestamp of the current record, or current time in a timer, in milliseconds since 1970."""
-        self.lent_values = LentValues()
+        self.lent_values = defaultdict[object, LentValues](LentValues)
 
     @property
     def topic(self) -> str | None:
@@ -151,6 +156,16 @@ class BaseContext:
 
         return self._task.call_every(milliseconds(interval), call, clock)
 
+    def _before_forward(self, value: V) -> V:
+        """Save the changes to stores that later steps share, and return a copy of `value` for these steps.
+
+        The value can contain objects of stores. A later step must not change a store through them, and an
+        asynchronous step must not see what the processor does with them next.
+        """
+        for name in self._task.shared_stores:
+            self.lent_values[self._task.store(name)].save()
+        return copy_of(value)
+
     def _forward_with(self, headers: Sequence[Header], key: Any, value: Any, timestamp: int) -> None:
         """Pass on a record with other headers. The current record keeps its own."""
         current = self._task.headers()
@@ -194,8 +209,8 @@ class Context(BaseContext, Generic[OutKey, OutValue]):
             timestamp = self.timestamp
         else:
             check_time(timestamp, "timestamp")
-        if self.lent_values and not self._task.only_writes:
-            value = self.lent_values.before_forward(value)
+        if not self._task.only_writes and any(self.lent_values.values()):
+            value = self._before_forward(value)
         if headers is None:
             self._task.forward(key, value, timestamp)
         else:
@@ -227,23 +242,25 @@ class ValuesContext(BaseContext, Generic[OutValue]):
                 "A timer has no record whose key `forward` could use. Use `process` instead of "
                 "`process_values`: its context has `forward(key, value)`."
             )
-        if self.lent_values and not self._task.only_writes:
-            value = self.lent_values.before_forward(value)
+        if not self._task.only_writes and any(self.lent_values.values()):
+            value = self._before_forward(value)
         if headers is None:
             self._task.forward(self.key, value, self.timestamp)
         else:
             self._forward_with(headers, self.key, value, self.timestamp)
 
 
-def _call(lent_values: LentValues, function: Callable[..., object], *arguments: Any) -> None:
+def _call(lent_values: dict[object, LentValues], function: Callable[..., object], *arguments: Any) -> None:
     """Call a processor or its timer, and save its changes to the values of stores."""
     try:
         if (result := function(*arguments)) is not None:
             check_has_run(result)
-        if lent_values:
-            lent_values.save()
+        for loans in lent_values.values():
+            if loans:
+                loans.save()
     finally:
-        lent_values.clear()
+        for loans in lent_values.values():
+            loans.clear()
 
 
 def _checked_headers(headers: Sequence[Header]) -> tuple[Header, ...]:

@@ -31,6 +31,7 @@ class _MockTask:
     """Keeps the current record, stores, timers and results of one processor."""
 
     only_writes = False
+    shared_stores = ()
 
     def __init__(self, stores: Sequence[ProcessorStore[Any]]) -> None:
         for each in stores:

@@ -1,10 +1,11 @@
 """The stores of the processors that users write. A processor uses most of them as a dictionary."""
 
+from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, MutableMapping
 from copy import deepcopy
 from datetime import timedelta
 from functools import partial
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Generic, Protocol, TypeVar, cast
 
 from ottla.client.serde import Serde, serde_for
 from ottla.streams.copying import IMMUTABLE
@@ -28,7 +29,7 @@ class StoreContext(Protocol):
     """The part of a processor's context that its stores use."""
 
     timestamp: int
-    lent_values: LentValues
+    lent_values: defaultdict[object, LentValues]
 
 
 class ProcessorStore(Generic[Opened]):
@@ -46,6 +47,7 @@ class _StoreMapping(MutableMapping[K, V]):
 
     def __init__(self, store: Any, context: StoreContext) -> None:
         self._store, self._context = store, context
+        self._lent_values = context.lent_values[store]
         self._key_format, self.value_format = store.formats
         self._encode = getattr(self.value_format, "serialize_unchecked", self.value_format.serialize)
 
@@ -62,8 +64,8 @@ class _StoreMapping(MutableMapping[K, V]):
         self.write(key, value)
         if type(value) not in IMMUTABLE:
             self._lend(self._place(key), key, value)
-        elif self._context.lent_values:
-            self._context.lent_values.pop(self._place(key), None)
+        elif self._lent_values:
+            self._lent_values.pop(self._place(key), None)
 
     def __delitem__(self, key: K) -> None:
         if key not in self:
@@ -95,7 +97,7 @@ class _StoreMapping(MutableMapping[K, V]):
         """Return the object for a value that was just read. In one call, it is always the same."""
         if type(stored) in IMMUTABLE:
             return stored
-        place, lent_values = self._place(key), self._context.lent_values
+        place, lent_values = self._place(key), self._lent_values
         value: V | None = lent_values.find(place, stored) if place in lent_values else None
         if value is not None:
             return value
@@ -104,25 +106,25 @@ class _StoreMapping(MutableMapping[K, V]):
 
     def _lend(self, place: Hashable, key: K, value: V | None) -> None:
         key, encode = key if type(key) in IMMUTABLE else deepcopy(key), self._encode
-        self._context.lent_values.add(place, (value, encode(value), encode, self, key))
+        self._lent_values[place] = value, encode(value), encode, self, key
 
     def _place(self, key: Any) -> Hashable:
-        return self._store, self._key_format.serialize(key)
+        return cast(Hashable, self._key_format.serialize(key))
 
 
 class _KeyValueMapping(_StoreMapping[K, V]):
     """A faster `_StoreMapping` for the most common store. Loans get the bytes that are read or written."""
 
     def get(self, key: K, default: Any = None) -> Any:
-        store, lent_values = self._store, self._context.lent_values
+        store, lent_values = self._store, self._lent_values
         key_bytes = self._key_format.serialize(key)
         data = store.get_bytes(key_bytes)
         value = None if data is None else self.value_format.deserialize(data)
         if type(value) in IMMUTABLE:
             return default if value is None else value
-        if (place := (store, key_bytes)) in lent_values or type(key) not in IMMUTABLE:
+        if key_bytes in lent_values or type(key) not in IMMUTABLE:
             return self._lent(key, value)  # type: ignore[arg-type]  # None is immutable
-        lent_values.add(place, (value, data, self._encode, self, key))
+        lent_values[key_bytes] = value, data, self._encode, self, key
         return value
 
     def __getitem__(self, key: K) -> V:
@@ -137,9 +139,9 @@ class _KeyValueMapping(_StoreMapping[K, V]):
         store.put_bytes(key_bytes, data, context.timestamp)
         if type(value) not in IMMUTABLE:
             key = key if type(key) in IMMUTABLE else deepcopy(key)
-            context.lent_values.add((store, key_bytes), (value, data, self._encode, self, key))
-        elif context.lent_values:
-            context.lent_values.pop((store, key_bytes), None)
+            self._lent_values[key_bytes] = value, data, self._encode, self, key
+        elif self._lent_values:
+            self._lent_values.pop(key_bytes, None)
 
 
 class VersionedMapping(_StoreMapping[K, V]):
@@ -152,12 +154,12 @@ class VersionedMapping(_StoreMapping[K, V]):
         """
         if timestamp < 0:
             raise ValueError(f"timestamp is {timestamp}, but must be in milliseconds since 1970.")
-        self._context.lent_values.save()
+        self._lent_values.save()
         return self._store.put(key, value, timestamp) is not None
 
     def version(self, key: K, as_of_ms: int = TIME_MAX) -> Version[V] | None:
         """Return the version that was valid at `as_of_ms`, by default the latest. None if there is none."""
-        self._context.lent_values.save()
+        self._lent_values.save()
         return next(self._store.versions(key, as_of_ms, as_of_ms), None)
 
 

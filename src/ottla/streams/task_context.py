@@ -29,6 +29,7 @@ class TaskContext:
         )
         self.has_async_steps = bool(task.pipeline.concurrency)
         self.only_writes = all(map(partial(_is_plain_sink, task, node), task.topology.children(node.name)))
+        self.shared_stores = [name for name in node.stores if name in task.topology.stores_after(node.name)]
         self.record = lambda: task.record
         late_steps = task.children(node, for_late_records=True)
         self.pass_late: RecordHandler = partial(_forward_to_all, late_steps)

@@ -60,6 +60,8 @@ class ProcessorContext(Protocol):
     """Whether `forward` encodes each record at once, so that no other step gets its objects."""
     has_late_step: bool
     """Whether the processor has a child for late records."""
+    shared_stores: list[str]
+    """The stores of the processor that a later step uses too."""
 
     def child(self, name: str) -> RecordHandler:
         """Return the function that passes a record to one child."""
@@ -334,6 +336,14 @@ class Topology:
 
     def children(self, name: str) -> list[Node]:
         return [node for node in self.nodes.values() if name in node.parents]
+
+    def stores_after(self, step: str) -> set[str]:
+        """Return the stores of all steps that get the results of `step` in the same task."""
+        reached = {step}
+        for node in self.nodes.values():  # parents are added before their children
+            if not reached.isdisjoint(node.parents):
+                reached.add(node.name)
+        return {store for name in reached - {step} for store in self.nodes[name].stores}
 
     def uses_null_keys(self, step: str) -> bool:
         """Return whether a later step uses records without a key."""

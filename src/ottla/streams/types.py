@@ -132,6 +132,6 @@ def _returned(function: Callable[..., Any] | None, items: tuple[int, ...]) -> An
 def call_site() -> str:
     """Return file and line of the user's call."""
     frame = sys._getframe()  # noqa: SLF001  # `inspect` would read source files
-    while frame.f_back is not None and frame.f_globals["__name__"].startswith("ottla.streams"):
+    while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith("ottla.streams"):
         frame = frame.f_back
     return f"{frame.f_code.co_filename.rpartition('/')[2]}, line {frame.f_lineno}"
