@@ -1,15 +1,20 @@
 """The simulation finds each planted bug, and the same seeds succeed without it."""
 
+from collections.abc import Callable
+from functools import cache
+from itertools import islice
+from shlex import quote
+
 import pytest
 
-from ottla.sim.invariants import Invariant
+from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.worlds import Run
 from tests.sim.planted.catalogue import ALL
-from tests.sim.planted.planting import PlantedBug
+from tests.sim.planted.planting import Plant, PlantedBug
 
 pytestmark = pytest.mark.integration
 
-_TRIES = 15
+_SEEDS = range(1, 16)
 _WITHOUT_BUG = {Invariant.DELETE_RECORDS, Invariant.NO_UNEXPECTED_ERRORS}
 _SHORT_FORM = {
     "voters do not compare logs",
@@ -44,14 +49,19 @@ def _quiet(caplog: pytest.LogCaptureFixture) -> None:
 
 
 @pytest.mark.parametrize("bug", _BUGS, ids=str)
-def test_the_simulation_finds_a_planted_bug(bug: PlantedBug) -> None:
-    assert bug.first_find(_TRIES) is not None
+def test_two_seeds_find_a_planted_bug(bug: PlantedBug) -> None:
+    """One seed could be luck. If this test fails, give the bug a scenario that makes it likely."""
+    seeds = list(islice((seed for seed in _SEEDS if bug.explains(bug.violation(seed))), 2))
+    assert len(seeds) == 2, (
+        f"See each seed: PYTHONPATH=src .venv/bin/python -m tests.sim.planted {quote(bug.name)}"
+    )
+    assert _violation_without_bug(bug.world, bug.scenario, seeds[0]) is None
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("world", "seed"), sorted({(bug.world, bug.seed) for bug in ALL}))
-def test_the_seed_succeeds_without_the_bug(world: str, seed: int) -> None:
-    Run(world, seed).outcome()
+@cache
+def _violation_without_bug(world: str, scenario: Callable[[], Plant], seed: int) -> Violation | None:
+    with scenario():
+        return Run(world, seed).violation()
 
 
 def test_every_invariant_has_a_planted_bug() -> None:
@@ -65,5 +75,5 @@ def test_the_short_form_names_only_existing_bugs() -> None:
 
 @pytest.mark.parametrize("bug", ALL, ids=str)
 def test_the_code_that_a_bug_replaces_exists(bug: PlantedBug) -> None:
-    with bug.plant():
+    with bug.scenario(), bug.plant():
         pass

@@ -3,6 +3,7 @@
 import os
 from collections.abc import Callable
 from heapq import heappop, heappush
+from itertools import islice
 from random import Random
 from typing import NamedTuple
 
@@ -10,7 +11,8 @@ import pytest
 
 EFFORT = int(os.environ.get("OTTLA_EFFORT") or 1)
 """Multiplies the seeds, cases and rounds of slow tests: `make nightly EFFORT=10`."""
-_TRIES = 40
+_TRIES = 1_000
+"""A history takes milliseconds, so even a bug that only one in a hundred shows needs no luck."""
 
 
 class Violation(AssertionError):
@@ -30,16 +32,18 @@ class PlantedBug(NamedTuple):
     invariant: str
     """The invariant that the bug violates."""
     seed: int
-    """The first seed that finds the bug. Changes to the production code may make it a later one."""
+    """The seed to start with. One that finds the bug only saves time."""
 
     def __str__(self) -> str:
         return self.plant.__name__
 
     def is_found(self, run: Callable[[int], object]) -> bool:
-        """Return whether `seed` or one of the next seeds finds the bug."""
+        """Return whether the seeds from `seed` on find the bug `EFFORT` times."""
         with pytest.MonkeyPatch.context() as patch:
             self.plant(patch)
-            return any(self._is_violated(run, seed) for seed in range(self.seed, self.seed + _TRIES))
+            seeds = range(self.seed, self.seed + _TRIES * EFFORT)
+            finds = (seed for seed in seeds if self._is_violated(run, seed))
+            return len(list(islice(finds, EFFORT))) == EFFORT
 
     def _is_violated(self, run: Callable[[int], object], seed: int) -> bool:
         try:

@@ -1,16 +1,17 @@
-"""`python -m tests.sim.planted WORDS`: find seeds for the planted bugs whose names contain WORDS."""
+"""`python -m tests.sim.planted WORDS`: show what each seed finds of the bugs whose names contain WORDS."""
 
 import logging
 import sys
 
 from tests.sim.planted.catalogue import ALL
 
-_TRIES = 60
-
 if __name__ == "__main__":
     logging.disable()
     for bug in ALL:
         if " ".join(sys.argv[1:]) in bug.name:
-            find = bug._replace(seed=1).first_find(_TRIES)
-            sys.stdout.write(f"{bug}: {'never' if find is None else f'seed {find.seed}: {find.violation}'}\n")
-            sys.stdout.flush()
+            for seed in range(1, 16):
+                violation = bug.violation(seed)
+                sys.stdout.write(
+                    f"{bug}, seed {seed}: {'found' if bug.explains(violation) else 'missed'}: {violation}\n"
+                )
+                sys.stdout.flush()

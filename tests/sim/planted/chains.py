@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Sequence
 from contextvars import Context
+from functools import partial
 from itertools import count
 from typing import Any, cast
 
@@ -15,7 +16,7 @@ from ottla.sim import loop
 from ottla.sim.invariants import Invariant
 from ottla.sim.loop import SimLoop
 from ottla.sim.worlds import CLUSTER_CHAIN, NODE_CHAIN
-from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead
+from tests.sim.planted.planting import Plant, PlantedBug, instead
 
 _FROZEN_S = 3.5
 """Longer than the session of a member, and shorter than its transaction."""
@@ -29,37 +30,38 @@ def _members_start_at_unstable_offsets() -> Plant:
     def fetch_unstable(group: str, partitions: Sequence[TopicPartition], **_: Any) -> Any:
         return fetch_offsets(group, partitions)
 
-    return all_of(instead(group_offsets, "fetch_offsets", fetch_unstable), _frozen_before_commits())
+    return instead(group_offsets, "fetch_offsets", fetch_unstable)
 
 
-def _frozen_before_commits() -> Plant:
-    """Harmless, but some members then lose their partitions between the offsets and the commit."""
-    commit, numbers = TransactionMethods.commit_transaction, count(1)
+def _frozen_before(method: str) -> Plant:
+    """A scenario in which some members lose their partitions just before they call this method."""
+    original = getattr(TransactionMethods, method)
+    numbers = count(1)
 
-    async def freeze_and_commit(self: TransactionMethods) -> None:
+    async def freeze_and_call(*arguments: Any) -> None:
         if next(numbers) in range(5, 50, 5):
             running, host = cast("SimLoop", asyncio.get_running_loop()), loop._host.get()
             running.freeze(host)
             running.call_later(_FROZEN_S, running.thaw, host, context=Context())
             await asyncio.sleep(0)
-        await commit(self)
+        await original(*arguments)
 
-    return instead(TransactionMethods, "commit_transaction", freeze_and_commit)
+    return instead(TransactionMethods, method, freeze_and_call)
 
 
 BUGS = (
     PlantedBug(
         "removed members of a chain can commit",
         [Invariant.EXACTLY_ONCE],
-        15,
         _removed_members_can_commit,
         NODE_CHAIN,
+        partial(_frozen_before, "send_offsets"),
     ),
     PlantedBug(
         "members of a chain start at unstable offsets",
         [Invariant.EXACTLY_ONCE],
-        2,
         _members_start_at_unstable_offsets,
         CLUSTER_CHAIN,
+        partial(_frozen_before, "commit_transaction"),
     ),
 )

@@ -19,8 +19,15 @@ from ottla.client.producing import deliveries
 from ottla.client.producing.buffer import RecordBuffer
 from ottla.client.producing.transaction_methods import TransactionMethods
 from ottla.sim.invariants import Invariant
+from ottla.sim.programs.consuming import ConsumingProgram
+from ottla.sim.programs.copying import CopyingProgram
+from ottla.sim.programs.producing import ProducingProgram
+from ottla.sim.programs.program import Program
+from ottla.sim.programs.sharing import SharingProgram
+from ottla.sim.programs.transacting import TransactingProgram
 from ottla.sim.worlds import PROGRAM
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.planted.scenarios import Programs
 
 
 def _the_deadline_is_checked_before_the_records() -> Plant:
@@ -125,25 +132,25 @@ def _a_cancellation_ends_close() -> Plant:
     return instead(producer, "closing", closing)
 
 
-def _bug(plant: Callable[[], Plant], seed: int, *invariants: Invariant) -> PlantedBug:
+def _bug(plant: Callable[[], Plant], kind: type[Program], *invariants: Invariant) -> PlantedBug:
     name = plant.__name__.strip("_").replace("_", " ")
-    return PlantedBug(f"client's API: {name}", invariants, seed, plant, PROGRAM)
+    return PlantedBug(f"client's API: {name}", invariants, plant, PROGRAM, Programs(kind))
 
 
 _TRANSACTIONS = (Invariant.NO_ABORTED_READS, Invariant.ATOMICITY)
 _SKIPPED = (Invariant.HANDLED_BEFORE_COMMIT, Invariant.CONSISTENT_READS)
 BUGS = (
-    _bug(_the_deadline_is_checked_before_the_records, 3, Invariant.LIVENESS),
-    _bug(_an_abort_keeps_the_buffer, 2, *_TRANSACTIONS),
-    _bug(_a_refused_record_is_forgotten, 17, *_TRANSACTIONS),
-    _bug(_records_need_no_transaction, 2, *_TRANSACTIONS),
-    _bug(_an_interrupted_commit_counts_as_aborted, 7, *_TRANSACTIONS),
-    _bug(_aborted_input_is_processed, 4, Invariant.NO_ABORTED_READS),
-    _bug(_held_records_count_as_handled, 3, *_SKIPPED),
-    _bug(_a_record_is_handled_when_its_handler_starts, 13, *_SKIPPED),
-    _bug(_an_error_of_a_listener_commits_fetched_records, 8, *_SKIPPED),
-    _bug(_waiting_sends_are_overtaken, 26, Invariant.KEY_ORDER),
-    _bug(_a_callback_can_stop_the_sender, 6, Invariant.LIVENESS),
-    _bug(_closing_accepts_shared_records, 5, Invariant.HANDLED_BEFORE_COMMIT),
-    _bug(_a_cancellation_ends_close, 16, Invariant.CLEAN_CLOSE),
+    _bug(_the_deadline_is_checked_before_the_records, ConsumingProgram, Invariant.LIVENESS),
+    _bug(_an_abort_keeps_the_buffer, TransactingProgram, *_TRANSACTIONS),
+    _bug(_a_refused_record_is_forgotten, TransactingProgram, *_TRANSACTIONS),
+    _bug(_records_need_no_transaction, TransactingProgram, *_TRANSACTIONS),
+    _bug(_an_interrupted_commit_counts_as_aborted, TransactingProgram, *_TRANSACTIONS),
+    _bug(_aborted_input_is_processed, CopyingProgram, Invariant.NO_ABORTED_READS),
+    _bug(_held_records_count_as_handled, ConsumingProgram, *_SKIPPED),
+    _bug(_a_record_is_handled_when_its_handler_starts, ConsumingProgram, *_SKIPPED),
+    _bug(_an_error_of_a_listener_commits_fetched_records, ConsumingProgram, *_SKIPPED),
+    _bug(_waiting_sends_are_overtaken, ProducingProgram, Invariant.KEY_ORDER),
+    _bug(_a_callback_can_stop_the_sender, ProducingProgram, Invariant.LIVENESS),
+    _bug(_closing_accepts_shared_records, SharingProgram, Invariant.HANDLED_BEFORE_COMMIT),
+    _bug(_a_cancellation_ends_close, ProducingProgram, Invariant.CLEAN_CLOSE),
 )

@@ -125,58 +125,48 @@ def _a_lost_record_does_not_prevent_a_commit() -> Plant:
     return instead(Transactions, "end", lax)
 
 
-def _bug(name: str, invariants: Iterable[Invariant], seed: int, plant: Any) -> PlantedBug:
-    return PlantedBug(f"client: {name}", [*invariants], seed, plant, CLUSTER)
+def _bug(name: str, invariants: Iterable[Invariant], plant: Any) -> PlantedBug:
+    return PlantedBug(f"client: {name}", [*invariants], plant, CLUSTER)
 
 
 _READS = (Invariant.CONSISTENT_READS, Invariant.DATA_INTEGRITY, Invariant.DURABILITY)
 BUGS = (
-    _bug(
-        "a retry gets a new sequence number", [Invariant.IDEMPOTENCE], 3, _a_retry_gets_a_new_sequence_number
-    ),
-    _bug("a lost response counts as success", [Invariant.DURABILITY], 3, _a_lost_response_counts_as_success),
-    _bug("a failed batch counts as written", [Invariant.DURABILITY], 3, _a_failed_batch_counts_as_written),
-    _bug("sequence numbers do not continue", [Invariant.DURABILITY], 1, _sequence_numbers_do_not_continue),
+    _bug("a retry gets a new sequence number", [Invariant.IDEMPOTENCE], _a_retry_gets_a_new_sequence_number),
+    _bug("a lost response counts as success", [Invariant.DURABILITY], _a_lost_response_counts_as_success),
+    _bug("a failed batch counts as written", [Invariant.DURABILITY], _a_failed_batch_counts_as_written),
+    _bug("sequence numbers do not continue", [Invariant.DURABILITY], _sequence_numbers_do_not_continue),
     _bug(
         "batches overtake each other",
         [Invariant.IDEMPOTENCE, Invariant.DURABILITY],
-        3,
         _batches_overtake_each_other,
     ),
-    _bug("the first record of a fetch is skipped", _READS, 1, _the_first_record_of_a_fetch_is_skipped),
+    _bug("the first record of a fetch is skipped", _READS, _the_first_record_of_a_fetch_is_skipped),
     _bug(
         "aborted records are returned",
         [Invariant.NO_ABORTED_READS, Invariant.EXACTLY_ONCE],
-        1,
         _aborted_records_are_returned,
     ),
     _bug(
         "old data is read after a revocation",
         [Invariant.EXCLUSIVE_ASSIGNMENT, *_READS],
-        10,
         _old_data_is_read_after_a_revocation,
     ),
-    _bug("records are fetched again", _READS, 1, _the_position_after_a_fetch_is_that_before_it),
+    _bug("records are fetched again", _READS, _the_position_after_a_fetch_is_that_before_it),
     _bug(
         "a fetch session survives a disconnection",
         [Invariant.LIVENESS],
-        1,
         _a_fetch_session_survives_a_disconnection,
     ),
-    _bug(
-        "revoked partitions are read on", [Invariant.EXCLUSIVE_ASSIGNMENT], 1, _revoked_partitions_are_read_on
-    ),
-    _bug("committed offsets are ignored", [Invariant.COMMITTED_OFFSETS], 1, _committed_offsets_are_ignored),
+    _bug("revoked partitions are read on", [Invariant.EXCLUSIVE_ASSIGNMENT], _revoked_partitions_are_read_on),
+    _bug("committed offsets are ignored", [Invariant.COMMITTED_OFFSETS], _committed_offsets_are_ignored),
     _bug(
         "everyone gets all partitions",
         [Invariant.EXCLUSIVE_ASSIGNMENT],
-        2,
         _the_leader_of_a_group_assigns_everything_to_everyone,
     ),
     PlantedBug(
         "client: a lost record does not prevent a commit",
         [Invariant.EXACTLY_ONCE, Invariant.ATOMICITY],
-        5,
         _a_lost_record_does_not_prevent_a_commit,
         TRANSACTIONS,
     ),

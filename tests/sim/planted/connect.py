@@ -49,10 +49,10 @@ def _a_source_starts_at_offsets_from_before_its_last_transaction() -> Plant:
 
 
 BUGS = tuple(
-    PlantedBug(f"connect: {plant.__name__.strip('_').replace('_', ' ')}", [invariant], seed, plant, CONNECT)
-    for plant, invariant, seed in (
-        (_offsets_are_stored_before_kafka_has_their_records, Invariant.SOURCE_OFFSETS, 1),
-        (_a_sink_commits_what_it_has_not_flushed, Invariant.HANDLED_BEFORE_COMMIT, 1),
-        (_a_source_starts_at_offsets_from_before_its_last_transaction, Invariant.EXACTLY_ONCE, 1),
+    PlantedBug(f"connect: {plant.__name__.strip('_').replace('_', ' ')}", [invariant], plant, CONNECT)
+    for plant, invariant in (
+        (_offsets_are_stored_before_kafka_has_their_records, Invariant.SOURCE_OFFSETS),
+        (_a_sink_commits_what_it_has_not_flushed, Invariant.HANDLED_BEFORE_COMMIT),
+        (_a_source_starts_at_offsets_from_before_its_last_transaction, Invariant.EXACTLY_ONCE),
     )
 )

@@ -33,13 +33,11 @@ BUGS = (
     PlantedBug(
         "a fetch returns an old high watermark",
         [Invariant.ISOLATION],
-        1,
         _a_fetch_returns_an_old_high_watermark,
     ),
     PlantedBug(
         "a consumer continues at a wrong file position",
         [Invariant.CONSISTENT_READS],
-        1,
         _a_consumer_continues_at_a_wrong_file_position,
     ),
 )

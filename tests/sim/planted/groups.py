@@ -51,25 +51,21 @@ BUGS = (
     PlantedBug(
         "a commit is acknowledged but not appended",
         [Invariant.COMMITTED_OFFSETS],
-        6,
         _a_commit_is_acknowledged_but_not_appended,
     ),
     PlantedBug(
         "a coordinator skips records while loading",
         [Invariant.COMMITTED_OFFSETS],
-        3,
         _a_coordinator_skips_records_while_loading,
     ),
     PlantedBug(
         "members of older generations may commit",
         [Invariant.COMMITTED_OFFSETS],
-        1,
         _members_of_older_generations_may_commit,
     ),
     PlantedBug(
         "a rebalance keeps the generation id",
         [Invariant.EXCLUSIVE_ASSIGNMENT],
-        1,
         _a_rebalance_keeps_the_generation_id,
     ),
 )

@@ -31,14 +31,12 @@ BUGS = (
     PlantedBug(
         "the fetch session cache has no limit",
         [Invariant.BOUNDED_RESOURCES],
-        1,
         _the_fetch_session_cache_has_no_limit,
     ),
-    PlantedBug("members do not expire", [Invariant.BOUNDED_RESOURCES], 1, _members_do_not_expire),
+    PlantedBug("members do not expire", [Invariant.BOUNDED_RESOURCES], _members_do_not_expire),
     PlantedBug(
         "files are opened again for every use",
         [Invariant.BOUNDED_RESOURCES],
-        1,
         _files_are_opened_again_for_every_use,
     ),
 )

@@ -17,6 +17,7 @@ from ottla.server.core.log.readable_log import ReadableLog
 from ottla.server.core.log.segment import Segment
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.planted.scenarios import KILLS, POWER_CUTS
 
 
 def _recovery_skips_checksums() -> Plant:
@@ -165,72 +166,68 @@ def _tombstones_are_removed_immediately() -> Plant:
 
 
 BUGS = (
-    PlantedBug("recovery skips checksums", [Invariant.DATA_INTEGRITY], 10, _recovery_skips_checksums),
     PlantedBug(
-        "recovery removes a valid batch", [Invariant.IDEMPOTENT_RECOVERY], 1, _recovery_removes_a_valid_batch
+        "recovery skips checksums", [Invariant.DATA_INTEGRITY], _recovery_skips_checksums, scenario=POWER_CUTS
+    ),
+    PlantedBug(
+        "recovery removes a valid batch", [Invariant.IDEMPOTENT_RECOVERY], _recovery_removes_a_valid_batch
     ),
     PlantedBug(
         "recovery keeps a torn batch at the end",
         [Invariant.IDEMPOTENT_RECOVERY, Invariant.DATA_INTEGRITY],
-        3,
         _recovery_keeps_a_torn_batch_at_the_end,
+        scenario=POWER_CUTS,
     ),
     PlantedBug(
         "an index entry points behind its batch",
         [Invariant.CONSISTENT_READS],
-        3,
         _index_entry_points_behind_its_batch,
     ),
     PlantedBug(
         "duplicate batches are not recognised",
         [Invariant.IDEMPOTENCE],
-        2,
         _duplicate_batches_are_not_recognised,
     ),
     PlantedBug(
-        "sequence numbers are not checked", [Invariant.IDEMPOTENCE], 3, _sequence_numbers_are_not_checked
+        "sequence numbers are not checked", [Invariant.IDEMPOTENCE], _sequence_numbers_are_not_checked
     ),
     PlantedBug(
         "a restart loses the producer state",
         [Invariant.IDEMPOTENCE],
-        15,
         _a_restart_loses_the_producer_state,
+        scenario=KILLS,
     ),
     PlantedBug(
         "a batch has the next leader epoch",
         [Invariant.CONTIGUOUS_OFFSETS],
-        9,
         _a_batch_has_the_next_leader_epoch,
     ),
-    PlantedBug("an offset is skipped", [Invariant.CONSISTENT_READS], 4, _an_offset_is_skipped),
+    PlantedBug("an offset is skipped", [Invariant.CONSISTENT_READS], _an_offset_is_skipped),
     PlantedBug(
         "the last stable offset ignores transactions",
         [Invariant.ISOLATION],
-        1,
         _last_stable_offset_ignores_transactions,
     ),
     PlantedBug(
         "the recovery point advances before the sync",
         [Invariant.RECOVERY_POINT, Invariant.DATA_INTEGRITY],
-        3,
         _the_recovery_point_advances_before_the_sync,
+        scenario=POWER_CUTS,
     ),
     PlantedBug(
         "the directory is not synced after a roll",
         [Invariant.RECOVERY_POINT],
-        8,
         _the_directory_is_not_synced_after_a_roll,
+        scenario=POWER_CUTS,
     ),
     PlantedBug(
         "writes are buffered in memory",
         [Invariant.DURABILITY, Invariant.DATA_INTEGRITY],
-        16,
         _writes_are_buffered_in_memory,
+        scenario=KILLS,
     ),
+    PlantedBug("compaction keeps an older value", [Invariant.COMPACTION], _compaction_keeps_an_older_value),
     PlantedBug(
-        "compaction keeps an older value", [Invariant.COMPACTION], 1, _compaction_keeps_an_older_value
-    ),
-    PlantedBug(
-        "tombstones are removed immediately", [Invariant.COMPACTION], 4, _tombstones_are_removed_immediately
+        "tombstones are removed immediately", [Invariant.COMPACTION], _tombstones_are_removed_immediately
     ),
 )

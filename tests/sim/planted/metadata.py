@@ -5,6 +5,7 @@ from collections.abc import Callable
 from ottla.server.runtime.quorum.metadata_log import MetadataLog
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.planted.scenarios import POWER_CUTS
 
 
 def _metadata_is_acknowledged_before_it_is_synced() -> Plant:
@@ -29,13 +30,12 @@ BUGS = (
     PlantedBug(
         "a start truncates committed metadata",
         [Invariant.IDEMPOTENT_RECOVERY],
-        1,
         _a_start_truncates_committed_metadata,
     ),
     PlantedBug(
         "metadata is acknowledged before it is synced",
         [Invariant.METADATA_CONSISTENCY],
-        8,
         _metadata_is_acknowledged_before_it_is_synced,
+        scenario=POWER_CUTS,
     ),
 )

@@ -1,7 +1,7 @@
 """Plants bugs by replacing an attribute of the production code temporarily."""
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from typing import Any, NamedTuple
 
 from ottla.server.runtime.partitions import partition
@@ -17,35 +17,22 @@ class PlantedBug(NamedTuple):
     name: str
     invariants: Sequence[Invariant]
     """The invariants that the bug violates. The checkers may detect any of them first."""
-    seed: int
-    """The first seed that finds the bug.
-
-    After changes to the production code, a later seed may be the first.
-    """
     plant: Callable[[], Plant]
     world: str = NODE
     """The kind of simulation that finds the bug."""
+    scenario: Callable[[], Plant] = nullcontext
+    """A harmless change of the simulation that makes the bug likely (`scenarios.py`)."""
 
     def __str__(self) -> str:
         return self.name
 
-    def first_find(self, tries: int) -> "Find | None":
-        """Run up to `tries` seeds from `seed` on, until one of the invariants is violated."""
-        for seed in range(self.seed, self.seed + tries):
-            try:
-                with self.plant():
-                    Run(self.world, seed).outcome()
-            except Violation as violation:
-                if violation.invariant in self.invariants:
-                    return Find(seed, str(violation))
-        return None
+    def violation(self, seed: int) -> Violation | None:
+        """Simulate one seed with the bug, and return the violation of any invariant."""
+        with self.scenario(), self.plant():
+            return Run(self.world, seed).violation()
 
-
-class Find(NamedTuple):
-    """A seed that finds the bug, and its violation."""
-
-    seed: int
-    violation: str
+    def explains(self, violation: Violation | None) -> bool:
+        return violation is not None and violation.invariant in self.invariants
 
 
 @contextmanager

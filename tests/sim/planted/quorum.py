@@ -9,6 +9,7 @@ from ottla.server.core.raft.rpcs import vote
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import CLUSTER
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.planted.scenarios import LAGGING_VOTER
 
 
 def _voters_do_not_compare_logs() -> Plant:
@@ -40,31 +41,26 @@ BUGS = (
     PlantedBug(
         "voters do not compare logs",
         [Invariant.LEADER_COMPLETENESS],
-        15,
         _voters_do_not_compare_logs,
         CLUSTER,
+        scenario=LAGGING_VOTER,
     ),
-    PlantedBug(
-        "a restart loses the vote", [Invariant.ELECTION_SAFETY], 1, _a_restart_loses_the_vote, CLUSTER
-    ),
+    PlantedBug("a restart loses the vote", [Invariant.ELECTION_SAFETY], _a_restart_loses_the_vote, CLUSTER),
     PlantedBug(
         "a follower fetches beyond its synced records",
         [Invariant.LEADER_COMPLETENESS],
-        1,
         _a_follower_fetches_beyond_its_synced_records,
         CLUSTER,
     ),
     PlantedBug(
         "a minority can elect a leader",
         [Invariant.ELECTION_SAFETY],
-        1,
         _a_minority_can_elect_a_leader,
         CLUSTER,
     ),
     PlantedBug(
         "a leader commits without followers",
         [Invariant.LEADER_COMPLETENESS, Invariant.METADATA_CONSISTENCY],
-        4,
         _a_leader_commits_without_followers,
         CLUSTER,
     ),

@@ -37,17 +37,15 @@ BUGS = (
     PlantedBug(
         "the high watermark exceeds the log end offset",
         [Invariant.HIGH_WATERMARK],
-        1,
         _the_high_watermark_exceeds_the_log_end_offset,
     ),
     PlantedBug(
-        "the high watermark does not advance", [Invariant.LIVENESS], 1, _the_high_watermark_does_not_advance
+        "the high watermark does not advance", [Invariant.LIVENESS], _the_high_watermark_does_not_advance
     ),
     PlantedBug(
         "a restart loses the high watermark",
         [Invariant.HIGH_WATERMARK],
-        3,
         _a_restart_loses_the_high_watermark,
     ),
-    PlantedBug("waiting fetches are not woken", [Invariant.LIVENESS], 3, _waiting_fetches_are_not_woken),
+    PlantedBug("waiting fetches are not woken", [Invariant.LIVENESS], _waiting_fetches_are_not_woken),
 )

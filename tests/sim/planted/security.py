@@ -38,19 +38,17 @@ def _clients_above_their_quota_need_not_wait() -> Plant:
 
 
 BUGS = (
-    PlantedBug("deleted ACLs stay valid", [Invariant.PERMISSIONS], 1, _deleted_acls_stay_valid, SECURITY),
+    PlantedBug("deleted ACLs stay valid", [Invariant.PERMISSIONS], _deleted_acls_stay_valid, SECURITY),
     PlantedBug(
         "repeated requests are not checked again",
         [Invariant.PERMISSIONS],
-        1,
         _repeated_requests_are_not_checked_again,
         SECURITY,
     ),
-    PlantedBug("sessions never end", [Invariant.SESSIONS], 1, _sessions_never_end, SECURITY),
+    PlantedBug("sessions never end", [Invariant.SESSIONS], _sessions_never_end, SECURITY),
     PlantedBug(
         "clients above their quota need not wait",
         [Invariant.QUOTAS],
-        1,
         _clients_above_their_quota_need_not_wait,
         SECURITY,
     ),

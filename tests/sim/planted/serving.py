@@ -35,12 +35,11 @@ def _an_incomplete_frame_is_dropped() -> Plant:
 
 
 BUGS = (
-    PlantedBug("closed connections are kept", [Invariant.BOUNDED_RESOURCES], 1, _closed_connections_are_kept),
+    PlantedBug("closed connections are kept", [Invariant.BOUNDED_RESOURCES], _closed_connections_are_kept),
     PlantedBug(
         "responses are sent in the wrong order",
         [Invariant.DATA_INTEGRITY],
-        1,
         _responses_are_sent_in_the_wrong_order,
     ),
-    PlantedBug("an incomplete frame is dropped", [Invariant.LIVENESS], 3, _an_incomplete_frame_is_dropped),
+    PlantedBug("an incomplete frame is dropped", [Invariant.LIVENESS], _an_incomplete_frame_is_dropped),
 )

@@ -5,6 +5,7 @@ from typing import Any
 
 from ottla.protocol.records.batch import BatchHeader
 from ottla.protocol.records.records import Record
+from ottla.protocol.records.work import WithJobs
 from ottla.server.core.shares.record_state import RecordState, StateBatch
 from ottla.server.core.shares.share_partition import DeliverySettings, SharePartition, StateWrite
 from ottla.server.core.state_machine.deferred import Deferred, settled
@@ -55,7 +56,11 @@ def _released_records_are_always_delivered_again() -> Plant:
 
 
 def _a_group_starts_at_the_end_of_the_log() -> Plant:
-    return instead(SharePartitionLeader, "_first_offset", lambda self: self.partition.high_watermark)
+    def at_the_end(self: SharePartitionLeader) -> WithJobs[int]:
+        yield from ()
+        return self.partition.high_watermark
+
+    return instead(SharePartitionLeader, "_first_offset", at_the_end)
 
 
 def _a_new_leader_finishes_records_that_a_member_had() -> Plant:
@@ -76,15 +81,15 @@ def _dead_letters_have_no_value() -> Plant:
 
 
 BUGS = tuple(
-    PlantedBug(plant.__name__.strip("_").replace("_", " "), [invariant], seed, plant, SHARES)
-    for plant, invariant, seed in (
-        (_a_new_leader_ignores_stored_states, Invariant.SINGLE_COMPLETION, 1),
-        (_acknowledgements_are_confirmed_before_they_are_stored, Invariant.SINGLE_COMPLETION, 3),
-        (_a_share_coordinator_skips_records_while_loading, Invariant.SINGLE_COMPLETION, 3),
-        (_locks_do_not_expire, Invariant.LIVENESS, 1),
-        (_released_records_are_always_delivered_again, Invariant.DELIVERY_LIMIT, 1),
-        (_a_group_starts_at_the_end_of_the_log, Invariant.COMPLETE_DELIVERY, 1),
-        (_a_new_leader_finishes_records_that_a_member_had, Invariant.COMPLETE_DELIVERY, 1),
-        (_dead_letters_have_no_value, Invariant.DEAD_LETTERS, 1),
+    PlantedBug(plant.__name__.strip("_").replace("_", " "), [invariant], plant, SHARES)
+    for plant, invariant in (
+        (_a_new_leader_ignores_stored_states, Invariant.SINGLE_COMPLETION),
+        (_acknowledgements_are_confirmed_before_they_are_stored, Invariant.SINGLE_COMPLETION),
+        (_a_share_coordinator_skips_records_while_loading, Invariant.SINGLE_COMPLETION),
+        (_locks_do_not_expire, Invariant.LIVENESS),
+        (_released_records_are_always_delivered_again, Invariant.DELIVERY_LIMIT),
+        (_a_group_starts_at_the_end_of_the_log, Invariant.COMPLETE_DELIVERY),
+        (_a_new_leader_finishes_records_that_a_member_had, Invariant.COMPLETE_DELIVERY),
+        (_dead_letters_have_no_value, Invariant.DEAD_LETTERS),
     )
 )

@@ -117,17 +117,17 @@ def _results_are_written_without_transactions() -> Plant:
 
 
 BUGS = tuple(
-    PlantedBug(plant.__name__.strip("_").replace("_", " "), [Invariant.EXACTLY_ONCE], seed, plant, STREAMS)
-    for plant, seed in (
-        (_state_is_not_restored, 2),
-        (_changes_of_state_are_not_written, 1),
-        (_unstable_offsets_are_used, 5),
-        (_tasks_continue_after_an_aborted_transaction, 2),
-        (_state_is_stored_before_the_transaction_is_committed, 4),
-        (_offsets_are_not_committed, 1),
-        (_former_members_can_commit, 2),
-        (_aborted_records_are_read, 1),
-        (_the_changelog_gets_the_first_change_of_each_key, 1),
-        (_results_are_written_without_transactions, 1),
+    PlantedBug(plant.__name__.strip("_").replace("_", " "), [Invariant.EXACTLY_ONCE], plant, STREAMS)
+    for plant in (
+        _state_is_not_restored,
+        _changes_of_state_are_not_written,
+        _unstable_offsets_are_used,
+        _tasks_continue_after_an_aborted_transaction,
+        _state_is_stored_before_the_transaction_is_committed,
+        _offsets_are_not_committed,
+        _former_members_can_commit,
+        _aborted_records_are_read,
+        _the_changelog_gets_the_first_change_of_each_key,
+        _results_are_written_without_transactions,
     )
 )

@@ -37,11 +37,9 @@ def _changes_are_dropped_if_the_disk_is_full() -> Plant:
 
 
 BUGS = tuple(
-    PlantedBug(
-        plant.__name__.strip("_").replace("_", " "), [Invariant.EXACTLY_ONCE], seed, plant, SURROUNDINGS
-    )
-    for plant, seed in (
-        (_tables_are_restored_from_their_topics, 1),
-        (_changes_are_dropped_if_the_disk_is_full, 1),
+    PlantedBug(plant.__name__.strip("_").replace("_", " "), [Invariant.EXACTLY_ONCE], plant, SURROUNDINGS)
+    for plant in (
+        _tables_are_restored_from_their_topics,
+        _changes_are_dropped_if_the_disk_is_full,
     )
 )

@@ -79,9 +79,9 @@ def _followers_do_not_know_open_transactions() -> Plant:
 
 
 def _bug(
-    name: str, invariants: Sequence[Invariant], seed: int, plant: Callable[[], Plant], world: str = CLUSTER
+    name: str, invariants: Sequence[Invariant], plant: Callable[[], Plant], world: str = CLUSTER
 ) -> PlantedBug:
-    return PlantedBug(name, invariants, seed, plant, world)
+    return PlantedBug(name, invariants, plant, world)
 
 
 _TORN = (Invariant.ATOMICITY, Invariant.EXACTLY_ONCE, Invariant.NO_ABORTED_READS)
@@ -91,30 +91,26 @@ BUGS = (
     _bug(
         "a delayed EndTxn hits the next transaction",
         _TORN,
-        5,
         _a_delayed_end_hits_the_next_transaction,
     ),
-    _bug("a timeout does not change the epoch", _TORN, 5, _a_timeout_does_not_change_the_epoch),
+    _bug("a timeout does not change the epoch", _TORN, _a_timeout_does_not_change_the_epoch),
     _bug(
         "a new producer does not fence the last one",
         _TORN,
-        2,
         _a_new_producer_does_not_fence_the_last_one,
         TRANSACTIONS,
     ),
     _bug(
         "a new coordinator does not load open transactions",
         [Invariant.LIVENESS, *_TORN],
-        1,
         lambda: _a_new_coordinator_does_not_load(Status.ONGOING),
         TRANSACTIONS,
     ),
     _bug(
         "a new coordinator does not load outcomes",
         _TORN,
-        10,
         lambda: _a_new_coordinator_does_not_load(Status.PREPARE_COMMIT, Status.PREPARE_ABORT),
         TRANSACTIONS,
     ),
-    _bug("followers do not know open transactions", _TORN, 1, _followers_do_not_know_open_transactions),
+    _bug("followers do not know open transactions", _TORN, _followers_do_not_know_open_transactions),
 )

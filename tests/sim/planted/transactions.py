@@ -165,113 +165,95 @@ def _every_other_aborted_transaction_is_not_indexed() -> Plant:
     return instead(TransactionIndex, "append", forgetful)
 
 
-def _bug(name: str, invariants: Sequence[Invariant], seed: int, plant: Callable[[], Plant]) -> PlantedBug:
-    return PlantedBug(name, invariants, seed, plant, CLUSTER)
+def _bug(name: str, invariants: Sequence[Invariant], plant: Callable[[], Plant]) -> PlantedBug:
+    return PlantedBug(name, invariants, plant, CLUSTER)
 
 
 BUGS = (
     _bug(
         "an abort writes commit markers",
         [Invariant.NO_ABORTED_READS, Invariant.EXACTLY_ONCE],
-        1,
         _an_abort_writes_commit_markers,
     ),
     _bug(
         "a commit writes abort markers",
         [Invariant.ATOMICITY, Invariant.EXACTLY_ONCE],
-        1,
         _a_commit_writes_abort_markers,
     ),
     _bug(
         "one partition gets no marker",
         [Invariant.LIVENESS, Invariant.EXACTLY_ONCE],
-        2,
         _one_partition_gets_no_marker,
     ),
-    PlantedBug(
-        "a marker is not sent again", [Invariant.LIVENESS], 1, _a_marker_is_not_sent_again, TRANSACTIONS
-    ),
+    PlantedBug("a marker is not sent again", [Invariant.LIVENESS], _a_marker_is_not_sent_again, TRANSACTIONS),
     PlantedBug(
         "a transaction is complete after its first marker",
         [Invariant.LIVENESS, Invariant.EXACTLY_ONCE],
-        1,
         _a_transaction_is_complete_after_its_first_marker,
         TRANSACTIONS,
     ),
     PlantedBug(
         "a new coordinator does not complete transactions",
         [Invariant.LIVENESS],
-        1,
         _a_new_coordinator_does_not_complete_transactions,
         TRANSACTIONS,
     ),
     PlantedBug(
         "markers of a replaced coordinator are accepted",
         [Invariant.ISOLATION, Invariant.NO_ABORTED_READS],
-        1,
         _markers_of_a_replaced_coordinator_are_accepted,
     ),
     PlantedBug(
         "a marker is acknowledged before it is replicated",
         [Invariant.ATOMICITY, Invariant.EXACTLY_ONCE, Invariant.NO_ABORTED_READS, Invariant.LIVENESS],
-        2,
         _a_marker_is_acknowledged_before_it_is_replicated,
         TRANSACTIONS,
     ),
     PlantedBug(
         "the coordinator responds before its records are replicated",
         [Invariant.ATOMICITY, Invariant.EXACTLY_ONCE, Invariant.LIVENESS],
-        3,
         _the_coordinator_responds_before_its_records_are_replicated,
         TRANSACTIONS,
     ),
-    _bug("a transaction has no timeout", [Invariant.LIVENESS], 1, _a_transaction_has_no_timeout),
+    _bug("a transaction has no timeout", [Invariant.LIVENESS], _a_transaction_has_no_timeout),
     _bug(
         "an old producer may go on",
         [Invariant.EXACTLY_ONCE, Invariant.ATOMICITY],
-        2,
         _an_old_producer_may_go_on,
     ),
     _bug(
         "partitions are verified without asking",
         [Invariant.LIVENESS],
-        1,
         _partitions_are_verified_without_asking,
     ),
     _bug(
         "offsets of an aborted transaction count",
         [Invariant.EXACTLY_ONCE],
-        1,
         _offsets_of_an_aborted_transaction_count,
     ),
     _bug(
         "offsets of a committed transaction are discarded",
         [Invariant.EXACTLY_ONCE],
-        1,
         _offsets_of_a_committed_transaction_are_discarded,
     ),
     _bug(
         "offsets count before their transaction ends",
         [Invariant.EXACTLY_ONCE],
-        1,
         _offsets_count_before_their_transaction_ends,
     ),
     _bug(
         "committed readers see open transactions",
         [Invariant.NO_ABORTED_READS, Invariant.ATOMICITY, Invariant.EXACTLY_ONCE],
-        1,
         _committed_readers_see_open_transactions,
     ),
     _bug(
         "committed readers are not told of aborted transactions",
         [Invariant.NO_ABORTED_READS, Invariant.EXACTLY_ONCE],
-        1,
         _committed_readers_are_not_told_of_aborted_transactions,
     ),
     _bug(
         "every other aborted transaction is not indexed",
         [Invariant.NO_ABORTED_READS, Invariant.EXACTLY_ONCE],
-        1,
         _every_other_aborted_transaction_is_not_indexed,
     ),
 )

@@ -1,0 +1,51 @@
+"""Scenarios narrow a simulation to the faults or programs that make a planted bug likely."""
+
+from typing import Any, NamedTuple
+
+from ottla.sim.cluster import scenario as cluster_scenario
+from ottla.sim.cluster.plan import Fault, Kind
+from ottla.sim.cluster.roles import Role
+from ottla.sim.faults import NodeFaults
+from ottla.sim.programs import scenario as program_scenario
+from ottla.sim.programs.program import Program
+from tests.sim.planted.planting import Plant, instead
+
+
+class Programs(NamedTuple):
+    """All programs are of one kind."""
+
+    kind: type[Program]
+
+    def __call__(self) -> Plant:
+        return instead(program_scenario, "_PROGRAMS", (self.kind,))
+
+
+class NodeFault(NamedTuple):
+    """All faults of a single node are of one kind."""
+
+    kind: str
+
+    def __call__(self) -> Plant:
+        return instead(NodeFaults, "inject_one", lambda faults: faults._kinds[self.kind]())
+
+
+class Repeated(NamedTuple):
+    """A cluster has the same faults in each period."""
+
+    period_s: int
+    faults: tuple[Fault, ...]
+
+    def __call__(self) -> Plant:
+        def plan(*_: Any, seconds: float, **_options: Any) -> tuple[Fault, ...]:
+            starts = range(1, int(seconds) - self.period_s, self.period_s)
+            return tuple(fault._replace(at_s=start + fault.at_s) for start in starts for fault in self.faults)
+
+        return instead(cluster_scenario, "draw_plan", plan)
+
+
+POWER_CUTS = NodeFault("power")
+KILLS = NodeFault("kill")
+LAGGING_VOTER = Repeated(
+    6, (Fault(0, Kind.ISOLATE, "controller-1", 4), Fault(3.9, Kind.KILL, Role.ACTIVE, 1))
+)
+"""A controller returns without the latest records, just as the others need a new leader."""
