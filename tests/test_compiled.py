@@ -50,6 +50,16 @@ def test_the_modules_work_when_a_test_tool_imports_them_again() -> None:
     subprocess.run([sys.executable, "-c", _IMPORT_TWICE], check=True)
 
 
+@needs_compiled
+def test_a_build_that_is_finished_while_a_process_runs_is_not_used(tmp_path: Path) -> None:
+    shutil.copytree(ROOT / "src", tmp_path / "src", ignore=shutil.ignore_patterns("__pycache__"))
+    program = (
+        f"import os, {MODULES[0]}; os.symlink({str(ROOT / 'build')!r}, '../build')\n"
+        f"import {MODULES[-1]} as module; print(module.__file__)"
+    )
+    assert subprocess.check_output([sys.executable, "-c", program], cwd=tmp_path / "src").endswith(b".py\n")
+
+
 @pytest.mark.parametrize("changed", [MODULES[0], "ottla.protocol.records.batch"])
 def test_a_change_of_a_module_or_of_one_that_it_imports_needs_another_build(
     changed: str, tmp_path: Path

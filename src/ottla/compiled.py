@@ -54,6 +54,15 @@ def build_name(root: str = ROOT) -> str:
     return f"ottla_{source_hash(b''.join(sources)).hex()}"
 
 
+@cache
+def _builds() -> list[str]:
+    """Return the builds that exist at the first import.
+
+    A build that is finished later must stay unused: compiled modules can't call interpreted ones.
+    """
+    return list(filter(os.path.isdir, (f"{folder}/{build_name()}" for folder in _FOLDERS)))
+
+
 def _read(path: str) -> bytes:
     try:
         return SourceFileLoader("", path).get_data(path)
@@ -81,7 +90,7 @@ class CompiledFinder:
         if any(sys.modules.get(loaded) is not module for loaded, module in list(_LOADED.items())):
             return None
         package = name.rpartition(".")[0].replace(".", "/")
-        spec = PathFinder.find_spec(name, [f"{folder}/{build_name()}/{package}" for folder in _FOLDERS])
+        spec = PathFinder.find_spec(name, [f"{build}/{package}" for build in _builds()])
         if spec is not None and spec.origin is not None:
             spec.loader = _Loader(name, spec.origin)
         return spec

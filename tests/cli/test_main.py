@@ -28,7 +28,7 @@ def test_the_right_command_is_suggested_for_a_misspelt_one(
 
 def test_a_closed_pipe_is_not_an_error() -> None:
     done = subprocess.run(
-        ["bash", "-c", f"{LAUNCHER} --help | true; exit ${{PIPESTATUS[0]}}"],
+        ["bash", "-c", '"$0" --help | true; exit ${PIPESTATUS[0]}', LAUNCHER],
         capture_output=True,
         text=True,
     )

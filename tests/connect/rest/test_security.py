@@ -31,7 +31,7 @@ def login_of(properties: dict[str, str]) -> object:
         ({"listeners": "http://localhost:1,https://worker:2"}, "needs a login"),
         ({"listeners": "http://worker:8083", **SASL}, r"needs TLS\."),
         ({"listeners": "https://:1", "listeners.https.ssl.client.auth": "requested"}, "needs a login"),
-        (KERBEROS, "The cluster requires a login"),
+        pytest.param(KERBEROS, "The cluster requires a login", marks=pytest.mark.needs("gssapi")),
         ({"listeners": "localhost:8083"}, "has the form http://HOST:PORT"),
         ({"listeners": ""}, "Give an address"),
         ({"rest.extension.classes": "com.example.Guard"}, "The only extension is"),

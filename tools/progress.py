@@ -1,0 +1,40 @@
+"""Shows the progress of a step of the set-up. It runs before any package is installed."""
+
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from itertools import count
+from threading import Event, Thread
+
+_BAR_WIDTH = 20
+_LOG_INTERVAL_S = 5
+
+
+@contextmanager
+def progress(label: str, fraction: Callable[[], float] | None = None) -> Iterator[None]:
+    """Show the seconds that the `with` block has taken, and a bar for `fraction`, which is from 0 to 1.
+
+    A terminal gets one line that changes, and a file gets a line every five seconds.
+    """
+    has_ended = Event()
+    stream = sys.stderr
+
+    def show() -> None:
+        for seconds in count(1):
+            if has_ended.wait(1):
+                break
+            bar = f"[{'#' * round(min(fraction(), 1) * _BAR_WIDTH):{_BAR_WIDTH}}]" if fraction else "..."
+            if stream.isatty():
+                print(f"\r{label} {bar} {seconds} s\x1b[K", end="", file=stream, flush=True)
+            elif seconds % _LOG_INTERVAL_S == 1:
+                print(f"{label} {bar} {seconds} s", file=stream, flush=True)
+        if stream.isatty():
+            print("\r\x1b[K", end="", file=stream, flush=True)
+
+    thread = Thread(target=show, daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        has_ended.set()
+        thread.join()
