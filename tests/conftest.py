@@ -13,17 +13,20 @@ import importlib.util
 import os
 import shutil
 import signal
+import subprocess
 import tempfile
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import ExitStack
 from enum import Enum
 from functools import cache
 from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
+from tools.progress import progress
 
-from tests.docs.engine import missing_docker
+from tests.docs.engine import ENGINE, missing_docker
 from tests.support import postgres
 from tests.support.oracle.apache_kafka import LATEST, jars
 from tests.support.paths import FRAMEWORKS, ROOT
@@ -35,6 +38,7 @@ _TESTS = ROOT / "tests"
 _INTEGRATION_FOLDERS = (_TESTS / "system", _TESTS / "docs", _TESTS / "cli/kafka")
 """In other folders, integration tests have the mark `integration` or `needs`."""
 _NODE_MODULES = _TESTS / "system/clients/node/node_modules"
+_LOADING = ExitStack()
 
 
 class Suite(Enum):
@@ -55,8 +59,17 @@ def _own_temporary_directory(tmp_path_factory: pytest.TempPathFactory) -> Iterat
     ):
         patch.setenv("TMPDIR", path)
         patch.setenv("OTTLA_STATE_DIR", f"{path}/ottla-state")
+        patch.setenv("DOCKER_HOST", ENGINE)
         patch.setattr(tempfile, "tempdir", path)
         yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _few_open_files() -> Iterator[None]:
+    """Report a leak before it breaks an unrelated test: many users may open only 1,024 files."""
+    yield
+    descriptors = list(Path("/dev/fd").iterdir())
+    assert len(descriptors) < 600, Counter(str(path.resolve().parent) for path in descriptors).most_common(9)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -91,6 +104,16 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "integration: run by `make integration`, not by `make test`")
     config.addinivalue_line("markers", "slow: takes long, run only by `make nightly`")
     config.addinivalue_line("markers", "alone: `make nightly` runs no other test at the same time")
+
+
+def pytest_sessionstart(session: pytest.Session) -> None:
+    if session.config.getoption("numprocesses", None):  # xdist prints nothing while its workers collect
+        _LOADING.enter_context(progress("Loading the tests"))
+        session.config.add_cleanup(_LOADING.close)
+
+
+def pytest_runtest_logstart() -> None:
+    _LOADING.close()
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
@@ -163,6 +186,9 @@ def _why_missing(need: str) -> str | None:
         return None if importlib.util.find_spec(need) else f"the Python package {need} is not installed"
     if need.startswith("peer-"):
         return _why_missing("java") or _why_not_made(ROOT / "build/peers" / need[5:] / "complete")
+    if need.startswith("python3"):  # pyenv has commands for versions that are not active
+        is_installed = shutil.which(need) and not subprocess.run([need, "-V"], capture_output=True).returncode
+        return None if is_installed else f"{need} is not installed"
     if need == "frameworks":
         return _why_not_made(FRAMEWORKS / need)
     if shutil.which(need) is None:

@@ -18,6 +18,8 @@ class Result(NamedTuple):
     duration_s: float
     commit: str
     python: str
+    figures: dict[str, object]
+    """Measurements of the test, from pytest's `record_property`."""
 
 
 def append_result(journal: Path, result: Result) -> None:

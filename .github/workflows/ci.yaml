@@ -1,4 +1,4 @@
-# The steps of .ci/run, which call the make targets of the same names, in parallel jobs.
+# The steps of .ci/run, in parallel jobs.
 name: CI
 
 on:
@@ -18,15 +18,16 @@ jobs:
   ci:
     name: ${{ matrix.steps }} (Python ${{ matrix.python }})
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 70
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.x"] # the oldest supported release, and the newest
-        steps: [test, tools integration]
         include:
-          - { python: "3.11", steps: check }
-          - { python: "3.11", steps: budgets }
+          - { python: "3.11", steps: oldest }
+          - { python: "3.14", steps: newest }
+          - { python: "3.13", steps: check }
+          - { python: "3.13", steps: tools integration }
+          - { python: "3.13", steps: budgets }
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6

@@ -1,4 +1,4 @@
-# All tests, including the long ones.
+# All tests, including the slow ones.
 name: Nightly
 
 on:
@@ -17,5 +17,18 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version: |
+            3.11
+            3.12
+            3.14
+            3.13
+      - name: Give Compose the name that the README uses
+        run: sudo ln -sf /usr/libexec/docker/cli-plugins/docker-compose /usr/local/bin/
       - run: .ci/run tools nightly
+        env:
+          ENGINE: unix:///var/run/docker.sock
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-results
+          path: docs/test-results.md

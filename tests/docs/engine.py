@@ -1,12 +1,14 @@
-"""Check whether Docker is available."""
+"""The Docker engine that tests may use. They create and remove containers, so it must be given explicitly."""
 
+import os
 import shutil
-import subprocess
+
+ENGINE = os.environ.get("OTTLA_ENGINE", "")
+"""The engine's address, in the form of DOCKER_HOST."""
 
 
 def missing_docker() -> str | None:
     """Return why Docker can't be used, or None if it can."""
-    if shutil.which("docker") is None:
-        return "docker is not installed"
-    completed = subprocess.run(["docker", "version"], capture_output=True)
-    return "no Docker engine is running" if completed.returncode else None
+    if not ENGINE:
+        return "no Docker engine was given, as in `make nightly ENGINE=unix:///var/run/docker.sock`"
+    return None if shutil.which("docker") else "docker is not installed"

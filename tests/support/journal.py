@@ -56,6 +56,7 @@ class _Recorder:
         self._commit = _commit_of(config.rootpath)
         self._reports: dict[str, list[pytest.TestReport]] = {}
         self._finished = 0
+        self._is_complete = True
         self._started_s = self._printed_s = time.monotonic()
 
     def pytest_sessionstart(self, session: pytest.Session) -> None:
@@ -75,6 +76,15 @@ class _Recorder:
                 f" after {(now_s - self._started_s) / 60:.0f} min, {self._session.testsfailed} failed"
             )
 
+    def pytest_collectreport(self, report: pytest.CollectReport) -> None:
+        self._is_complete &= not report.failed
+
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        """Keep the exit code 1 for runs in which each test has a result."""
+        is_complete = self._is_complete and 0 < session.testscollected <= self._finished
+        if session.exitstatus == pytest.ExitCode.TESTS_FAILED and not is_complete:
+            session.exitstatus = pytest.ExitCode.INTERRUPTED
+
     def _result_of(self, reports: list[pytest.TestReport]) -> Result:
         worst = max(reports, key=lambda report: (report.failed, report.skipped))
         return Result(
@@ -87,6 +97,7 @@ class _Recorder:
             duration_s=sum(report.duration for report in reports),
             commit=self._commit,
             python=platform.python_version(),
+            figures=dict(reports[-1].user_properties),
         )
 
     def _print(self, text: str) -> None:
@@ -94,5 +105,6 @@ class _Recorder:
 
 
 def _commit_of(checkout: Path) -> str:
-    command = "git describe --always --dirty --exclude='*' || echo unknown"
-    return subprocess.run(command, shell=True, cwd=checkout, capture_output=True, text=True).stdout.strip()
+    command = "git rev-parse --short HEAD && { git diff --quiet HEAD -- ':!*results.md' || echo changed; }"
+    words = subprocess.run(command, shell=True, cwd=checkout, capture_output=True, text=True).stdout.split()
+    return ", ".join(words) or "unknown"

@@ -5,6 +5,7 @@ import socket
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -172,3 +173,10 @@ def test_a_broker_stops_listening_also_after_an_exception() -> None:
         raise LookupError
     with pytest.raises(ConnectionRefusedError), socket.create_connection(("127.0.0.1", port)):
         pass
+
+
+def test_a_broker_with_many_partitions_keeps_few_files_open() -> None:
+    with broker() as kafka:
+        before = len(list(Path("/dev/fd").iterdir()))
+        kafka.produce(kafka.topic(partitions=100), b"72", partition=99)
+        assert len(list(Path("/dev/fd").iterdir())) < before + 150

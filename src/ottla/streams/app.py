@@ -15,6 +15,7 @@ from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.topic import Key, Topic, Value
 from ottla.metrics.sensors import MetricName
+from ottla.net.open_files import raise_open_files_limit
 from ottla.streams.async_calls import has_running_loop
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late
@@ -30,7 +31,6 @@ from ottla.streams.queries.retries import retry
 from ottla.streams.queries.views import StoreView
 from ottla.streams.runner import Runner
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state import open_files
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.versions import Version
 from ottla.streams.state.window_keys import Windowed
@@ -150,7 +150,7 @@ class App:
             raise ValueError(f"processes is {processes}, but must be at least 1.")
         if has_running_loop():
             raise RuntimeError("An event loop runs in this thread, as in Jupyter. Use `async with app`.")
-        open_files.raise_limit()
+        raise_open_files_limit()
         with self._started() as directory:
             if processes == 1:
                 asyncio.run(self._run_until_signal(directory))

@@ -38,6 +38,8 @@ _SMALL: Mapping[str, Setting] = {
 _KNOWN = (*BROKER.names(), *OWN_BROKER.names(), *AUTHORIZER.names())
 _TIMEOUT_S: float = 60
 """Time limit for the start of a broker, and for its stop."""
+_LOG_FILES_MAX = 64
+"""Open files of a broker in the tests' process. There, `select()` fails with descriptors from 1,024 on."""
 READY = "bootstrap.servers="
 """Prefix of the line that `ottla start` prints when clients can connect."""
 
@@ -62,7 +64,7 @@ def running_node(**config: Setting) -> Iterator[tuple[Node, Ports, LoopThread]]:
         ports = choose_ports(0)
         node_settings = node_config(alone_properties(directory, ports) | overrides)
         check_node_supported(node_settings)
-        disk = LocalDisk(_cannot_remove)
+        disk = LocalDisk(_cannot_remove, divide_open_files(_LOG_FILES_MAX))
         with closing(disk), closing(LoopThread()) as loop:
             supervisor = _Supervisor(node_settings, disk, loop)
             supervisor.start()

@@ -3,7 +3,7 @@
 import asyncio
 import sys
 from collections.abc import AsyncIterator, Iterator, Mapping
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import asynccontextmanager, closing, contextmanager
 from pathlib import Path
 from struct import Struct
 from tempfile import TemporaryDirectory
@@ -167,9 +167,18 @@ async def a_node(**overrides: str) -> AsyncIterator[RunningNode]:
 def new_node(properties: Mapping[str, str]) -> Node:
     """Return a node that is formatted but not started."""
     config = node_config(properties)
-    platform = Platform(LocalDisk(_fail_to_remove), SystemEntropy(), Clock(), _halt)
+    disk = LocalDisk(_fail_to_remove)
+    platform = Platform(disk, SystemEntropy(), Clock(), _halt)
     format_on_first_use(config, platform)
-    return Node(config, platform)
+
+    class NodeThatClosesItsDisk(Node):
+        """A real node's files are closed when its process exits."""
+
+        async def stop(self) -> None:
+            with closing(disk):
+                await super().stop()
+
+    return NodeThatClosesItsDisk(config, platform)
 
 
 def _halt(reason: str) -> None:

@@ -1,24 +1,60 @@
-"""`make` installs the environment."""
+"""`make` installs the environment, or says what is missing."""
 
 import shutil
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
 from tests.support.paths import ROOT
 
+_INSTALLED = "Installed requirements/run.lock"
 
-@pytest.mark.slow
-def test_an_interrupted_installation_is_repaired_by_the_next(tmp_path: Path) -> None:
-    shutil.copy(ROOT / "Makefile", tmp_path)
+
+@pytest.fixture
+def clone(tmp_path: Path) -> Path:
+    """A checkout whose lock file is empty."""
+    for name in ("Makefile", "src", "tools"):
+        (tmp_path / name).symlink_to(ROOT / name)
     (tmp_path / "requirements").mkdir()
     (tmp_path / "requirements/run.lock").touch()
-    subprocess.run([sys.executable, "-m", "venv", "--without-pip", ".venv"], cwd=tmp_path, check=True)
-    completed = subprocess.run(
-        ["make", ".venv/run", "UV=", f"PYTHON={sys.executable}"], cwd=tmp_path, capture_output=True, text=True
-    )
-    assert completed.returncode == 0, completed.stderr
-    assert (tmp_path / ".venv/bin/pip").exists()
-    assert "Installing packages into .venv" in completed.stdout
+    return tmp_path
+
+
+def make(clone: Path, target: str = ".venv/run", python: str = sys.executable) -> str:
+    command = ["make", target, f"PYTHON={python}"]
+    return subprocess.run(
+        command, cwd=clone, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    ).stdout
+
+
+def test_an_interrupted_installation_is_repaired_by_the_next(clone: Path) -> None:
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", ".venv"], cwd=clone, check=True)
+    assert _INSTALLED in make(clone)
+
+
+def test_two_commands_at_the_same_time_install_once(clone: Path) -> None:
+    with ThreadPoolExecutor() as pool:
+        output = "".join(pool.map(make, [clone, clone]))
+    assert output.count(_INSTALLED) == 1
+    assert "Error" not in output
+
+
+def test_an_environment_of_another_python_is_replaced(clone: Path) -> None:
+    (clone / ".venv/bin").mkdir(parents=True)
+    (clone / ".venv/bin/python").symlink_to("/bin/false")
+    shutil.copy(clone / "requirements/run.lock", clone / ".venv/run")
+    assert _INSTALLED in make(clone)
+
+
+def test_a_failed_installation_shows_its_cause_and_is_tried_again(clone: Path) -> None:
+    (clone / "requirements/run.lock").write_text("not a requirement")
+    for _ in range(2):
+        assert "Invalid requirement" in make(clone)
+
+
+@pytest.mark.parametrize("target", ["start", "test", "hospital"])
+def test_without_a_recent_python_make_says_what_to_install(clone: Path, target: str) -> None:
+    assert "sudo apt install python3-venv" in make(clone, target, python="python2.1")

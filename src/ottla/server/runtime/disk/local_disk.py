@@ -11,7 +11,7 @@ from threading import Semaphore
 from ottla.protocol.ports import Buffer
 from ottla.protocol.ports import File as FilePort
 from ottla.server.runtime.disk.descriptors import Descriptors
-from ottla.server.runtime.disk.open_files import divide_open_files
+from ottla.server.runtime.disk.open_files import OpenFiles, divide_open_files
 from ottla.server.runtime.disk.replacements import Replacement, Replacements, replace_all, sync_dir
 
 
@@ -65,8 +65,10 @@ class LocalFile:
 class LocalDisk:
     """The disk of this machine. Threads sync and remove files, and call back on the event loop."""
 
-    def __init__(self, on_failed_removal: Callable[[str, OSError], None]) -> None:
-        open_files = divide_open_files()
+    def __init__(
+        self, on_failed_removal: Callable[[str, OSError], None], open_files: OpenFiles | None = None
+    ) -> None:
+        open_files = open_files or divide_open_files()
         self._descriptors = Descriptors(open_files.logs)
         self._on_failed_removal = on_failed_removal
         # Separate threads, so that the quorum never waits for a sync behind a long removal.

@@ -4,7 +4,6 @@ import resource
 from typing import Final, NamedTuple
 
 _UNLIMITED: Final = 1_048_576
-_LOG_FILES_MAX: Final = 1_024
 
 
 class OpenFiles(NamedTuple):
@@ -19,11 +18,11 @@ class OpenFiles(NamedTuple):
     connections: int
 
 
-def divide_open_files() -> OpenFiles:
+def divide_open_files(log_files_max: int = 1_024) -> OpenFiles:
     """Divide the current limit of this process."""
     limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     if limit == resource.RLIM_INFINITY:
         limit = _UNLIMITED
-    logs = min(_LOG_FILES_MAX, limit // 4)
+    logs = min(log_files_max, limit // 4)
     syncs = limit // 16
     return OpenFiles(logs=logs, checkpoints=logs // 4, syncs=syncs, connections=limit - 2 * logs - syncs)
