@@ -1,9 +1,9 @@
 """The records that wait for the application, and the offsets that follow from them."""
 
-import threading
 from collections import deque
 from collections.abc import Iterable
-from itertools import chain, islice
+from contextlib import suppress
+from itertools import islice
 from typing import Any
 
 from ottla.client.core.admin.committed_offsets import CommittedOffset
@@ -14,25 +14,31 @@ from ottla.protocol.ids import TopicPartition
 Positions = dict[TopicPartition, CommittedOffset]
 Deserializer = RecordDeserializer[Any, Any] | None
 """None leaves keys and values as bytes."""
+_EMPTY_RUN = deque[RawRecord]()
 
 
 class RecordQueue:
-    """The only queue of a consumer, for both APIs. Any thread may call its methods.
+    """The only queue of a consumer, for both APIs.
 
     A record is first queued, then held by the application, then handled. It leaves the queue only when the
     application gets it, so that no timeout, cancellation or error skips it. It is handled when the
-    application asks for more records, or commits it. Deserializers run without the lock.
+    application asks for more records, or commits it.
     Only `RecordReader` and `RawIterator`, which run in the event loop, change `runs` and `held` from outside.
 
-    A signal handler can interrupt the application, and wait for the event loop, which needs the lock. Python
-    runs such handlers at calls and in loops, so `len`, `pop` and `pop_many` have neither while they lock.
+    The event loop calls all methods. The thread of a blocking consumer calls `len`, `pop` and `pop_many`.
+    There is no lock, because a signal handler can interrupt that thread anywhere, and wait for the event
+    loop. Two rules replace it:
+
+    - A record belongs to the thread that removes it from its run. The application removes from the front,
+      and the event loop drops from the back.
+    - The application sets `held` before it reads `is_open` and removes a record. The event loop reads `held`
+      last, so it finds each unhandled record in a run, in `held`, or in both.
     """
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
         self.is_open = False
         self.runs: deque[deque[RawRecord]] = deque()
-        """Each run has records of one partition, and is not empty."""
+        """Each run has records of one partition, and is removed when it is empty."""
         self._ends: Positions = {}
         """Positions after the queued records."""
         self.held: RawRecord | list[RawRecord] | None = None
@@ -41,13 +47,9 @@ class RecordQueue:
         """A value of `held`, and its first unhandled position in each partition. Computed when needed."""
         self._unfinished: dict[TopicPartition, dict[int, RawRecord]] = {}
         """Records between `begin` and `finish`, by offset."""
-        self._drops = 0
-        """How often queued records were removed that the application did not get."""
 
     def __len__(self) -> int:
-        with self._lock:
-            runs = [*self.runs]
-        return sum(map(len, runs))
+        return sum(map(len, self.runs.copy()))
 
     # --- for the application ---------------------------------------------------------------------
 
@@ -58,6 +60,7 @@ class RecordQueue:
             run = runs[0]
             record = raw = run[0]
         except IndexError:
+            self._remove_empty_runs()  # a signal may have interrupted the last call
             return None
         if deserialize is not None:
             try:
@@ -66,23 +69,33 @@ class RecordQueue:
                 if self.deliver_error(raw, error):
                     raise
                 return None
-        with self._lock:
-            if not (self.is_open and run and run[0] is raw):  # `_drop` empties the runs that it removes
-                return None
-            self.held = raw
-            del run[0]
-            if not run:
-                del runs[0]
-        return record
+        self.held = raw
+        try:
+            if self.is_open:
+                run.remove(raw)
+                if not run:
+                    self._remove_empty_runs()
+                return record
+        except ValueError:  # it was dropped meanwhile
+            pass
+        self.held = None
+        return None
 
     def pop_many(self, deserialize: Deserializer, max_records: int) -> list[ConsumerRecord[Any, Any]]:
         """Return the next records, up to the first that can't be decoded. [] if the caller must wait.
 
         Raises the error of `deserialize` if the first record has one.
         """
-        with self._lock:
-            runs, drops = [*self.runs], self._drops
-        raw = list(islice(chain.from_iterable(runs), max_records))
+        raw: list[RawRecord] = []
+        runs: list[deque[RawRecord]] = []
+        for run in self.runs.copy():
+            try:
+                raw += islice(run, max_records - len(raw))
+            except RuntimeError:  # the run has changed meanwhile
+                return []
+            runs += [run] * (len(raw) - len(runs))
+            if len(raw) == max_records:
+                break
         records: list[ConsumerRecord[Any, Any]] = raw.copy() if deserialize is None else []
         if deserialize is not None:
             try:
@@ -92,50 +105,44 @@ class RecordQueue:
                 if not records and self.deliver_error(raw[0], error):
                     raise
             del raw[len(records) :]
-        return records if raw and self._hold(raw, runs, drops) else []
+        return records[: self._hold(raw, runs)] if raw else []
 
     def release(self) -> None:
         """Count the held records as handled, because the application asks for more."""
-        with self._lock:
-            self.held = None
+        self.held = None
 
     def mark_handled(self, positions: Positions) -> None:
         """Count the held records before `positions` as handled."""
-        with self._lock:
-            starts, returned = self._starts(), self._next_positions()
-            for partition in positions.keys() & starts.keys() & returned.keys():
-                if starts[partition].offset <= positions[partition].offset <= returned[partition].offset:
-                    starts[partition] = positions[partition]
+        starts, returned = self._starts(), self._next_positions()
+        for partition in positions.keys() & starts.keys() & returned.keys():
+            if starts[partition].offset <= positions[partition].offset <= returned[partition].offset:
+                starts[partition] = positions[partition]
 
     def begin(self, record: RawRecord) -> None:
         """Count the held `record` as unhandled until `finish`, while the application reads on."""
-        with self._lock:
-            self._unfinished.setdefault(partition_of(record), {})[record.offset] = record
-            self.held = None
+        self._unfinished.setdefault(partition_of(record), {})[record.offset] = record
+        self.held = None
 
     def finish(self, record: RawRecord) -> None:
         """Count a record as handled that was passed to `begin`."""
         partition = partition_of(record)
-        with self._lock:
-            records = self._unfinished.get(partition, {})
-            if records.get(record.offset) is record:
-                del records[record.offset]
-            if not records:
-                self._unfinished.pop(partition, None)
+        records = self._unfinished.get(partition, {})
+        if records.get(record.offset) is record:
+            del records[record.offset]
+        if not records:
+            self._unfinished.pop(partition, None)
 
     # --- for the consumer ------------------------------------------------------------------------
 
     def set_open(self, *, is_open: bool) -> None:
         """Allow or prevent that the application gets records."""
-        with self._lock:
-            self.is_open = is_open
+        self.is_open = is_open
 
     def append(self, partition: TopicPartition, records: list[RawRecord], end: CommittedOffset) -> None:
         """Queue records of one partition. `end` is the position after them."""
-        with self._lock:
-            self._ends[partition] = end
-            if records:
-                self.runs.append(deque(records))
+        self._ends[partition] = end
+        if records:
+            self.runs.append(deque(records))
 
     @property
     def is_idle(self) -> bool:
@@ -144,42 +151,36 @@ class RecordQueue:
 
     def holds(self, partition: TopicPartition) -> bool:
         """Return whether the application holds records of `partition`, without a seek or revocation since."""
-        with self._lock:
-            return partition in self._starts()
+        return partition in self._starts()
 
     def returned(self) -> Positions:
         """Return the positions after the records that the application got, except unfinished ones."""
-        with self._lock:
-            return _lowest(self._next_positions(), self._first_unfinished())
+        return _lowest(self._next_positions(), self._first_unfinished())
 
     def handled(self) -> Positions:
         """Return the positions after the records that the application has handled."""
-        with self._lock:
-            return _lowest(_lowest(self._next_positions(), self._first_unfinished()), self._starts())
+        return _lowest(_lowest(self._next_positions(), self._first_unfinished()), self._starts())
 
     def set_position(self, partition: TopicPartition, position: CommittedOffset | None) -> None:
         """Continue with another record of `partition`, or forget the partition with None."""
-        with self._lock:
-            self._drop(partition)
-            self._starts().pop(partition, None)
-            self._unfinished.pop(partition, None)
-            if position is None:
-                self._ends.pop(partition, None)
-            else:
-                self._ends[partition] = position
+        self._drop(partition)
+        self._starts().pop(partition, None)
+        self._unfinished.pop(partition, None)
+        if position is None:
+            self._ends.pop(partition, None)
+        else:
+            self._ends[partition] = position
 
     def drop_queued(
         self, partition: TopicPartition, limit: CommittedOffset | None = None
     ) -> CommittedOffset | None:
         """Remove the queued records of `partition`. Returns the position to fetch, at most `limit`."""
-        with self._lock:
-            position = self._next_positions().get(partition)
-            if limit is not None and (position is None or limit.offset <= position.offset):
-                position = limit
-            self._drop(partition)
-            if position is not None:
-                self._ends[partition] = position
-            return position
+        position = self._drop(partition) or self._ends.get(partition)
+        if limit is not None and (position is None or limit.offset <= position.offset):
+            position = limit
+        if position is not None:
+            self._ends[partition] = position
+        return position
 
     # --- details ---------------------------------------------------------------------------------
 
@@ -188,38 +189,56 @@ class RecordQueue:
 
         UndecodableRecord delivers the record. After any other error, the next call tries the record again.
         """
-        with self._lock:
-            if not (self.is_open and self.runs and self.runs[0][0] is record):
-                return False
-            self.held = None
-            runs, drops = [self.runs[0]], self._drops
-        return not isinstance(error, UndecodableRecord) or self._hold([record], runs, drops)
+        runs = [run for run, first in self._first_records() if first is record]
+        if not (self.is_open and runs):
+            return False
+        self.held = None
+        return not isinstance(error, UndecodableRecord) or self._hold([record], runs) == 1
 
-    def _hold(self, records: list[RawRecord], runs: list[deque[RawRecord]], drops: int) -> bool:
-        """Move the first records of `runs` to the application. Returns False if the queue has changed."""
-        count, whole_runs = len(records), 0
-        while whole_runs < len(runs) and count >= (size := len(runs[whole_runs])):
-            count, whole_runs = count - size, whole_runs + 1
-        shortened = [self.runs] * whole_runs + runs[whole_runs : whole_runs + 1] * count
-        removals = map(deque[Any].popleft, shortened)
-        with self._lock:
-            if not (self.is_open and drops == self._drops and self.runs and self.runs[0][0] is records[0]):
-                return False
-            self.held = records
-            _ = [*removals]  # pops the records in one step, which no signal handler can interrupt
-        return True
+    def _hold(self, records: list[RawRecord], runs: list[deque[RawRecord]]) -> int:
+        """Move records to the application, up to the first that was dropped, and return their number.
 
-    def _drop(self, partition: TopicPartition) -> None:
-        for run in self.runs:
-            if run[0][:2] == partition:
-                run.clear()
-                self._drops += 1
-        kept = [run for run in self.runs if run]
-        self.runs.clear()
-        self.runs.extend(kept)
+        `runs` has the run of each record.
+        """
+        self.held = records
+        removed: list[None] = []
+        if self.is_open:
+            with suppress(ValueError):
+                removed += map(deque[Any].remove, runs, records)
+        if len(removed) < len(records):
+            self.held = records[: len(removed)] or None
+        self._remove_empty_runs()
+        return len(removed)
+
+    def _drop(self, partition: TopicPartition) -> CommittedOffset | None:
+        """Remove the queued records of `partition`, and return the position of the first."""
+        dropped: list[RawRecord] = []
+        for run, first in reversed(self._first_records()):
+            if first[:2] == partition:
+                with suppress(IndexError):
+                    while True:
+                        dropped.append(run.pop())
+                with suppress(ValueError):
+                    self.runs.remove(_EMPTY_RUN)
+        return first_positions(dropped[-1:]).get(partition)
+
+    def _remove_empty_runs(self) -> None:
+        """Remove the empty runs at the front. `popleft` could hit the next run, if both threads do this."""
+        try:
+            while self.runs and not self.runs[0]:
+                self.runs.remove(_EMPTY_RUN)
+        except (IndexError, ValueError):  # the other thread was faster
+            pass
+
+    def _first_records(self) -> list[tuple[deque[RawRecord], RawRecord]]:
+        firsts = []
+        for run in self.runs.copy():
+            with suppress(IndexError):
+                firsts.append((run, run[0]))
+        return firsts
 
     def _next_positions(self) -> Positions:
-        return self._ends | first_positions([run[0] for run in self.runs])
+        return self._ends | first_positions(first for _, first in self._first_records())
 
     def _first_unfinished(self) -> Positions:
         return first_positions([next(iter(records.values())) for records in self._unfinished.values()])
