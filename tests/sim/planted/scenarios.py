@@ -1,6 +1,7 @@
 """Scenarios narrow a simulation to the faults or programs that make a planted bug likely."""
 
-from typing import Any, NamedTuple
+from dataclasses import dataclass
+from typing import Any
 
 from ottla.sim.cluster import scenario as cluster_scenario
 from ottla.sim.cluster.plan import Fault, Kind
@@ -11,7 +12,8 @@ from ottla.sim.programs.program import Program
 from tests.sim.planted.planting import Plant, instead
 
 
-class Programs(NamedTuple):
+@dataclass(frozen=True)
+class Programs:
     """All programs are of one kind."""
 
     kind: type[Program]
@@ -20,7 +22,8 @@ class Programs(NamedTuple):
         return instead(program_scenario, "_PROGRAMS", (self.kind,))
 
 
-class NodeFault(NamedTuple):
+@dataclass(frozen=True)
+class NodeFault:
     """All faults of a single node are of one kind."""
 
     kind: str
@@ -29,7 +32,8 @@ class NodeFault(NamedTuple):
         return instead(NodeFaults, "inject_one", lambda faults: faults._kinds[self.kind]())
 
 
-class Repeated(NamedTuple):
+@dataclass(frozen=True)
+class Repeated:
     """A cluster has the same faults in each period."""
 
     period_s: int
