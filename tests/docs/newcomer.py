@@ -50,7 +50,8 @@ class Terminal:
 
     def _copy_output(self, expected: str) -> None:
         for line in self.process.stdout or ():
-            sys.stdout.write(line)
+            if "] INFO " not in line:
+                sys.stdout.write(line)
             if expected in line and not self._has_printed.is_set():
                 sys.stdout.write(f"Time of make {self._target}: {time.monotonic() - self._started_s:.0f} s\n")
                 self._has_printed.set()

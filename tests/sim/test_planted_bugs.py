@@ -2,8 +2,6 @@
 
 from collections.abc import Callable
 from functools import cache
-from itertools import islice
-from shlex import quote
 
 import pytest
 
@@ -51,10 +49,15 @@ def _quiet(caplog: pytest.LogCaptureFixture) -> None:
 @pytest.mark.parametrize("bug", _BUGS, ids=str)
 def test_two_seeds_find_a_planted_bug(bug: PlantedBug) -> None:
     """One seed could be luck. If this test fails, give the bug a scenario that makes it likely."""
-    seeds = list(islice((seed for seed in _SEEDS if bug.explains(bug.violation(seed))), 2))
-    assert len(seeds) == 2, (
-        f"See each seed: PYTHONPATH=src .venv/bin/python -m tests.sim.planted {quote(bug.name)}"
-    )
+    seeds, misses = [], []
+    for seed in _SEEDS:
+        if bug.explains(violation := bug.violation(seed)):
+            seeds.append(seed)
+        else:
+            misses.append(f"seed {seed}: {violation}")
+        if len(seeds) == 2:
+            break
+    assert len(seeds) == 2, "\n".join(misses)
     assert _violation_without_bug(bug.world, bug.scenario, seeds[0]) is None
 
 

@@ -193,7 +193,7 @@ BUGS = (
     ),
     PlantedBug(
         "a restart loses the producer state",
-        [Invariant.IDEMPOTENCE],
+        [Invariant.IDEMPOTENCE, Invariant.ISOLATION],  # that state includes the open transactions
         _a_restart_loses_the_producer_state,
         scenario=KILLS,
     ),
