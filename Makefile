@@ -11,7 +11,7 @@ NODE_MODULES := tests/system/clients/node/node_modules
 GO_CLIENTS := tests/system/clients/go
 FRAMEWORKS := build/frameworks
 JAVA_PEERS := $(patsubst tools/%/pom.xml,build/%/complete,$(wildcard tools/peers/*/pom.xml))
-JOURNAL := build/nightly.jsonl
+JOURNAL := build/nightly$(EFFORT).jsonl
 PYTEST := -m pytest --dist worksteal -q
 export PYTHONPATH := src
 # If the environment disables Python's bytecode cache, half of each start would be spent on compilation.
@@ -47,9 +47,10 @@ ifdef ARGS
 	$(RUN) $(PYTEST) --slow $(ARGS)
 else
 	@[ ! -e $(JOURNAL) ] || echo "Continuing the last run. To start a new one: rm $(JOURNAL)"
+	@touch build/nightly-start
 	$(RUN) $(PYTEST) --slow --journal=$(JOURNAL) -m 'not alone' -n 4 || [ $$? = 1 ]
 	$(RUN) $(PYTEST) --slow --journal=$(JOURNAL) -m alone || [ $$? = 1 ]
-	$(RUN) -m tools.docs.results $(JOURNAL)
+	$(RUN) -m tools.docs.results $(JOURNAL) build/nightly-start
 	mv $(JOURNAL) build/nightly-passed.jsonl
 endif
 
@@ -153,14 +154,14 @@ $(FRAMEWORKS)/frameworks: python
 # Without Java and Maven nothing is downloaded, and these tests are skipped.
 build/kafka/%/complete: tools/kafka/pom.xml
 	@if command -v mvn >/dev/null 2>&1 && command -v java >/dev/null 2>&1; then \
-	  rm -rf $(@D) && mvn -q -B -f $< dependency:copy-dependencies -Dkafka.version=$* -DoutputDirectory="$(CURDIR)/$(@D)" \
+	  rm -rf $(@D) && echo "Downloading $(@D) …" && mvn -q -B -f $< dependency:copy-dependencies -Dkafka.version=$* -DoutputDirectory="$(CURDIR)/$(@D)" \
 	    && touch $@; \
 	else echo "Maven or Java is missing: tests with Apache Kafka are skipped"; fi
 
 # The Java programs that connectors are compared with.
 build/peers/%/complete: tools/peers/%/pom.xml
 	@if command -v mvn >/dev/null 2>&1 && command -v java >/dev/null 2>&1; then \
-	  rm -rf $(@D) && mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory="$(CURDIR)/$(@D)" && touch $@; \
+	  rm -rf $(@D) && echo "Downloading $(@D) …" && mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory="$(CURDIR)/$(@D)" && touch $@; \
 	else echo "Maven or Java is missing: tests with $* are skipped"; fi
 
 # The test driver of Kafka Streams, to compare topologies with.

@@ -17,11 +17,8 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: |
-            3.11
-            3.12
-            3.14
-            3.13
+          python-version: "3.13"
+      - uses: mamba-org/setup-micromamba@v2
       - name: Give Compose the name that the README uses
         run: sudo ln -sf /usr/libexec/docker/cli-plugins/docker-compose /usr/local/bin/
       - run: .ci/run tools nightly

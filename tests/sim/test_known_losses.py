@@ -109,8 +109,8 @@ def test_coordinators_move_while_offsets_are_committed(seed: int) -> None:
     simulate(seed, *(Fault(2.0 + 3 * turn, Kind.KILL, Role.COORDINATOR, 1.0) for turn in range(5)))
 
 
-@pytest.mark.slow
 def test_nodes_that_were_isolated_for_long_load_a_snapshot(seed: int) -> None:
+    """Seed 1 found a consumer that never looked up the replica which its leader recommended."""
     simulate(
         seed,
         Fault(2.0, Kind.ISOLATE, "controller-1", 14.0),

@@ -207,6 +207,19 @@ class CountingSerde:
         return list(data or ())
 
 
+def test_a_query_for_a_version_encodes_only_the_value_of_its_key() -> None:
+    serde = CountingSerde()
+    history = VersionedStateStore[str, list[int]]("history", key=str, value=serde, history=MINUTE)
+
+    def query_all(context: Context[Any, Any], pulse: int) -> None:
+        for key in map(str, range(200)):
+            context.store(history)[key] = [pulse]
+            context.store(history).version(key)
+
+    assert stored_after(history, query_all) == [[2]] * 200
+    assert serde.encodings < 20 * 200
+
+
 def test_forward_does_not_encode_the_values_of_a_store_that_no_later_step_shares() -> None:
     serde = CountingSerde()
     own = StateStore[str, list[int]]("own", key=str, value=serde)
@@ -223,7 +236,7 @@ def test_forward_does_not_encode_the_values_of_a_store_that_no_later_step_shares
     assert serde.encodings < 5 * 200
 
 
-def test_a_scan_remembers_a_value_while_the_processor_keeps_a_part_of_it() -> None:
+def test_a_change_to_a_part_of_a_value_is_saved_after_a_scan() -> None:
     notes = StateStore("notes", key=str, value=SeenWithNotes)
 
     def fill_or_change(context: Context[Any, Any], pulse: int) -> None:
@@ -253,7 +266,7 @@ def test_a_scan_remembers_a_value_while_the_processor_keeps_a_part_of_it() -> No
         (Value, {}, lambda each: each.list_value, lambda part: part.append(1)),
     ],
 )
-def test_a_scan_remembers_a_message_while_the_processor_keeps_a_part_of_it(
+def test_a_change_to_a_part_of_a_message_is_saved_after_a_scan(
     type_: Any, fields: dict[str, Any], part_of: Callable[[Any], Any], change: Callable[[Any], object]
 ) -> None:
     messages = StateStore("messages", key=str, value=Protobuf(SchemaRegistry(f"mock://{type_}"), type_))

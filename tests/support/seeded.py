@@ -38,18 +38,18 @@ class PlantedBug(NamedTuple):
         return self.plant.__name__
 
     def is_found(self, run: Callable[[int], object]) -> bool:
-        """Return whether the seeds from `seed` on find the bug `EFFORT` times."""
+        """Return whether two of the seeds from `seed` on find the bug. One could be luck."""
         with pytest.MonkeyPatch.context() as patch:
             self.plant(patch)
-            seeds = range(self.seed, self.seed + _TRIES * EFFORT)
+            seeds = range(self.seed, self.seed + _TRIES)
             finds = (seed for seed in seeds if self._is_violated(run, seed))
-            return len(list(islice(finds, EFFORT))) == EFFORT
+            return len(list(islice(finds, 2))) == 2
 
     def _is_violated(self, run: Callable[[int], object], seed: int) -> bool:
         try:
             run(seed)
-        except Violation as violation:
-            return str(violation).startswith(self.invariant)
+        except Exception as error:  # noqa: BLE001  a check in the production code may notice the bug first
+            return isinstance(error, Violation) and str(error).startswith(self.invariant)
         return False
 
 

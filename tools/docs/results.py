@@ -1,4 +1,7 @@
-"""`python -m tools.docs.results JOURNAL`: write the page of test results. Fails if a test has failed."""
+"""`python -m tools.docs.results JOURNAL START`: write the page of test results. Fails if a test has failed.
+
+START is a file that was touched when the run last started or continued.
+"""
 
 import os
 import platform
@@ -110,7 +113,14 @@ def _section(title: str, items: Sequence[str]) -> Iterator[str]:
 
 
 def main() -> None:
-    attempts = read_results(Path(sys.argv[1]))
+    journal, start = map(Path, sys.argv[1:])
+    attempts = read_results(journal)
+    # A test that has neither passed nor been repeated was renamed or removed.
+    start_s = start.stat().st_mtime
+    existing = {
+        attempt.test for attempt in attempts if attempt.outcome == "passed" or attempt.ended_s > start_s
+    }
+    attempts = [attempt for attempt in attempts if attempt.test in existing]
     _PAGE.write_text(page(attempts), encoding="utf-8")
     print("The results are in docs/test-results.md.")
     if failed := sum(result.outcome == "failed" for result in _final(attempts)):

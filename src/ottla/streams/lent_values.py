@@ -38,9 +38,10 @@ class LentValues(dict[Hashable, Loan]):
             value if _is_equal(lender.value_format.deserialize(data), stored, lender.value_format) else None
         )
 
-    def save(self) -> None:
-        """Write the objects that have changed. Raises the errors of their serdes."""
-        for place, (value, data, encode, lender, key) in self.items():
+    def save(self, only: Hashable = None) -> None:
+        """Write the objects that have changed, or `only` that of one key. Raises the errors of serdes."""
+        for place in self if only is None else self.keys() & {only}:
+            value, data, encode, lender, key = self[place]
             try:
                 has_same_bytes = encode(value) == data
             except (TypeError, ValueError):  # `write` raises a better error

@@ -154,12 +154,12 @@ class VersionedMapping(_StoreMapping[K, V]):
         """
         if timestamp < 0:
             raise ValueError(f"timestamp is {timestamp}, but must be in milliseconds since 1970.")
-        self._lent_values.save()
+        self._lent_values.save(only=self._place(key))
         return self._store.put(key, value, timestamp) is not None
 
     def version(self, key: K, as_of_ms: int = TIME_MAX) -> Version[V] | None:
         """Return the version that was valid at `as_of_ms`, by default the latest. None if there is none."""
-        self._lent_values.save()
+        self._lent_values.save(only=self._place(key))
         return next(self._store.versions(key, as_of_ms, as_of_ms), None)
 
 

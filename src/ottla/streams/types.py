@@ -3,10 +3,11 @@
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from inspect import isasyncgenfunction, iscoroutinefunction, signature
+from inspect import isasyncgenfunction, iscoroutinefunction
 from types import FunctionType
 from typing import Any, NamedTuple, Protocol, TypeVar, get_args, get_type_hints
 
+from ottla.client.annotations import signature
 from ottla.client.serde import Serde, serde_for
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.topology import TopologyError

@@ -13,6 +13,7 @@ from textwrap import dedent
 from types import NoneType, SimpleNamespace, UnionType
 from typing import Any, Final, Literal, Self, Union, dataclass_transform, get_args, get_origin, get_type_hints
 
+from ottla.client.annotations import get_annotations
 from ottla.protocol.config_exception import ConfigException, invalid
 
 KafkaType = Literal["STRING", "SHORT", "INT", "LONG", "DOUBLE", "BOOLEAN", "LIST", "PASSWORD", "CLASS"]
@@ -212,7 +213,7 @@ def _field(default: Any, **options: Any) -> Any:
 
 def _annotate_new_defaults(class_: type) -> None:
     """Let `port = 2` change the default of an inherited setting. A dataclass would ignore it."""
-    annotations = inspect.get_annotations(class_)
+    annotations = get_annotations(class_)
     for name, inherited in getattr(class_, "__dataclass_fields__", {}).items():
         if name in vars(class_) and name not in annotations and inherited in fields(class_):
             class_.__annotations__ = annotations = {**annotations, name: _evaluated(class_, inherited)}
@@ -222,7 +223,7 @@ def _annotate_new_defaults(class_: type) -> None:
 
 def _describe_attributes(class_: type) -> None:
     """Make a field of each annotated attribute. Raises ConfigException if it would hide a method."""
-    for name, annotation in inspect.get_annotations(class_).items():
+    for name, annotation in get_annotations(class_).items():
         default, inherited = vars(class_).get(name, MISSING), getattr(class_.__mro__[1], name, None)
         if inspect.isfunction(inherited) or isinstance(inherited, property):
             raise ConfigException(
@@ -237,7 +238,7 @@ def _describe_attributes(class_: type) -> None:
 
 def _evaluated(class_: type, described: Field[Any]) -> Any:
     """Return the annotation of one field, or None if it names a class that is not imported."""
-    owner = next(each for each in class_.__mro__ if described.name in inspect.get_annotations(each))
+    owner = next(each for each in class_.__mro__ if described.name in get_annotations(each))
     holder = SimpleNamespace(__annotations__={"it": described.type})
     try:
         names = getattr(sys.modules.get(owner.__module__), "__dict__", {})

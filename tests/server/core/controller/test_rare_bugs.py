@@ -40,6 +40,10 @@ def _a_follower_comes_back_with_nothing(world: World) -> None:
         world.schedule.run(2_000)
 
 
+def a_new_incarnation_stays_in_the_isr(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(RegisterBroker, "_clean_up", lambda self, context, existing: [])
+
+
 def a_late_proposal_is_taken(patch: pytest.MonkeyPatch) -> None:
     stale = isr._find_stale_error
 
@@ -135,6 +139,7 @@ class Directed(NamedTuple):
 
 
 ALL = (
+    Directed(PlantedBug(a_new_incarnation_stays_in_the_isr, IN_SYNC, 0), _the_last_but_one_loses_its_power),
     Directed(PlantedBug(a_stale_incarnation_joins_the_isr, IN_SYNC, 2), _a_follower_comes_back_with_nothing),
     Directed(PlantedBug(a_late_proposal_is_taken, IN_SYNC, 21), _a_follower_stands_still_again_and_again),
     Directed(

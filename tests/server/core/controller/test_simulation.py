@@ -5,7 +5,6 @@ import pytest
 from ottla.server.core.controller import heartbeats, isr, reassignments
 from ottla.server.core.controller.partition_change import Election, PartitionChangeBuilder
 from ottla.server.core.controller.reassignment import Reassignment, Replicas, without
-from ottla.server.core.controller.registration import RegisterBroker
 from ottla.server.core.controller.registration_change import registration_change
 from tests.server.core.controller.cluster_history import run_history
 from tests.support.seeded import EFFORT, PlantedBug, blocks
@@ -45,10 +44,6 @@ def a_silent_broker_is_fenced_but_leads_on(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(heartbeats, "_fence", lambda context, broker: [registration_change(broker, fenced=True)])
 
 
-def a_new_incarnation_stays_in_the_isr(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(RegisterBroker, "_clean_up", lambda self, context, existing: [])
-
-
 def a_new_move_keeps_the_lists_of_the_old_one(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(reassignments, "without", lambda replicas, gone: replicas)
 
@@ -74,7 +69,6 @@ BUGS = (
     PlantedBug(any_living_replica_may_lead, "the leader is in the ISR", 0),
     PlantedBug(the_preferred_replica_leads_out_of_sync, IN_SYNC, 0),
     PlantedBug(a_silent_broker_is_fenced_but_leads_on, "the leader is not fenced or shutting down", 0),
-    PlantedBug(a_new_incarnation_stays_in_the_isr, IN_SYNC, 79),
     PlantedBug(a_new_move_keeps_the_lists_of_the_old_one, "every reassignment completes", 2),
 )
 

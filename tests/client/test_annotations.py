@@ -1,0 +1,27 @@
+"""Users' annotations may name classes that only type checkers import."""
+
+import sys
+
+import pytest
+
+_STEP = """
+from ottla.streams import App, Topic
+def round_down(dose: Decimal) -> int: ...
+App("ward").stream(Topic("doses", key=str, value=int)).map_values(round_down)
+"""
+_CONNECTOR = """
+from ottla.connect import Sink
+class Pump(Sink):
+    rate: int = 1
+    _dose: Decimal | None = None
+    def write(self, records): ...
+class FastPump(Pump):
+    rate = 2
+assert FastPump.configured({"rate": "3"}).rate == 3
+"""
+
+
+@pytest.mark.parametrize("program", [_STEP, _CONNECTOR], ids=["streams", "connect"])
+def test_a_name_that_is_not_imported_is_no_error(program: str) -> None:
+    lazy = "" if sys.version_info >= (3, 14) else "from __future__ import annotations"
+    exec(lazy + program, {"__name__": __name__})
