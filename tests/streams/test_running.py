@@ -9,7 +9,9 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer
+from ottla.client.cluster import Cluster
 from ottla.client.core.admin.streams_groups import describe_streams_group
+from ottla.net.channel import Disconnected
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.streams import App, Context, Table, TimeWindows, Topic, TopologyError, Windowed, windowed
@@ -53,6 +55,31 @@ class WordCount:
             while len(found) < count:
                 found += [(record.key, record.value) for record in await consumer.poll()]
             return found
+
+
+def test_tasks_start_although_the_response_that_assigns_them_is_lost(
+    bootstrap: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    request = Cluster.request
+    lost: list[object] = []
+
+    async def lose_first_assignment(*arguments: Any, **options: Any) -> Any:
+        response = await request(*arguments, **options)
+        if getattr(response, "active_tasks", None) and not lost:
+            lost.append(response)
+            raise Disconnected("The connection has broken.")
+        return response
+
+    async def work() -> None:
+        words = WordCount(bootstrap)
+        await words.create_input(partitions=1)
+        await words.send("hello")
+        async with words.app()[0]:
+            assert await words.results(1) == [("hello", 1)]
+
+    monkeypatch.setattr(Cluster, "request", lose_first_assignment)
+    run(work)
+    assert lost
 
 
 def test_a_restarted_application_continues_with_its_state(bootstrap: str) -> None:

@@ -7,6 +7,7 @@ stops it and confirms this with its next heartbeat. Only then does another membe
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
+from ottla.client.core.admin.streams_groups import DescribedStreamsGroup
 from ottla.client.core.call import COORDINATOR_RETRIABLE, error_code
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -70,6 +71,11 @@ class StreamsMember:
         """The tasks that the member runs."""
         self.must_stop = False
         """Whether to stop all tasks before the next heartbeat, because other members may have them."""
+        self.must_fetch_assignment = False
+        """Whether a heartbeat has failed that may have changed the assignment.
+
+        Apache Kafka sends each assignment only once, even if the response is lost or becomes an error.
+        """
         self._confirmed: Tasks | None = None
         """The tasks that the member has last reported to the coordinator, or None after a failure."""
         self.problems: Sequence[Problem] = ()
@@ -176,12 +182,20 @@ class StreamsMember:
         if response.active_tasks is not None:
             tasks = response.active_tasks, response.standby_tasks or (), response.warmup_tasks or ()
             self.assigned = Tasks(*map(read_tasks, tasks))
+            self.must_fetch_assignment = False
         self._endpoints_epoch = response.endpoint_information_epoch
         if response.partitions_by_user_endpoint is not None:
             self._update_endpoints(response.partitions_by_user_endpoint)
         has_changed = before != (self._epoch, self.assigned, self.problems, self._confirmed)
         self._unchanged_heartbeats = 0 if has_changed else min(self._unchanged_heartbeats + 1, 20)
         return True
+
+    def handle_description(self, group: DescribedStreamsGroup) -> None:
+        """Take the assignment from a description that was requested after the last heartbeat."""
+        for member in group.members:
+            if (member.id, member.epoch) == (self._description.member_id, self._epoch):
+                self.assigned = Tasks(*map(_task_ids, member.tasks))
+                self.must_fetch_assignment = False
 
     def _update_endpoints(self, members: Sequence[EndpointToPartitions]) -> None:
         """Replace both mappings as a whole, because another thread reads them."""
@@ -210,7 +224,12 @@ class StreamsMember:
     def handle_disconnect(self) -> None:
         """Send the next heartbeats soon, because the coordinator may have missed the last one."""
         self._confirmed = None
+        self.must_fetch_assignment = True
         self.progress_reports.reset()
+
+
+def _task_ids(partitions: Mapping[str, Sequence[int]]) -> frozenset[TaskId]:
+    return frozenset(TaskId(int(id_), partition) for id_ in partitions for partition in partitions[id_])
 
 
 def _offset(id_: TaskId, offset: int) -> TaskOffset:

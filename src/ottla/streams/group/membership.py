@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from ottla.client.cluster import Cluster
-from ottla.client.core.admin.streams_groups import forget_topology
+from ottla.client.core.admin.streams_groups import describe_streams_group, forget_topology
 from ottla.client.core.call import Coordinator, RetriableError, error_code
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.net.channel import Disconnected
@@ -197,8 +197,15 @@ class Membership:
             raise
         if not is_coordinator:
             raise RetriableError(ErrorCode.NOT_COORDINATOR)
+        if member.must_fetch_assignment and response.error_code == ErrorCode.NONE:
+            await self._fetch_assignment()
         self._check_problems()
         return member.interval_ms
+
+    async def _fetch_assignment(self) -> None:
+        call = describe_streams_group(self._coordinator.key)
+        with suppress(ApiError):  # if the group or the permission is gone, the next heartbeat reports it
+            self._member.handle_description(call.read(await self._cluster.request(call.to, call.request)))
 
     async def _replace_topology(self) -> int:
         """Make the coordinator forget the steps of an earlier version, if no process runs it any more.
