@@ -41,6 +41,7 @@ func settings() *sarama.Config {
 	config := sarama.NewConfig()
 	config.Version = sarama.MaxVersion
 	config.Producer.Return.Successes = true
+	config.Producer.Retry.Max = 100 // The default of 0.3 s is too short to create 200 logs on a busy machine.
 	config.Producer.Partitioner = sarama.NewManualPartitioner
 	config.Consumer.IsolationLevel = sarama.ReadCommitted
 	config.Consumer.MaxWaitTime = 100 * time.Millisecond
@@ -104,7 +105,9 @@ func oddRecords(admin sarama.ClusterAdmin) {
 func send(messages ...*sarama.ProducerMessage) {
 	producer, err := sarama.NewSyncProducer(brokers, settings())
 	must(err)
-	must(producer.SendMessages(messages))
+	if err := producer.SendMessages(messages); err != nil {
+		must(err.(sarama.ProducerErrors)[0])
+	}
 	must(producer.Close())
 }
 
