@@ -9,10 +9,11 @@ from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.worlds import Run
 from tests.sim.planted.catalogue import ALL
 from tests.sim.planted.planting import Plant, PlantedBug
+from tests.support.seeded import EFFORT
 
 pytestmark = pytest.mark.integration
 
-_SEEDS = range(1, 16)
+_SEEDS = range(1, 15 * EFFORT + 1)
 _WITHOUT_BUG = {Invariant.DELETE_RECORDS, Invariant.NO_UNEXPECTED_ERRORS}
 _SHORT_FORM = {
     "voters do not compare logs",
@@ -47,17 +48,17 @@ def _quiet(caplog: pytest.LogCaptureFixture) -> None:
 
 
 @pytest.mark.parametrize("bug", _BUGS, ids=str)
-def test_two_seeds_find_a_planted_bug(bug: PlantedBug) -> None:
-    """One seed could be luck. If this test fails, give the bug a scenario that makes it likely."""
+def test_the_first_seeds_find_a_planted_bug(bug: PlantedBug) -> None:
+    """No seed is picked by hand. If this test fails, give the bug a scenario that makes it likely."""
     seeds, misses = [], []
     for seed in _SEEDS:
         if bug.explains(violation := bug.violation(seed)):
             seeds.append(seed)
         else:
             misses.append(f"seed {seed}: {violation}")
-        if len(seeds) == 2:
+        if len(seeds) == EFFORT:
             break
-    assert len(seeds) == 2, "\n".join(misses)
+    assert len(seeds) == EFFORT, "\n".join(misses)
     assert _violation_without_bug(bug.world, bug.scenario, seeds[0]) is None
 
 

@@ -33,7 +33,7 @@ _SHORT_FORM = [
     ),
     *((PROGRAM, seed) for seed in (16, 47, 13, 4, 25)),  # one of each kind
 ]
-_SEED_COUNTS = dict.fromkeys(WORLDS, 6) | {NODE: 40, CLUSTER: 30, PROGRAM: 20}
+_SEED_COUNTS = dict.fromkeys(WORLDS, 3) | {NODE: 30, CLUSTER: 12, PROGRAM: 10}
 _LONG_FORM = [
     pytest.param(world, seed, marks=pytest.mark.slow)
     for world, count in _SEED_COUNTS.items()

@@ -15,8 +15,9 @@ class Certificates(NamedTuple):
 
 def create_certificates(directory: Path) -> Certificates:
     authority, key = directory / "authority.pem", directory / "authority.key"
-    _openssl("req", "-x509", "-subj", "/CN=Test authority", *_new_key(key), "-out", str(authority))
-    signed_by = ("-CA", str(authority), "-CAkey", str(key))
+    usage = ("-addext", "keyUsage=critical,keyCertSign,cRLSign")  # Python demands it from 3.13 on
+    _openssl("req", "-x509", "-subj", "/CN=Test authority", *usage, *_new_key(key), "-out", str(authority))
+    signed_by = ("-CA", str(authority), "-CAkey", str(key), "-addext", "basicConstraints=critical,CA:FALSE")
     return Certificates(
         authority,
         _create(directory / "server.pem", *signed_by, "-addext", "subjectAltName=IP:127.0.0.1"),

@@ -14,8 +14,10 @@ from ottla.client.core.producer.producer import ProducerCore, Written
 from ottla.client.core.producer.transactions import Transactions
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import CLUSTER, TRANSACTIONS
+from ottla.sim.programs.consuming import ConsumingProgram
+from ottla.sim.worlds import CLUSTER, PROGRAM, TRANSACTIONS
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.planted.scenarios import Programs
 
 
 def _a_retry_gets_a_new_sequence_number() -> Plant:
@@ -146,10 +148,12 @@ BUGS = (
         [Invariant.NO_ABORTED_READS, Invariant.EXACTLY_ONCE],
         _aborted_records_are_returned,
     ),
-    _bug(
-        "old data is read after a revocation",
-        [Invariant.EXCLUSIVE_ASSIGNMENT, *_READS],
+    PlantedBug(
+        "client: old data is read after a seek or a revocation",
+        _READS,
         _old_data_is_read_after_a_revocation,
+        PROGRAM,
+        Programs(ConsumingProgram),
     ),
     _bug("records are fetched again", _READS, _the_position_after_a_fetch_is_that_before_it),
     _bug(

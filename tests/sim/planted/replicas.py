@@ -16,6 +16,7 @@ from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import CLUSTER
 from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead, unannounced
+from tests.sim.planted.scenarios import KILLED_COORDINATORS, KILLED_LEADERS
 
 
 def _a_leader_does_not_wait_for_followers() -> Plant:
@@ -90,6 +91,7 @@ BUGS = (
         [Invariant.IDEMPOTENCE, Invariant.EXACTLY_ONCE, Invariant.NO_ABORTED_READS],
         _a_new_leader_has_no_producer_state,
         CLUSTER,
+        scenario=KILLED_LEADERS,
     ),
     PlantedBug(
         "a leader does not wait for followers",
@@ -132,5 +134,6 @@ BUGS = (
         [Invariant.EXCLUSIVE_ASSIGNMENT, Invariant.COMMITTED_OFFSETS, Invariant.LIVENESS],
         _a_commit_is_effective_before_it_is_replicated,
         CLUSTER,
+        scenario=KILLED_COORDINATORS,
     ),
 )

@@ -53,3 +53,5 @@ LAGGING_VOTER = Repeated(
     6, (Fault(0, Kind.ISOLATE, "controller-1", 4), Fault(3.9, Kind.KILL, Role.ACTIVE, 1))
 )
 """A controller returns without the latest records, just as the others need a new leader."""
+KILLED_LEADERS = Repeated(3, (Fault(0, Kind.KILL, Role.LEADER, 0.5),))
+KILLED_COORDINATORS = Repeated(3, (Fault(0, Kind.KILL, Role.COORDINATOR, 0.5),))
