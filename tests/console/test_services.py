@@ -1,32 +1,31 @@
-"""Calls to a service with several addresses."""
+"""The console calls the REST interfaces of other services."""
 
 import asyncio
-from contextlib import aclosing, suppress
+from contextlib import aclosing
 
 import pytest
 
 from ottla.console.config import ConsoleConfig
 from ottla.console.watching.services import RestService
-from ottla.web.errors import HttpError
 
 
-@pytest.mark.parametrize(("method", "paths"), [("POST", {b"/a/x"}), ("GET", {b"/a/x", b"/b/x"})])
-def test_a_change_goes_to_the_next_address_only_if_it_cannot_have_arrived(
-    method: str, paths: set[bytes]
-) -> None:
-    arrived = set()
+@pytest.mark.parametrize("status", [409, 500])
+def test_a_read_waits_for_a_worker_of_apache_kafka_that_rebalances(status: int) -> None:
+    refusal = '{"message": "Request cannot be completed because a rebalance is expected"}'
+    responses = [(status, refusal), (200, '["archive"]')]
 
-    async def drop(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        arrived.add((await reader.readline()).split()[1])
+    async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await reader.readuntil(b"\r\n\r\n")
+        code, body = responses.pop(0)
+        writer.write(f"HTTP/1.0 {code} -\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
         writer.close()
 
-    async def call() -> None:
-        async with await asyncio.start_server(drop, "127.0.0.1", 0) as server:
-            url = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
-            keys = {"kafka.bootstrap.servers": "a:1", "connect.url": f"http://127.0.0.1:1,{url}/a,{url}/b"}
-            async with aclosing(RestService(ConsoleConfig.of(keys), "connect.", None)) as service:
-                with suppress(HttpError):
-                    await service.call(method, "x")
+    async def read() -> list[str]:
+        async with await asyncio.start_server(respond, "127.0.0.1") as worker:
+            config = ConsoleConfig.of(
+                {"connect.url": f"http://127.0.0.1:{worker.sockets[0].getsockname()[1]}"}
+            )
+            async with aclosing(RestService(config, "connect.", user=None)) as connect:
+                return await connect.get(list[str], "connectors")
 
-    asyncio.run(call())
-    assert arrived == paths
+    assert asyncio.run(read()) == ["archive"]

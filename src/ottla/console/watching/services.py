@@ -1,5 +1,6 @@
 """Calls Kafka Connect and the schema registry for one user."""
 
+import asyncio
 import json
 from functools import cached_property
 from http import HTTPStatus
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
 Result = TypeVar("Result")
 _TIMEOUT_S: Final = 5
 _CHANGE_TIMEOUT_S: Final = 60
+_REBALANCE_BACKOFFS_S: Final = (0.2, 0.5, 1, 2, 2)
 _RESPONSE_BYTES_MAX: Final = 2**26
 
 
@@ -53,11 +55,17 @@ class RestService:
         self._peers = Peers(tls, response_bytes_max=_RESPONSE_BYTES_MAX)
 
     async def get(self, shape: type[Result], *parts: object, query: str = "") -> Result:
-        """Raises HttpError."""
-        try:
-            return msgspec.convert(await self.call("GET", *parts, query=query), shape)
-        except msgspec.ValidationError:
-            raise self._unexpected() from None
+        """Return a resource as `shape`. Waits a few seconds for workers that rebalance. Raises HttpError."""
+        backoffs_s = list(_REBALANCE_BACKOFFS_S)
+        while True:
+            try:
+                return msgspec.convert(await self.call("GET", *parts, query=query), shape)
+            except msgspec.ValidationError:
+                raise self._unexpected() from None
+            except HttpError as error:
+                if not (backoffs_s and _is_rebalancing(error)):
+                    raise
+            await asyncio.sleep(backoffs_s.pop(0))
 
     async def call(self, method: str, *parts: object, query: str = "", body: object = None) -> Any:
         """Return the JSON of the response. `parts` are those of the path. Raises HttpError."""
@@ -128,6 +136,11 @@ class Services:
     async def aclose(self) -> None:
         await self.connect.aclose()
         await self.schemas.aclose()
+
+
+def _is_rebalancing(error: HttpError) -> bool:
+    """Return whether a worker of Apache Kafka refuses reads for now, as it does after each change."""
+    return error.status == HTTPStatus.CONFLICT or "a rebalance is expected" in str(error)
 
 
 def _is_private(url: str) -> bool:
