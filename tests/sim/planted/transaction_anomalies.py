@@ -108,7 +108,7 @@ BUGS = (
     ),
     _bug(
         "a new coordinator does not load outcomes",
-        _TORN,
+        [*_TORN, Invariant.LIVENESS],  # more often, the transaction never ends
         lambda: _a_new_coordinator_does_not_load(Status.PREPARE_COMMIT, Status.PREPARE_ABORT),
         TRANSACTIONS,
     ),
