@@ -10,13 +10,13 @@ import pytest
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka, run_tool
 from tests.support.oracle.ports import free_ports
 from tests.system.e2e.ottla_node import OttlaNode
-from tests.system.interchange.releases import RELEASES
+from tests.system.interchange.releases import each_release
 
 pytestmark = pytest.mark.needs("kafka")
 
 
 @pytest.fixture
-def controller(tmp_path: Path) -> Iterator[OttlaNode]:
+def controller(tmp_path: Path, release: str) -> Iterator[OttlaNode]:
     (port,) = free_ports(1)
     properties = tmp_path / "controller.properties"
     properties.write_text(
@@ -25,6 +25,7 @@ def controller(tmp_path: Path) -> Iterator[OttlaNode]:
         f"controller.quorum.voters=1@127.0.0.1:{port}\n"
     )
     arguments = ["storage", "format", "-t", CLUSTER_ID, "-c", str(properties)]
+    arguments += ["--release-version", release.rpartition(".")[0]]  # or an older broker could not join
     subprocess.run([sys.executable, "-m", "ottla", *arguments], capture_output=True, check=True)
     node = OttlaNode(tmp_path / "controller", properties=properties, port=port)
     try:
@@ -34,10 +35,10 @@ def controller(tmp_path: Path) -> Iterator[OttlaNode]:
         node.kill()
 
 
-@pytest.fixture(params=RELEASES)
-def broker(request: pytest.FixtureRequest, tmp_path: Path, controller: OttlaNode) -> Iterator[ApacheKafka]:
+@pytest.fixture
+def broker(release: str, tmp_path: Path, controller: OttlaNode) -> Iterator[ApacheKafka]:
     """A broker with two log directories, so that it sends AssignReplicasToDirs requests to the controller."""
-    node = ApacheKafka(tmp_path / "broker", static_voter=True, version=request.param)
+    node = ApacheKafka(tmp_path / "broker", static_voter=True, version=release)
     listener = f"PLAINTEXT://127.0.0.1:{node.port}"
     node.overrides = {
         "process.roles": "broker",
@@ -62,6 +63,7 @@ def tool(node: ApacheKafka, name: str, *arguments: str, stdin: str = "") -> str:
     return done.stdout
 
 
+@each_release
 def test_a_broker_of_apache_kafka_works_with_a_controller_of_ottla(broker: ApacheKafka) -> None:
     tool(broker, "TopicCommand", "--create", "--topic", "t", "--partitions", "2")
     assert tool(broker, "TopicCommand", "--describe", "--topic", "t").count("Leader: 2") == 2
