@@ -19,7 +19,7 @@ from tests.system.interchange.killed_leaders import (
     until_logs_are_equal,
 )
 
-pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
+pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow, pytest.mark.alone]  # its JVMs starve other tests
 PARTITIONS = 3
 FIRST_BROKER, FIRST_CONTROLLER = 1, 101
 
