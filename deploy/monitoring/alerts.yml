@@ -194,11 +194,13 @@ groups:
 
       # These rules need the metrics of the console.
       - alert: OttlaBackupFailing
-        expr: ottla_backup_age_seconds > ottla_backup_age_max_seconds or ottla_backup_omissions > 0
+        expr: >-
+          ottla_backup_age_seconds > ottla_backup_age_max_seconds or ottla_backup_omissions > 0
+          or ottla_backup_status_unreadable
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The latest restore point is overdue or incomplete.
+          summary: The latest restore point is overdue, incomplete or unknown.
           description: >-
             A restore would lose data. Check that the backup runs. Its log says what it waits for, and what it may
             not read.

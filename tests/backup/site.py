@@ -13,10 +13,12 @@ from ottla.backup.restoring.nodes import NodeToRestore, restore_nodes
 from ottla.client import Admin, Consumer, Producer
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
+from ottla.server.node.config import node_config
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.sim.backup.store import SimStore
+from ottla.sim.machine import SimMachine
 from ottla.sim.mount import Mount
-from ottla.sim.single_node import HOST, PORT, single_node
+from ottla.sim.single_node import CONTROLLER_PORT, DATA, HOST, PORT, single_node
 from ottla.sim.world import SimWorld
 
 ADDRESS: dict[str, Any] = {"bootstrap_servers": f"{HOST}:{PORT}"}
@@ -65,6 +67,20 @@ class Site:
         async with Admin(**ADDRESS) as admin:
             await Backup(admin.cluster, repository, BackupOptions(**options), on_point).run()
         return await find_point(repository)
+
+    async def add_broker(self) -> SimMachine:
+        properties = {
+            "node.id": "2",
+            "process.roles": "broker",
+            "listeners": f"PLAINTEXT://broker:{PORT}",
+            "controller.listener.names": "CONTROLLER",
+            "controller.quorum.bootstrap.servers": f"{HOST}:{CONTROLLER_PORT}",
+            "log.dirs": DATA,
+        }
+        broker = self.world.add("broker", node_config(properties))
+        broker.format((await self.admin.describe_cluster()).id, standalone=False)
+        await broker.start()
+        return broker
 
     def lose_disk(self) -> None:
         self.machine.kill()

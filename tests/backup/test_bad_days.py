@@ -9,10 +9,13 @@ import pytest
 from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject, StoreError
 from ottla.backup.repository.manifest import Gap
 from ottla.backup.repository.verification import verify
+from ottla.client import Producer
+from ottla.overview.cluster.fetching import fetch_cluster
+from ottla.overview.cluster.findings import findings
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.sim.backup.store import SimStore
 from ottla.sim.mount import Mount
-from tests.backup.site import VITALS, Site, on_site
+from tests.backup.site import ADDRESS, VITALS, Site, on_site
 
 
 class FullStore(SimStore):
@@ -223,3 +226,22 @@ async def test_a_run_for_another_cluster_deletes_nothing(site: Site) -> None:
     with pytest.raises(BackupError, match="Choose a new URL"):
         await site.back_up(keep_ms=1)
     assert site.store.objects == before
+
+
+@on_site()
+async def test_an_excluded_topic_without_a_leader_holds_up_no_restore_point(site: Site) -> None:
+    await site.write("kept")
+    broker = await site.add_broker()
+    await site.admin.create_topic("scratch", assignment={0: [broker.config.node_id]})
+    await broker.stop()
+    with pytest.raises(BackupError, match="Start its brokers, or add --exclude scratch"):
+        await site.back_up()
+    assert list((await site.back_up(excluded=frozenset({"scratch"}))).topics) == ["vitals"]
+
+
+@on_site()
+async def test_a_status_that_can_not_be_read_is_a_finding(site: Site) -> None:
+    async with Producer(**ADDRESS) as producer:
+        await producer.send("_backup-status", "no status")
+    [finding] = findings(await fetch_cluster(site.admin.cluster))
+    assert finding.what.startswith("The age of the backup is unknown.")

@@ -1,7 +1,9 @@
 """State outside the cluster that is newer than the restore point, even after the log has grown again."""
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -10,6 +12,7 @@ import pytest
 
 from ottla.backup.errors import BackupError
 from ottla.client import ClusterRestored, Consumer, Producer, Topic, TopicPartition
+from ottla.client.restored_offsets import Offsets
 from ottla.connect import ConnectError, Sink, SinkRecord
 from ottla.connect.herder.herder import Herder
 from ottla.connect.hosts.host import InlineHost
@@ -37,8 +40,8 @@ async def restore_and_grow(site: Site) -> None:
     await site.write("new", "newer", key="new")
 
 
-async def first_value(stored: int | tuple[int, str]) -> bytes | None:
-    consumer = Consumer[Any, bytes | None]("vitals", **ADDRESS)
+async def first_value(stored: int | tuple[int, str], **settings: Any) -> bytes | None:
+    consumer = Consumer[Any, bytes | None]("vitals", **ADDRESS, **settings)
 
     async def load(_: object) -> Mapping[TopicPartition, int | tuple[int, str]]:
         return {VITALS: stored}
@@ -71,6 +74,65 @@ async def test_an_offset_of_the_restored_cluster_is_trusted_until_the_next_resto
     await site.lose_and_restore()
     with pytest.raises(ClusterRestored, match=AHEAD):
         await first_value(stored)
+
+
+async def run_on_earlier_point(site: Site, application: Callable[[], Awaitable[None]]) -> str:
+    """Restore the first of two points, run an application, and restore the second. Return the id between."""
+    await write_past_backup(site)
+    await site.back_up()
+    await site.lose_and_restore(site.point_times[0])
+    await site.write("other")
+    await application()
+    cluster_id = (await site.admin.describe_cluster()).id
+    await site.lose_and_restore()
+    return cluster_id
+
+
+@on_site()
+async def test_an_offset_from_a_restore_of_an_earlier_point_is_refused(site: Site) -> None:
+    cluster_id = await run_on_earlier_point(site, site.write)
+    with pytest.raises(ClusterRestored, match="after another restore"):
+        await first_value((2, cluster_id))
+
+
+@on_site()
+async def test_an_offset_in_a_transaction_that_the_restore_has_aborted_is_refused(site: Site) -> None:
+    await site.write("kept")
+    async with Producer(transactional_id="t", **ADDRESS) as producer, producer.transaction():
+        await producer.send("vitals", "committed after the restore point")
+        await site.back_up()
+    await restore_and_grow(site)
+    with pytest.raises(ClusterRestored, match=AHEAD):
+        await first_value(2, isolation_level="read_committed")
+    assert await first_value(1, isolation_level="read_committed") == b"new"
+
+
+@on_site()
+async def test_an_offset_in_a_transaction_that_the_restore_has_rolled_back_is_refused(site: Site) -> None:
+    await site.write("kept")
+    async with Producer(transactional_id="t", **ADDRESS) as producer, producer.transaction():
+        await producer.send("vitals", "rolled back")
+    manifest = await site.back_up()
+    manifest.restore_point.rolled_back = {manifest.copy_of(VITALS).id: [2]}
+    manifest.number = manifest.point_number = manifest.number + 1
+    manifest.chunks = []
+    await (await site.repository()).append(manifest, b"")
+    await restore_and_grow(site)
+    with pytest.raises(ClusterRestored, match=AHEAD):
+        await first_value(2, isolation_level="read_committed")
+
+
+@on_site()
+async def test_an_offset_after_a_transaction_that_its_producer_has_aborted_is_trusted(site: Site) -> None:
+    async with Producer(transactional_id="t", **ADDRESS) as producer:
+        with suppress(KeyError):
+            async with producer.transaction():
+                await producer.send("vitals", "aborted")
+                await site.write("kept")
+                raise KeyError
+    await site.back_up()
+    await restore_and_grow(site)
+    assert await first_value(2, isolation_level="read_committed") == b"new"
 
 
 @on_site()
@@ -135,8 +197,8 @@ class Table(Sink):
             raise ConnectError("crashed")
 
 
-async def copy_to(table: Sink) -> None:
-    task = runner(SERVERS, table, {"name": "table", "topics": "vitals"})
+async def copy_to(table: Sink, settings: Mapping[str, str] | None = None) -> None:
+    task = runner(SERVERS, table, {"name": "table", "topics": "vitals", **(settings or {})})
     asyncio.get_running_loop().call_later(5, task.stop)
     await task.run()
 
@@ -180,31 +242,76 @@ async def test_a_reader_that_missed_two_restores_gets_the_end_of_the_first(site:
         await first_value((2, original_id))
     with pytest.raises(ClusterRestored, match=AHEAD):
         await copy_to(table)
-    assert await first_value((2, second_id)) == b"newer"
+    with pytest.raises(ClusterRestored, match="after another restore"):
+        await first_value((2, second_id))
+
+
+class TableWithClusterIds(Sink):
+    def __post_init__(self) -> None:
+        self.offsets = dict[TopicPartition, tuple[int, str]]()
+
+    async def stored_offsets(self, partitions: Sequence[TopicPartition]) -> Offsets:
+        return dict(self.offsets)
+
+    async def write(self, records: Sequence[SinkRecord]) -> None:
+        self.offsets[VITALS] = records[-1].offset + 1, self.task.cluster_id
+
+
+@on_site()
+async def test_a_sink_that_ran_on_a_restore_of_an_earlier_point_fails(site: Site) -> None:
+    table = TableWithClusterIds()
+    await run_on_earlier_point(site, lambda: copy_to(table))
+    with pytest.raises(ClusterRestored, match="after another restore"):
+        await copy_to(table)
+
+
+@on_site()
+async def test_a_sink_that_is_not_ahead_continues_after_each_restore(site: Site) -> None:
+    table = TableWithClusterIds()
+    for end in (1, 2, 3):
+        await site.write("kept")
+        await copy_to(table)
+        site.store.objects.clear()
+        await site.back_up()
+        await site.lose_and_restore()
+        await copy_to(table)
+        assert table.offsets[VITALS][0] == end
 
 
 class KeyedByOffset(Sink):
-    def __post_init__(self) -> None:
-        self.rows = dict[int, object]()
+    """Has a table for each topic, whose keys are offsets."""
 
-    async def offsets_in_keys(self, partitions: Sequence[TopicPartition]) -> Mapping[TopicPartition, int]:
-        return {VITALS: max(self.rows) + 1}
+    def __post_init__(self) -> None:
+        self.tables = defaultdict[str, dict[int, object]](dict)
+
+    async def offsets_in_keys(self, records: Sequence[SinkRecord]) -> Mapping[TopicPartition, int]:
+        return {VITALS: max(max(self.tables[record.topic], default=-1) for record in records) + 1}
 
     async def write(self, records: Sequence[SinkRecord]) -> None:
-        self.rows |= {record.offset: record.value for record in records}
+        for record in records:
+            self.tables[record.topic][record.offset] = record.value
+
+
+ROUTED = {
+    "transforms": "route",
+    "transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter",
+    "transforms.route.regex": ".*",
+    "transforms.route.replacement": "routed",
+}
 
 
 @on_site()
 async def test_a_sink_with_offsets_as_keys_fails_until_its_newer_rows_are_moved(site: Site) -> None:
     await write_past_backup(site)
-    await copy_to(table := KeyedByOffset())
+    await copy_to(sink := KeyedByOffset(), ROUTED)
     await restore_and_grow(site)
-    with pytest.raises(ClusterRestored, match=AHEAD):
-        await copy_to(table)
-    assert table.rows.pop(1) == "lost"
     for _ in range(2):
-        await copy_to(table)
-    assert table.rows == {0: "kept", 1: "new", 2: "newer"}
+        with pytest.raises(ClusterRestored, match=AHEAD):
+            await copy_to(sink, ROUTED)
+    assert sink.tables["routed"].pop(1) == "lost"
+    for _ in range(2):
+        await copy_to(sink, ROUTED)
+    assert sink.tables == {"routed": {0: "kept", 1: "new", 2: "newer"}}
 
 
 def worker(settings: dict[str, str]) -> Herder:

@@ -215,7 +215,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         if not callable(load):
             raise TypeError("stored_offsets must be a function that gets partitions and returns offsets.")
         self._stored_offsets = load
-        self._fetch_sender.load_positions = partial(load_positions, load, self.cluster, self._state)
+        self._fetch_sender.load_positions = partial(
+            load_positions, load, self.cluster, self._fetcher, self._state
+        )
 
     @property
     def health(self) -> Health:
@@ -488,6 +490,11 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
     def _on_error(self, error: Exception) -> None:
         self._stream.fail(error)
+
+
+def reads_committed(consumer: Consumer[Key, Value]) -> bool:
+    """Return whether a consumer skips the records of aborted transactions."""
+    return consumer._fetcher.read_committed  # noqa: SLF001  # a property would be public
 
 
 async def commit_with_metadata(

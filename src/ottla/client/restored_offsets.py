@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from functools import partial
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.client.attempt import CallTimedOut
 from ottla.client.cluster import Cluster
@@ -16,9 +16,11 @@ from ottla.client.core.restored_cluster import (
     is_restored,
     timeline,
 )
-from ottla.client.leaders import call_leaders
+from ottla.client.leaders import CallFactory, Wanted, call_leaders
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from ottla.protocol.wire.messages.fetch_response import FetchResponse
 from ottla.protocol.wire.messages.offset_for_leader_epoch_request import (
     OffsetForLeaderEpochRequest,
     OffsetForLeaderPartition,
@@ -26,63 +28,98 @@ from ottla.protocol.wire.messages.offset_for_leader_epoch_request import (
 )
 from ottla.protocol.wire.messages.offset_for_leader_epoch_response import OffsetForLeaderEpochResponse
 
+Offsets = Mapping[TopicPartition, int | tuple[int, str]]
+"""The next offset to read in each partition, preferably with the id of the cluster that it is from."""
+_MARKER_BYTES: Final = 1024
+"""Room for a transaction marker in the response to a fetch."""
+
 
 class StoredOffset(NamedTuple):
     """The next offset to read, and the cluster that it is from. No id stands for the original cluster."""
 
     offset: int
-    cluster_id: str | None = None
+    cluster_id: str = ""
 
 
 class _RestoredEnd(NamedTuple):
-    """The offset after the last restored record of a partition."""
+    """The offset up to which a partition has the same records as in the lost cluster."""
 
     offset: int
     error: ErrorCode
 
 
+def stored_offsets_of(offsets: Offsets) -> dict[TopicPartition, StoredOffset]:
+    """Convert the result of a user's `stored_offsets`. Raises TypeError."""
+    converted = {}
+    for partition, stored in offsets.items():
+        match stored:
+            case int(offset):
+                converted[partition] = StoredOffset(offset)
+            case (int(offset), str() | None as cluster_id):
+                converted[partition] = StoredOffset(offset, cluster_id or "")
+            case _:
+                raise TypeError(
+                    f"stored_offsets must map {partition} to an offset, or to (offset, cluster id)."
+                )
+    return converted
+
+
 async def check_not_ahead(
-    cluster: Cluster, offsets: Mapping[TopicPartition, StoredOffset], advice: str
+    cluster: Cluster, offsets: Mapping[TopicPartition, StoredOffset], advice: str, *, read_committed: bool
 ) -> None:
-    """Raise ClusterRestored if an offset that may be from the lost cluster is beyond the restored records.
+    """Raise ClusterRestored if an offset from another cluster may count records that this cluster lacks.
+
+    An offset of the original cluster is valid up to the restored end. An offset of another restored cluster
+    is never valid, because its id does not show whether this cluster descends from it.
 
     This sends no request unless the cluster was restored. It waits during an outage, and can raise ApiError.
     """
-    if not is_restored(cluster.view.cluster_id):
+    own_id = cluster.view.cluster_id
+    foreign = {partition: stored for partition, stored in offsets.items() if stored.cluster_id != own_id}
+    if not is_restored(own_id):
         return
-    ahead = []
-    create_call = partial(_find_restored_ends, cluster.view, offsets)
-    timeout_ms = cluster.settings.default_api_timeout_ms
-    ends = None
-    while ends is None:
-        with suppress(CallTimedOut):
-            found = await call_leaders(cluster, offsets, create_call, "offsetForLeaderEpoch", timeout_ms)
-            ends = found.complete()
-    for partition, end in sorted(ends.items()):
-        raise_error(end.error)
-        if (stored := offsets[partition].offset) > end.offset:
-            ahead.append(f"{partition} (stored offset {stored}, restored end {end.offset})")
-    if ahead:
+    ends = await _ask_leaders(cluster, foreign, partial(_find_timeline_ends, cluster.view))
+    if read_committed:
+        ends = await _ask_leaders(cluster, ends, partial(_find_aborted_starts, cluster.view))
+    invalid = [
+        f"{partition} (stored offset {stored.offset}, restored end {ends[partition]})"
+        for partition, stored in sorted(foreign.items())
+        if stored.offset > ends[partition] or is_restored(stored.cluster_id)
+    ]
+    if invalid:
+        is_related = not any(is_restored(stored.cluster_id) for stored in foreign.values())
+        reason = "that is older than" if is_related else "after another restore, which gave"
         raise ClusterRestored(
             ErrorCode.INCONSISTENT_CLUSTER_ID,
-            "The cluster was restored from a backup that is older than the stored offsets of "
-            f"{', '.join(ahead)}. New records get the offsets of the lost records. Decide whether to keep "
+            f"The cluster {own_id} was restored from a backup {reason} the stored offsets of "
+            f"{', '.join(invalid)}. New records get the offsets of the lost records. Decide whether to keep "
             f"the data from the lost records. {advice}",
         )
 
 
-def _find_restored_ends(
-    view: ClusterView,
-    offsets: Mapping[TopicPartition, StoredOffset],
-    leader: int,
-    partitions: Iterable[TopicPartition],
+async def _ask_leaders(
+    cluster: Cluster,
+    wanted: Mapping[TopicPartition, Wanted],
+    create_call: "CallFactory[Wanted, _RestoredEnd]",
+) -> dict[TopicPartition, int]:
+    timeout_ms = cluster.settings.default_api_timeout_ms
+    while True:
+        with suppress(CallTimedOut):
+            ends = (await call_leaders(cluster, wanted, create_call, "restoredEnds", timeout_ms)).complete()
+            for end in ends.values():
+                raise_error(end.error)
+            return {partition: end.offset for partition, end in ends.items()}
+
+
+def _find_timeline_ends(
+    view: ClusterView, leader: int, offsets: Mapping[TopicPartition, StoredOffset]
 ) -> Call[dict[TopicPartition, _RestoredEnd]]:
-    """Ask a leader where the timeline of each stored offset ends."""
+    """Ask a leader where the first restore began, or for offsets of a restored cluster, the last restore."""
 
     def wanted(partition: TopicPartition) -> OffsetForLeaderPartition:
         current = view.leader_epoch(partition)
         next_timeline = timeline(current)
-        if not is_restored(offsets[partition].cluster_id):  # the reader has missed all restores
+        if not is_restored(offsets[partition].cluster_id):
             next_timeline = min(next_timeline, 1)
         return OffsetForLeaderPartition(
             partition=partition.partition,
@@ -90,20 +127,60 @@ def _find_restored_ends(
             leader_epoch=next_timeline * EPOCHS_PER_TIMELINE - 1,
         )
 
+    def read(response: OffsetForLeaderEpochResponse) -> dict[TopicPartition, _RestoredEnd]:
+        # The end offset is -1 for a partition that was created after the restore.
+        return {
+            TopicPartition(topic.topic, end.partition): _RestoredEnd(
+                max(end.end_offset, 0), error_code(end.error_code)
+            )
+            for topic in response.topics
+            for end in topic.partitions
+        }
+
     topics = [
-        OffsetForLeaderTopic(topic=topic, partitions=[wanted(TopicPartition(topic, at)) for at in indexes])
-        for topic, indexes in by_topic(partitions).items()
+        OffsetForLeaderTopic(topic=name, partitions=list(map(wanted, led))) for name, led in _topics(offsets)
     ]
     request = OffsetForLeaderEpochRequest(replica_id=-1, topics=topics)
-    return Call("offsetForLeaderEpoch", Node(leader), request, _restored_ends)
+    return Call("offsetForLeaderEpoch", Node(leader), request, read)
 
 
-def _restored_ends(response: OffsetForLeaderEpochResponse) -> dict[TopicPartition, _RestoredEnd]:
-    # The end offset is -1 for a partition that was created after the restore.
-    return {
-        TopicPartition(topic.topic, end.partition): _RestoredEnd(
-            max(end.end_offset, 0), error_code(end.error_code)
+def _find_aborted_starts(
+    view: ClusterView, leader: int, ends: Mapping[TopicPartition, int]
+) -> Call[dict[TopicPartition, _RestoredEnd]]:
+    """Move each end back to the first record of the transactions that the restore has aborted.
+
+    The lost cluster may have committed them. Only these transactions begin before the end and end after it.
+    """
+
+    def wanted(partition: TopicPartition) -> FetchPartition:
+        return FetchPartition(
+            partition=partition.partition, fetch_offset=ends[partition], partition_max_bytes=_MARKER_BYTES
         )
-        for topic in response.topics
-        for end in topic.partitions
-    }
+
+    def read(response: FetchResponse) -> dict[TopicPartition, _RestoredEnd]:
+        raise_error(response.error_code)
+        names = {topic.topic_id: topic.topic for topic in topics}
+        found = {}
+        for topic in response.responses:
+            for fetched in topic.partitions:
+                partition = TopicPartition(topic.topic or names[topic.topic_id], fetched.partition_index)
+                starts = [aborted.first_offset for aborted in fetched.aborted_transactions or ()]
+                error = error_code(fetched.error_code)
+                has_expired = error is ErrorCode.OFFSET_OUT_OF_RANGE
+                found[partition] = _RestoredEnd(
+                    min([ends[partition], *starts]), ErrorCode.NONE if has_expired else error
+                )
+        return found
+
+    topics = [
+        FetchTopic(topic=name, topic_id=view.topic_id(name), partitions=list(map(wanted, led)))
+        for name, led in _topics(ends)
+    ]
+    return Call("fetch", Node(leader), FetchRequest(isolation_level=1, topics=topics), read)
+
+
+def _topics(partitions: Iterable[TopicPartition]) -> list[tuple[str, list[TopicPartition]]]:
+    return [
+        (topic, [TopicPartition(topic, index) for index in indexes])
+        for topic, indexes in by_topic(partitions).items()
+    ]

@@ -54,7 +54,7 @@ class App:
         ```
         app = App("word-count", bootstrap_servers="localhost:9092")
         app.stream(lines).flat_map_values(str.split, value=str).to(words)
-        app.run()
+        app.main()
         ```
     """
 
@@ -144,6 +144,7 @@ class App:
         """Process records until the program gets SIGINT or SIGTERM.
 
         Several `processes` share the work. A process that is killed is restarted, with a growing delay.
+        A failure is raised to the caller. `main` prints it as a message instead.
 
         Example:
             ```

@@ -2,7 +2,7 @@
 
 from ottla.backup.copying import series
 from ottla.backup.copying.recovery_line import Commit
-from ottla.backup.restoring import batches
+from ottla.backup.restoring import replica
 from ottla.protocol.records.control import build_end_transaction
 from ottla.sim.backup import follower
 from ottla.sim.invariants import Invariant
@@ -21,7 +21,7 @@ def _samples_during_commits_count() -> Plant:
 
 
 def _unfinished_transactions_are_committed() -> Plant:
-    return instead(batches, "build_end_transaction", lambda _, **given: build_end_transaction(True, **given))
+    return instead(replica, "build_end_transaction", lambda _, **given: build_end_transaction(True, **given))
 
 
 def _many_delays() -> Plant:

@@ -66,7 +66,7 @@ def test_the_streams_example_of_the_readme_and_a_share_consumer_work(
     earliest = ("--add-config", "share.auto.offset.reset=earliest")
     tool("kafka-configs", "--bootstrap-server", servers, "--alter", "--group", "workers", *earliest)
     tool("kafka-console-producer", "--bootstrap-server", servers, "--topic", "lines", stdin="Hello\n")
-    command = [sys.executable, "-c", example.replace("localhost:9092", servers) + "app.run()"]
+    command = [sys.executable, "-c", example.replace("localhost:9092", servers) + "app.main()"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "src"), "TMPDIR": str(tmp_path)}
     with subprocess.Popen(command, cwd=tmp_path, env=environment) as app:
         try:

@@ -40,6 +40,8 @@ class BackupOptions:
     keep_ms: int | None = None
     """The age at which a series is deleted, counted from its beginning. None keeps everything."""
     needs_new_base: bool = False
+    excluded: frozenset[str] = frozenset()
+    """The topics to leave out."""
     controller_settings: ClientSettings | None = None
     progress: Progress = no_progress
 
@@ -178,7 +180,9 @@ class Backup:
 
     def _open(self, last: Manifest) -> Series:
         last.writer_began_ms = self._began_ms
-        return Series(self._cluster, self._credentials, self._repository, last)
+        return Series(
+            self._cluster, self._credentials, self._repository, last, excluded=self._options.excluded
+        )
 
     async def _add_point(self, series: Series, progress: Progress) -> None:
         await self._retry_point(series, progress)

@@ -10,6 +10,7 @@ from ottla.client.core.admin.offsets import LATEST, list_offsets
 from ottla.client.core.call import ANYONE, Node, Target
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView, metadata_request
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.topics import is_internal
 from ottla.protocol.wire.message import Message
 
 Result = TypeVar("Result")
@@ -63,7 +64,9 @@ class Leaders:
         for partition in partitions:
             groups.setdefault(self.view.leader(partition), []).append(partition)
         if NO_LEADER in groups:
-            raise UnstableCluster(f"The partition {groups[NO_LEADER][0]} has no leader.")
+            partition = groups[NO_LEADER][0]
+            way_out = "" if is_internal(partition.topic) else f", or add --exclude {partition.topic}"
+            raise UnstableCluster(f"The partition {partition} has no leader. Start its brokers{way_out}.")
         return groups
 
     async def offsets(

@@ -75,7 +75,7 @@ class Marker:
 def markers_to_roll_back(
     markers: Sequence[Marker], commits: Sequence[Commit], samples: Sequence[Sample]
 ) -> set[Marker] | None:
-    """Return the markers to turn into aborts, or None if the samples reveal too few boundaries.
+    """Return the markers to roll back, or None if the samples reveal too few boundaries.
 
     A transaction whose commit was decided before the first sample is never rolled back.
 

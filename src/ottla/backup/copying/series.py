@@ -35,12 +35,19 @@ class Series:
     """Continues a series after its last manifest."""
 
     def __init__(
-        self, cluster: Cluster, credentials: Credentials, repository: Repository, last: Manifest
+        self,
+        cluster: Cluster,
+        credentials: Credentials,
+        repository: Repository,
+        last: Manifest,
+        *,
+        excluded: frozenset[str],
     ) -> None:
         self.manifest = last
         self._cluster = cluster
         self._cluster_id = repository.cluster_id
         self._credentials = credentials
+        self._excluded = excluded | {STATUS_PARTITION.topic}
         # While a new base is copied, its large responses must not delay the previous series.
         self._leaders = Leaders(cluster, connection_name=f"series-{last.series % 2}")
         self._writer = SeriesWriter(repository, last)
@@ -112,7 +119,7 @@ class Series:
         if topics != self._metadata_topics or loop.time() >= self._metadata_due_s:
             began_s = loop.time()
             metadata = ClusterMetadata(self._cluster)
-            await metadata.read(sorted(topics.keys() - {STATUS_PARTITION.topic}), self._credentials)
+            await metadata.read(sorted(topics.keys() - self._excluded), self._credentials)
             self._metadata = metadata
             self._metadata_topics = topics
             self._metadata_due_s = began_s + min(

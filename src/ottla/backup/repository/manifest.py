@@ -75,7 +75,7 @@ class RestorePoint(Struct):
     position_ends: dict[int, int]
     """For `POSITION_TOPICS`, by copy id: non-transactional batches from this offset on are left out."""
     rolled_back: dict[int, list[int]]
-    """By copy id, the offsets of commit markers that a restore turns into abort markers."""
+    """By copy id, the offsets of commit markers whose transactions a restore aborts."""
 
 
 class Manifest(Struct):

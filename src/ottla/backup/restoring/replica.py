@@ -2,14 +2,14 @@
 
 from typing import Final
 
-from ottla.backup.restoring.batches import abort_marker
 from ottla.backup.restoring.new_cluster import NewCluster, topic_configs
 from ottla.client.ports import current_ports, wall_ms
 from ottla.host.ports import Disk
 from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
-from ottla.protocol.records.batch import read_any_header, read_header
+from ottla.protocol.records.batch import read_any_header, read_header, set_base_offset, set_leader_epoch
 from ottla.protocol.records.batch_builder import build_batch, empty_batch
 from ottla.protocol.records.buffer import Buffer
+from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record
 from ottla.server.core.log.checkpoints import PARTITION_METADATA, partition_metadata
 from ottla.server.core.log.config import LogConfig
@@ -60,15 +60,16 @@ class RestoredReplica:
         assert log.log_end_offset == self._copy.end_offset, "the log has all batches of the restore point"
         for producer in sorted(log.producers()):
             if producer.transaction_start != NO_OFFSET:
-                self.append(
-                    abort_marker(
-                        producer.producer_id,
-                        producer.epoch,
-                        offset=log.log_end_offset,
-                        leader_epoch=self._epoch,
-                        time_ms=time_ms,
-                    )
+                marker = build_end_transaction(
+                    False,
+                    producer_id=producer.producer_id,
+                    producer_epoch=producer.epoch,
+                    coordinator_epoch=0,
+                    timestamp=time_ms,
                 )
+                set_base_offset(marker, log.log_end_offset)
+                set_leader_epoch(marker, self._epoch)
+                self.append(marker)
         log.advance_log_start(Offset(self._copy.start_offset))
         return log
 

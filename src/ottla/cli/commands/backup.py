@@ -38,6 +38,7 @@ from ottla.client.properties import client_properties
 from ottla.host.health_socket import reporting_health
 from ottla.ottla_command import ottla_command
 from ottla.overview.records.times import parse_duration
+from ottla.protocol.topics import is_internal
 from ottla.server.node.stop_signals import on_stop_signal
 
 
@@ -52,6 +53,12 @@ def _duration_ms(text: str) -> int:
     raise click.BadParameter(f"{text!r} is no duration, such as 30d or 12h.")
 
 
+def _own_topic(name: str) -> str:
+    if is_internal(name):
+        raise click.BadParameter(f"No consistent restore point can be made without {name}.")
+    return name
+
+
 @command.command()
 @cluster_options("URL")
 @click.option("--follow", is_flag=True, help="Keep running, with a restore point every 5 seconds.")
@@ -61,6 +68,9 @@ def _duration_ms(text: str) -> int:
 )
 @click.option(
     "--keep", type=_duration_ms, metavar="DURATION", help="Delete copies that are older, such as 30d."
+)
+@click.option(
+    "--exclude", multiple=True, type=_own_topic, metavar="TOPIC", help="Leave out a topic. Can be repeated."
 )
 @click.option("--new-base", is_flag=True, help="Copy everything again, for example after damage.")
 @click.option(
@@ -106,6 +116,7 @@ def run(
             follows=follow,
             keep_ms=options["keep"],
             needs_new_base=options["new_base"],
+            excluded=frozenset(options["exclude"]),
             controller_settings=controller_settings,
             progress=until_first_point.enter_context(progress_bar("Copying")),
         )

@@ -12,45 +12,36 @@ from ottla.client.consuming.processing_state import ProcessingState
 from ottla.client.consuming.record_queue import Positions
 from ottla.client.consuming.user_code import call_handler
 from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.failure_policy import NOT_FAILED, Action, FailurePolicy
-from ottla.client.restored_offsets import StoredOffset, check_not_ahead
+from ottla.client.restored_offsets import Offsets, check_not_ahead, stored_offsets_of
 from ottla.protocol.ids import TopicPartition
 
-Offsets = Mapping[TopicPartition, int | tuple[int, str]]
 OffsetLoader = Callable[[Sequence[TopicPartition]], Offsets | Awaitable[Offsets]]
 _ADVICE: Final = (
-    "Set each stored offset to its restored end. If an offset was stored after the restore, let "
-    "stored_offsets return it as (offset, cluster id), with the consumer's cluster_id of that time."
+    "Lower each stored offset to its restored end, and store this cluster's id with it. Let stored_offsets "
+    "return (offset, cluster id)."
 )
 
 
 async def load_positions(
-    load: OffsetLoader, cluster: Cluster, state: ProcessingState, partitions: Sequence[TopicPartition]
+    load: OffsetLoader,
+    cluster: Cluster,
+    fetcher: Fetcher,
+    state: ProcessingState,
+    partitions: Sequence[TopicPartition],
 ) -> Positions:
     """Return the stored positions. Raises ClusterRestored, and the errors of `load` except for outages."""
     while not cluster.view.nodes:  # the cluster id is not known yet
         with suppress(CallTimedOut):
             await cluster.refresh([])
-    stored = await _load(load, state, partitions)
-    offsets = {}
-    unconfirmed = {}
-    for partition in filter(stored.__contains__, partitions):
-        match stored[partition]:
-            case (int(offset), cluster.view.cluster_id):
-                offsets[partition] = offset
-            case (int(offset), cluster_id):
-                offsets[partition] = offset
-                unconfirmed[partition] = StoredOffset(offset, cluster_id)
-            case int(offset):
-                offsets[partition] = offset
-                unconfirmed[partition] = StoredOffset(offset)
-            case _:
-                raise TypeError(
-                    f"stored_offsets must map {partition} to an offset, or to (offset, cluster id)."
-                )
-    check_offsets(offsets)
-    await check_not_ahead(cluster, unconfirmed, _ADVICE)
-    return {partition: CommittedOffset(offset) for partition, offset in offsets.items()}
+    loaded = await _load(load, state, partitions)
+    stored = stored_offsets_of(
+        {partition: loaded[partition] for partition in partitions if partition in loaded}
+    )
+    check_offsets({partition: offset for partition, (offset, _) in stored.items()})
+    await check_not_ahead(cluster, stored, _ADVICE, read_committed=fetcher.read_committed)
+    return {partition: CommittedOffset(offset) for partition, (offset, _) in stored.items()}
 
 
 async def _load(load: OffsetLoader, state: ProcessingState, partitions: Sequence[TopicPartition]) -> Offsets:

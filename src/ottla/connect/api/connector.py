@@ -111,6 +111,10 @@ class SinkTask(Task, Protocol):
         ```
     """
 
+    @property
+    def cluster_id(self) -> str:
+        """The id of the Kafka cluster, from the first call of `stored_offsets` on."""
+
     def reject(self, record: SinkRecord, reason: str) -> None:
         """Report during `write` that the target will never take this record, as if it caused a `DataError`.
 
@@ -332,20 +336,20 @@ class Sink(Connector):
 
     def stored_offsets(
         self, partitions: Sequence[TopicPartition]
-    ) -> MaybeAsync[Mapping[TopicPartition, int]]:
+    ) -> MaybeAsync[Mapping[TopicPartition, int | tuple[int, str]]]:
         """Return the next offset to consume for each newly assigned partition, if the target stores offsets.
 
         A sink that writes records and offsets in one transaction of its target gets each record exactly once.
+        Store `task.cluster_id` with each offset, and return the pair. The task then notices all offsets that
+        a restore from a backup has made invalid.
         """
         return {}
 
-    def offsets_in_keys(
-        self, partitions: Sequence[TopicPartition]
-    ) -> MaybeAsync[Mapping[TopicPartition, int]]:
-        """Return the highest written offset plus one for each partition, if the target uses offsets as keys.
+    def offsets_in_keys(self, records: Sequence[SinkRecord]) -> MaybeAsync[Mapping[TopicPartition, int]]:
+        """If the target uses offsets as keys, return the highest offset plus one where these records will go.
 
-        Called only on a cluster that was restored from a backup. The task fails if new records would get the
-        keys of lost records.
+        The result is by original partition. Called only on a cluster that was restored from a backup, before
+        the first write of each partition and topic. The task fails if new records would replace lost ones.
         """
         return {}
 

@@ -1,17 +1,15 @@
 """The offsets of a sink between its `write` and their commit."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from itertools import chain
 from operator import attrgetter, itemgetter
 from typing import Any, Final, NamedTuple
 
 from ottla.client.consumer import Consumer, commit_with_metadata
-from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.restored_cluster import is_restored
-from ottla.client.restored_offsets import StoredOffset, check_not_ahead
 from ottla.connect.api.errors import explain
+from ottla.connect.tasks.restore_check import commit_note
 from ottla.connect.tasks.steps import Steps
 from ottla.protocol.errors import ApiError, AuthenticationFailed, AuthorizationFailed, FencedInstanceId
 from ottla.protocol.ids import TopicPartition
@@ -23,15 +21,6 @@ _KEY = attrgetter("key")
 _VALUE = attrgetter("value")
 _OFFSET = attrgetter("offset")
 _PARTITION: Final = itemgetter(0, 1)
-_RESET_OFFSETS: Final = (
-    "Set each stored offset to its restored end (for a JDBC sink: next_offset in its offsets.table), and "
-    "restart the task. For an S3 sink, stop the connector, set the connector's offsets to the restored ends, "
-    "choose another topics.dir, and resume it."
-)
-_MOVE_ROWS: Final = (
-    "The target uses offsets as keys, as with pk.mode=kafka. Move or delete its rows from each restored end "
-    "on, so that new records don't replace them, and restart the task."
-)
 
 
 class _Next(NamedTuple):
@@ -85,48 +74,8 @@ class SinkOffsets:
         for partition in partitions:
             self._written.pop(partition, None)
 
-    async def continue_at(
-        self,
-        partitions: Sequence[TopicPartition],
-        stored: Mapping[TopicPartition, int],
-        offsets_in_keys: Callable[[], Awaitable[Mapping[TopicPartition, int]]],
-    ) -> None:
-        """Seek newly assigned partitions past the records that the target is known to have.
-
-        Raises ClusterRestored if the target has records that a restored cluster has lost.
-        """
-        if self._restored_id:
-            await self._check(partitions, stored, _RESET_OFFSETS)
-            await self._check(partitions, await offsets_in_keys(), _MOVE_ROWS)
-        self._seek(partitions, stored)
-        if self._restored_id:  # record the check before the sink stores offsets of this cluster
-            for partition in partitions:
-                if (position := self._consumer.position(partition)) is not None:
-                    self._flushed[partition] = _Next(position, self._topic_id(partition.topic))
-            await self.commit()
-
-    @property
-    def _restored_id(self) -> str:
-        """The id of a restored cluster, else "". In a commit's metadata, it says that `_check` has passed."""
-        return self._consumer.cluster_id if is_restored(self._consumer.cluster_id) else ""
-
-    async def _check(
-        self, partitions: Sequence[TopicPartition], stored: Mapping[TopicPartition, int], advice: str
-    ) -> None:
-        """Check the stored offsets, except those that the group has reached or has checked before."""
-        cluster = self._consumer.cluster
-        unconfirmed = {
-            partition: StoredOffset(stored[partition]) for partition in partitions if partition in stored
-        }
-        commits, _ = await start_positions(cluster, self._consumer.group_metadata.group_id, list(unconfirmed))
-        for partition, commit in commits.items():
-            if commit.metadata == self._restored_id or commit.offset >= stored[partition]:
-                del unconfirmed[partition]
-            else:
-                unconfirmed[partition] = StoredOffset(stored[partition], commit.metadata)
-        await check_not_ahead(cluster, unconfirmed, advice)
-
-    def _seek(self, partitions: Iterable[TopicPartition], stored: Mapping[TopicPartition, int]) -> None:
+    def continue_at(self, partitions: Iterable[TopicPartition], stored: Mapping[TopicPartition, int]) -> None:
+        """Seek newly assigned partitions past the records that the target is known to have."""
         for partition in partitions:
             flushed = self._flushed.pop(partition, None)
             position = self._consumer.position(partition)
@@ -137,6 +86,13 @@ class SinkOffsets:
             if flushed.topic_id == self._topic_id(partition.topic):
                 self._consumer.seek(partition, flushed.offset)
                 self._flushed[partition] = flushed
+
+    async def commit_before(self, batch: Sequence[RawRecord], partitions: Container[TopicPartition]) -> None:
+        """Commit the start of a batch, for partitions of which the sink has not received a record yet."""
+        for record in reversed(batch):
+            if (partition := TopicPartition(record.topic, record.partition)) in partitions:
+                self._flushed[partition] = _Next(record.offset, self._topic_id(record.topic))
+        await self.commit()
 
     async def commit(self) -> None:
         """Commit the flushed offsets. Raises ApiError only if the next commit would fail too."""
@@ -150,7 +106,7 @@ class SinkOffsets:
             return
         try:
             async with asyncio.timeout(self._timeout_ms / 1000):
-                await commit_with_metadata(self._consumer, offsets, self._restored_id)
+                await commit_with_metadata(self._consumer, offsets, commit_note(self._consumer))
         except (AuthenticationFailed, AuthorizationFailed, FencedInstanceId):
             raise
         except TimeoutError:

@@ -14,6 +14,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, Obstacle
 from ottla.client.dead_letters.replays import Replay
 from ottla.client.producer import Producer
+from ottla.client.restored_offsets import StoredOffset, stored_offsets_of
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.connect.api.connector import Sink
 from ottla.connect.api.errors import ConnectError, DataError, Refused, RetriableDataError, explain
@@ -28,6 +29,7 @@ from ottla.connect.tasks.failed_records import location_in_kafka
 from ottla.connect.tasks.pipeline import Encoded, Stage, StageError
 from ottla.connect.tasks.postponed_records import PostponedRecords
 from ottla.connect.tasks.reporter import Reporter
+from ottla.connect.tasks.restore_check import RestoreCheck
 from ottla.connect.tasks.sink_offsets import SinkOffsets
 from ottla.connect.tasks.steps import Interrupted
 from ottla.java.regex import compile_java
@@ -62,6 +64,7 @@ class SinkRunner(BaseRunner, RebalanceListener):
             self._reporter = Reporter(spec, configured, worker, self._steps)
             self._reporter.check(subscription(configured.config))
         self._offsets = SinkOffsets(self._consumer, self._steps, worker.offset_flush_timeout_ms)
+        self._restore_check = RestoreCheck(self._consumer)
         self._using_sink = asyncio.Lock()
         self._open_partitions: set[TopicPartition] = set()
         """The assigned partitions for which the sink is ready."""
@@ -81,6 +84,10 @@ class SinkRunner(BaseRunner, RebalanceListener):
         self._postponed = PostponedRecords(self._consumer, configured.config.errors_retry_timeout)
         self._postponements: dict[int, tuple[SinkRecord, str | None]] = {}
         """The arguments of `postpone` during the current `write`, by the index of the record."""
+
+    @property
+    def cluster_id(self) -> str:
+        return self._consumer.cluster_id
 
     def reject(self, record: SinkRecord, reason: str) -> None:
         if self._rejected is None:
@@ -182,6 +189,8 @@ class SinkRunner(BaseRunner, RebalanceListener):
         self._batch = batch
         self._indexes = {}
         records, failures = await self._decode(batch)
+        if unchecked := self._restore_check.unchecked(records):
+            await self._check_keys(batch, unchecked)
         fatal = (
             failures.pop() if failures and not self._failed_records.is_tolerated(failures[-1][1]) else None
         )
@@ -195,6 +204,11 @@ class SinkRunner(BaseRunner, RebalanceListener):
         self._mark_written(batch if fatal is None else batch[: fatal[0]])
         if fatal is not None:
             await self._report(batch, [fatal])
+
+    async def _check_keys(self, batch: list[RawRecord], records: list[SinkRecord]) -> None:
+        """Check the target, and commit the note of that check before the target gets new offsets."""
+        ends = await self._call("offsets_in_keys", self._sink.offsets_in_keys, records)
+        await self._offsets.commit_before(batch, await self._restore_check.check_keys(records, ends))
 
     async def _decode(self, batch: list[RawRecord]) -> tuple[list[SinkRecord], _Failures]:
         """Return the records for the sink and the errors, up to the first error that is not tolerated."""
@@ -454,9 +468,9 @@ class SinkRunner(BaseRunner, RebalanceListener):
         # Only a shutdown interrupts this call: without the stored offsets, the sink could get records twice.
         async with self._using_sink:
             with suppress(Interrupted):
-                stored = await self._call("stored_offsets", self._sink.stored_offsets, partitions)
-                in_keys = partial(self._call, "offsets_in_keys", self._sink.offsets_in_keys, partitions)
-                await self._offsets.continue_at(partitions, _checked(stored), in_keys)
+                stored = _checked(await self._call("stored_offsets", self._sink.stored_offsets, partitions))
+                await self._restore_check.check_stored(partitions, stored)
+                self._offsets.continue_at(partitions, {name: offset for name, (offset, _) in stored.items()})
                 self._open_partitions.update(partitions)
 
     async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
@@ -535,9 +549,13 @@ def _indexes(batch: list[RawRecord]) -> dict[tuple[str, int, int], int]:
     return {(record.topic, record.partition, record.offset): index for index, record in enumerate(batch)}
 
 
-def _checked(stored: object) -> Mapping[TopicPartition, int]:
-    if not isinstance(stored, Mapping) or not all(
-        isinstance(offset, int) and offset >= 0 for offset in stored.values()
-    ):
-        raise ConnectError("The sink's stored_offsets must map each TopicPartition to an offset from 0 on.")
-    return stored
+def _checked(stored: object) -> dict[TopicPartition, StoredOffset]:
+    with suppress(TypeError):
+        if isinstance(stored, Mapping):
+            offsets = stored_offsets_of(stored)
+            if all(offset >= 0 for offset, _ in offsets.values()):
+                return offsets
+    raise ConnectError(
+        "The sink's stored_offsets must map each TopicPartition to an offset from 0 on, or to (offset, "
+        "cluster id)."
+    )

@@ -8,7 +8,7 @@ from ottla.console.pages.dead_letters import COUNTING_S
 from ottla.console.request import ConsoleRequest, Page
 from ottla.console.watching.snapshot import Snapshot
 from ottla.metrics.prometheus import CONTENT_TYPE, Family, Samples, gauge, lines
-from ottla.overview.cluster.backup_status import BackupStatus
+from ottla.overview.cluster.state import ClusterState
 from ottla.overview.dead_letters import Summary
 from ottla.overview.groups import Progress
 from ottla.overview.text import Text
@@ -41,13 +41,17 @@ async def show_metrics(request: ConsoleRequest) -> Response:
     families = [
         *_families(snapshot),
         *_replicas(snapshot),
+        *_backup(snapshot.cluster),
         *_dead_letters(await request.watcher.dead_letters.summary(COUNTING_S)),
     ]
-    families += _backup(snapshot.cluster.backup) if snapshot.cluster.backup else ()
     return Response(HTTPStatus.OK, "".join(lines(families)).encode(), CONTENT_TYPE)
 
 
-def _backup(status: BackupStatus) -> Iterator[Family]:
+def _backup(cluster: ClusterState) -> Iterator[Family]:
+    if cluster.backup_error:
+        yield gauge("ottla_backup_status_unreadable", "1 while the age of the backup can't be read.", 1)
+    if not (status := cluster.backup):
+        return
     yield gauge("ottla_backup_age_seconds", "The age of the latest restore point.", status.age_ms / 1000)
     yield gauge("ottla_backup_age_max_seconds", "The age at which it is overdue.", status.age_max_ms / 1000)
     yield gauge("ottla_backup_omissions", "Things that the backup may not read.", status.omissions)

@@ -1,14 +1,14 @@
 """The latest restore point of a cluster. It is kept in a topic, so it is known after the backup has died."""
 
 import json
-from contextlib import suppress
 from typing import Final, NamedTuple
 
 from ottla.client.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST, list_offsets
 from ottla.client.core.admin.single_record import record_at
+from ottla.client.core.call import raise_error
 from ottla.client.ports import wall_ms
-from ottla.protocol.errors import KafkaError
+from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition
 
 STATUS_PARTITION: Final = TopicPartition("_backup-status", 0)
@@ -29,13 +29,24 @@ class BackupStatus(NamedTuple):
         return max(0, wall_ms() - self.time_ms)
 
 
-async def fetch_backup_status(cluster: Cluster, leader: int) -> BackupStatus | None:
-    """Return the last record of `STATUS_PARTITION`, or None if there is none or it can't be read."""
-    with suppress(KafkaError, ValueError, TypeError, KeyError, OverflowError):
+async def fetch_backup_status(cluster: Cluster, leader: int | None) -> BackupStatus | None:
+    """Return the last record of `STATUS_PARTITION`, or None if there is none or the user may not read it.
+
+    Raises KafkaError if the partition is unavailable, or its last record is no status.
+    """
+    if leader is None:
+        raise KafkaError(f"{STATUS_PARTITION} has no leader.")
+    try:
         ends = await cluster.call(list_offsets(leader, {STATUS_PARTITION: LATEST}), _TIMEOUT_MS)
+        raise_error(ends[STATUS_PARTITION].error)
         last_offset = max(0, ends[STATUS_PARTITION].offset - 1)
         record, _ = await cluster.call(record_at(leader, STATUS_PARTITION, last_offset), _TIMEOUT_MS)
-        if record is not None:
-            fields = json.loads(record.value or b"")
-            return BackupStatus(*(int(fields[name]) for name in BackupStatus._fields))
-    return None
+    except AuthorizationFailed:
+        return None
+    if record is None:
+        return None
+    try:
+        fields = json.loads(record.value or b"")
+        return BackupStatus(*(int(fields[name]) for name in BackupStatus._fields))
+    except (ValueError, TypeError, KeyError, OverflowError):
+        raise KafkaError(f"The last record of {STATUS_PARTITION} is not from a backup.") from None

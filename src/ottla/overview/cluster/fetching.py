@@ -18,7 +18,13 @@ from ottla.overview.cluster.backup_status import STATUS_PARTITION, fetch_backup_
 from ottla.overview.cluster.lost_quorum import nodes_without_quorum
 from ottla.overview.cluster.state import SILENT_CONTROLLER_MS, ClusterState, NodeState
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
-from ottla.protocol.errors import ApiError, AuthorizationFailed, ErrorCode, UnknownTopicOrPartition
+from ottla.protocol.errors import (
+    ApiError,
+    AuthorizationFailed,
+    ErrorCode,
+    KafkaError,
+    UnknownTopicOrPartition,
+)
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages.describe_configs_response import DescribeConfigsResponse
 from ottla.protocol.wire.messages.describe_quorum_response import ReplicaState
@@ -60,7 +66,13 @@ async def fetch_cluster(cluster: Cluster) -> ClusterState:
     living = [node.id for node in described.nodes if node.id not in down]
     responses = await asyncio.gather(*(_ends(cluster, broker, partitions) for broker in living))
     ends = {broker: found for broker, found in zip(living, responses, strict=True) if found is not None}
-    status_leader = partitions[STATUS_PARTITION].leader if STATUS_PARTITION in partitions else None
+    backup = None
+    backup_error = None
+    if STATUS_PARTITION in partitions:
+        try:
+            backup = await fetch_backup_status(cluster, partitions[STATUS_PARTITION].leader)
+        except KafkaError as error:
+            backup_error = str(error)
     return ClusterState(
         described.id,
         cluster.address,
@@ -70,7 +82,8 @@ async def fetch_cluster(cluster: Cluster) -> ClusterState:
         moving=frozenset(moving),
         min_isr=await fetch_min_isr(cluster, sorted({name.topic for name in partitions})),
         is_quorum_hidden=is_quorum_hidden,
-        backup=None if status_leader is None else await fetch_backup_status(cluster, status_leader),
+        backup=backup,
+        backup_error=backup_error,
         silent_brokers=frozenset(living).difference(ends),
         observers=frozenset(observer.replica_id for observer in quorum.observers),
     )

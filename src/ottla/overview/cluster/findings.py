@@ -23,6 +23,9 @@ def findings(state: ClusterState) -> list[Finding]:
 
 def _backup(state: ClusterState) -> Iterator[Finding]:
     advice = Suggestion(Text("Check that the backup runs, and read its log."))
+    if state.backup_error:
+        problem = Text("The age of the backup is unknown. {error}", error=state.backup_error)
+        yield Finding(Severity.UNTIDY, problem, advice)
     if state.backup and state.backup.age_ms > state.backup.age_max_ms:
         age = duration_text(state.backup.age_ms)
         yield Finding(

@@ -57,6 +57,8 @@ class ClusterState:
     durability: Durability | None = None
     """The result of `fetch_durability`, or None if the flush settings were not read."""
     backup: BackupStatus | None = None
+    backup_error: str | None = None
+    """Why the status of the backup can't be read."""
     silent_brokers: frozenset[int] = frozenset()
     """Brokers that did not respond, although the controller has not fenced them."""
     observers: frozenset[int] = frozenset()

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.ports import wall_ms
+from ottla.client.restored_offsets import StoredOffset, stored_offsets_of
 from ottla.connect.api.connector import MaybeAsync, Sink
 from ottla.connect.api.errors import DataError, Retry
 from ottla.connect.api.plugin import Plugin
@@ -69,6 +70,10 @@ class SinkDriver(Driver):
         self._run("flush", self._call(self._sink.flush))
         self._committed = min((record.offset for record in self._postponed), default=self._position)
 
+    @property
+    def cluster_id(self) -> str:
+        return "test"
+
     def reject(self, record: SinkRecord, reason: str) -> None:
         self._rejected.append((record.offset, DataError(reason)))
 
@@ -94,8 +99,8 @@ class SinkDriver(Driver):
         self._partition = TopicPartition(self._properties["topics"].partition(",")[0].strip(), 0)
         sink.task = self
         await self._call(sink.open)
-        stored = await self._call(sink.stored_offsets, [self._partition])
-        self._position = stored.get(self._partition, self._committed)
+        stored = stored_offsets_of(await self._call(sink.stored_offsets, [self._partition]))
+        self._position = stored.get(self._partition, StoredOffset(self._committed)).offset
 
     async def _deliver(self) -> None:
         records = []

@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager, suppress
 import pytest
 from obstore.store import MemoryStore
 
+from ottla.client.restored_offsets import StoredOffset
 from ottla.connect import ConnectError, Retry
 from ottla.connect.connectors.object_storage.commit_log import CommitLog, Fenced
 from ottla.connect.connectors.object_storage.store import Store
@@ -34,7 +35,7 @@ class EventfulStore(Store):
             await self._event()
 
 
-async def repeated(call: Callable[[], Awaitable[int | None]]) -> int | None:
+async def repeated(call: Callable[[], Awaitable[StoredOffset | None]]) -> StoredOffset | None:
     while True:
         with suppress(Retry):
             return await call()
@@ -43,10 +44,11 @@ async def repeated(call: Callable[[], Awaitable[int | None]]) -> int | None:
 async def write_all(store: Store, size: int) -> None:
     """Write the records in commits of `size`, with one object for the even and one for the odd records."""
     log = CommitLog(store, "commits")
-    for first in range(await repeated(log.take_over) or 0, RECORDS, size):
+    start, _ = await repeated(log.take_over) or StoredOffset(0)
+    for first in range(start, RECORDS, size):
         offsets = range(first, min(first + size, RECORDS))
         objects = {f"data/{run[0]}": bytes(run) for run in (offsets[::2], offsets[1::2]) if run}
-        await repeated(lambda: log.prepare(objects, offsets.stop))  # noqa: B023
+        await repeated(lambda: log.prepare(objects, StoredOffset(offsets.stop)))  # noqa: B023
         await repeated(log.complete)
 
 
@@ -83,7 +85,7 @@ def test_a_former_owner_is_fenced() -> None:
         former = CommitLog(store, "commits")
         await former.take_over()
         await CommitLog(store, "commits").take_over()
-        await former.prepare({"data/0": b"0"}, 1)
+        await former.prepare({"data/0": b"0"}, StoredOffset(1))
         with pytest.raises(Fenced):
             await former.complete()
 

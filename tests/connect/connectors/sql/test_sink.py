@@ -1,8 +1,9 @@
+from collections.abc import Sequence
 from typing import Any
 
 import pytest
 
-from ottla.connect import ConfigException, ConnectError, DataError
+from ottla.connect import ConfigException, ConnectError, DataError, SinkRecord
 from ottla.connect.connectors.sql.debezium import PLACEHOLDER
 from ottla.connect.connectors.sql.sink import SqlSink
 from ottla.protocol.ids import TopicPartition
@@ -54,18 +55,24 @@ def test_the_place_in_kafka_as_key_makes_repeats_harmless(db: Sqlite) -> None:
     assert db.execute("select * from test") == [("test", 0, 0, 5)]
 
 
-def test_the_offsets_in_keys_are_found_for_each_partition_with_rows(db: Sqlite) -> None:
-    partitions = [TopicPartition("test", 0), TopicPartition("test", 1), TopicPartition("no_table", 0)]
+def test_the_offsets_in_keys_are_found_in_the_table_to_which_a_record_is_routed(db: Sqlite) -> None:
     found = []
 
     class Reporting(SqlSink):
-        def flush(self) -> None:
-            found.append(self.offsets_in_keys(partitions))
+        def write(self, records: Sequence[SinkRecord]) -> None:
+            found.append(self.offsets_in_keys(records))
+            super().write(records)
 
-    with SinkDriver(Reporting, db.config(pk_mode="kafka", auto_create=True)) as sink:
+    routed = {
+        "transforms": "route",
+        "transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter",
+        "transforms.route.regex": ".*",
+        "transforms.route.replacement": "routed",
+    }
+    with SinkDriver(Reporting, {**db.config(pk_mode="kafka", auto_create=True), **routed}) as sink:
         sink.write({"bpm": 5}, {"bpm": 6})
-        sink.commit()
-    assert found[0] == {partitions[0]: 2}
+        sink.write({"bpm": 7})
+    assert found == [{}, {TopicPartition("test", 0): 2}]
 
 
 @pytest.mark.parametrize(
@@ -94,7 +101,7 @@ def test_stored_offsets_do_not_pass_a_record_that_fails_the_task(db: Sqlite) -> 
     db.execute("create table test (bpm integer check (bpm > 0))")
     with SinkDriver(SqlSink, db.config(offsets_table="offsets")) as sink, pytest.raises(DataError):
         sink.write({"bpm": 1}, {"bpm": -1}, {"bpm": 2})
-    assert db.execute("select next_offset from offsets") == [(1,)]
+    assert db.execute("select next_offset, cluster_id from offsets") == [(1, "test")]
 
 
 def test_with_stored_offsets_each_record_is_inserted_once(db: Sqlite) -> None:

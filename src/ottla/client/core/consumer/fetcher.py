@@ -74,7 +74,7 @@ class Fetcher:
     def __init__(self, settings: ConsumerSettings, view: ClusterView) -> None:
         self._settings = settings
         self._view = view
-        self._read_committed = settings.read_committed
+        self.read_committed = settings.read_committed
         self._positions: dict[TopicPartition, FetchPosition] = {}
         self._busy_nodes: set[int] = set()
         """Nodes that have not responded to a fetch yet."""
@@ -144,8 +144,8 @@ class Fetcher:
 
     def read_only_committed(self) -> None:
         """Switch to `read_committed`. Records that were fetched and not decoded are fetched again."""
-        if not self._read_committed:
-            self._read_committed = True
+        if not self.read_committed:
+            self.read_committed = True
             for partition in self.partitions:
                 if (offset := self.next_offset(partition)) is not None:
                     self.seek(partition, offset, self._positions[partition].leader_epoch)
@@ -333,7 +333,7 @@ class Fetcher:
         return Position(offset, max(fetched, current), fetched if fetched < current else -1)
 
     def _request(self, session: FetchSession, wanted: dict[TopicPartition, Position]) -> FetchRequest:
-        return fetch_request(session, wanted, self._settings, self._view, read_committed=self._read_committed)
+        return fetch_request(session, wanted, self._settings, self._view, read_committed=self.read_committed)
 
     def _finish(self, fetch: Fetch) -> None:
         self._busy_nodes.discard(fetch.node)
@@ -352,7 +352,7 @@ class Fetcher:
         code = error_code(data.error_code)
         position.is_unknown_to_node = code is ErrorCode.UNKNOWN_TOPIC_ID
         if code is ErrorCode.NONE:
-            position.end_offset = data.last_stable_offset if self._read_committed else data.high_watermark
+            position.end_offset = data.last_stable_offset if self.read_committed else data.high_watermark
         if position.offset != asked or position.unread is not None:
             return None
         if code is not ErrorCode.NONE:
@@ -369,7 +369,7 @@ class Fetcher:
             partition,
             data,
             asked,
-            read_committed=self._read_committed,
+            read_committed=self.read_committed,
             check_crcs=self._settings.check_crcs,
             leader_epoch=position.leader_epoch,
         )

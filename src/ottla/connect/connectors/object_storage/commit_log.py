@@ -11,14 +11,16 @@ A new owner repeats step 3 of the last commit, and creates an empty commit, whic
 
 import asyncio
 from collections.abc import Awaitable, Iterable, Mapping
-from typing import Final
+from typing import Final, TypeVar
 
 import msgspec
 
 from ottla.client.ports import current_ports
+from ottla.client.restored_offsets import StoredOffset
 from ottla.connect import ConnectError, Retry
 from ottla.connect.connectors.object_storage.store import Store
 
+Result = TypeVar("Result")
 _COMMIT: Final = ".commit"
 
 
@@ -30,7 +32,7 @@ class Commit(msgspec.Struct, frozen=True):
     """The content of a commit."""
 
     id: str
-    offset: int | None
+    next_offset: StoredOffset | None
     """The offset of the next record. None before the first record."""
     paths: list[str]
 
@@ -45,7 +47,7 @@ class CommitLog:
         """The number of the last commit that is published."""
         self._prepared: Commit | None = None
 
-    async def take_over(self) -> int | None:
+    async def take_over(self) -> StoredOffset | None:
         """Become the owner, and return the offset of the next record."""
         names = await self._store.names(self.folder)
         self._number = _last_number(names)
@@ -53,7 +55,7 @@ class CommitLog:
         if self._number:
             last = await self._read(self._number)
             await self._publish(self._number, last, names)
-            offset = last.offset
+            offset = last.next_offset
         await self.prepare({}, offset)
         try:
             await self.complete()
@@ -61,7 +63,7 @@ class CommitLog:
             raise Retry(str(error)) from None
         return offset
 
-    async def prepare(self, objects: Mapping[str, bytes], offset: int | None) -> None:
+    async def prepare(self, objects: Mapping[str, bytes], offset: StoredOffset | None) -> None:
         """Stage objects, given by final path (step 1). `complete` must succeed before the next call."""
         commit = Commit(f"{current_ports().entropy.below(2**128):032x}", offset, list(objects))
         staged = zip(_staged_names(self._number + 1, commit), objects.values(), strict=True)
@@ -112,14 +114,15 @@ class CommitLog:
         return f"{self.folder}/{name}"
 
 
-async def finish_all(calls: Iterable[Awaitable[object]]) -> None:
-    """Run calls concurrently until all have finished.
+async def finish_all(calls: Iterable[Awaitable[Result]]) -> list[Result]:
+    """Run calls concurrently until all have finished, and return their results.
 
     If any failed, raise one error, preferring errors other than Retry.
     """
     results = await asyncio.gather(*calls, return_exceptions=True)
     if errors := [result for result in results if isinstance(result, BaseException)]:
         raise min(errors, key=lambda error: isinstance(error, Retry))
+    return [result for result in results if not isinstance(result, BaseException)]
 
 
 def _commit_name(number: int) -> str:

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct
 
+from ottla.client.restored_offsets import StoredOffset
 from ottla.connect import ConnectError
 from ottla.connect.connectors.object_storage.commit_log import CommitLog
 from ottla.connect.connectors.object_storage.views import View
@@ -35,11 +36,12 @@ class Limits(NamedTuple):
 class PartitionWriter:
     """Buffers and uploads one partition. `name` is the prefix of its object names, such as `pulse+0`."""
 
-    def __init__(self, name: str, log: CommitLog, limits: Limits) -> None:
+    def __init__(self, name: str, log: CommitLog, limits: Limits, cluster_id: str) -> None:
+        self._cluster_id = cluster_id
         self._log = log
         self._name = name
         self._limits = limits
-        self.next_offset: int | None = None
+        self._next_offset: int | None = None
         self._complete: list[list[Run]] = []
         """The batches that have reached a limit. A batch becomes one object per folder, layout and view."""
         self._open: list[Run] = []
@@ -47,17 +49,19 @@ class PartitionWriter:
         self.is_due = False
         """Whether a batch is complete, or an upload is unfinished."""
 
-    async def take_over(self) -> None:
-        self.next_offset = await self._log.take_over()
+    async def take_over(self) -> StoredOffset | None:
+        stored = await self._log.take_over()
+        self._next_offset = None if stored is None else stored.offset
+        return stored
 
     def add(self, run: Run) -> None:
         """Buffer a run of records. Raises ConnectError if the offsets have gone back."""
-        if self.next_offset is not None and run.offsets[0] < self.next_offset:
+        if self._next_offset is not None and run.offsets[0] < self._next_offset:
             raise ConnectError(
-                f"The offsets of {self._name} have gone back from {self.next_offset} to {run.offsets[0]}, so "
-                "new objects would replace old ones. If the topic is new, choose another topics.dir."
+                f"The offsets of {self._name} have gone back from {self._next_offset} to {run.offsets[0]}, "
+                "so new objects would replace old ones. If the topic is new, choose another topics.dir."
             )
-        self.next_offset = run.offsets[-1] + 1
+        self._next_offset = run.offsets[-1] + 1
         start = 0
         while start < len(run.offsets):
             end = self._end_of_batch(run, start)
@@ -75,7 +79,8 @@ class PartitionWriter:
             self._end_batch()
         if self._complete:
             objects = await asyncio.to_thread(self._objects)
-            await self._log.prepare(objects, self._complete[-1][-1].offsets[-1] + 1)
+            end = self._complete[-1][-1].offsets[-1] + 1
+            await self._log.prepare(objects, StoredOffset(end, self._cluster_id))
             self._complete = []
             await self._log.complete()
         self.is_due = False

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from ottla import __version__
 from ottla.client import TopicPartition
 from ottla.client.ports import wall_ms
+from ottla.client.restored_offsets import StoredOffset
 from ottla.connect import DataError, Retry, Sink, SinkRecord
 from ottla.connect.connectors.object_storage import foreign_settings
 from ottla.connect.connectors.object_storage.commit_log import CommitLog, finish_all
@@ -63,15 +64,13 @@ class S3SinkConnector(StorageConfig, Sink):
         self._root = f"{self.topics_dir.strip('/')}/".lstrip("/")
         self._writers: dict[tuple[str, int], PartitionWriter] = {}
 
-    async def stored_offsets(self, partitions: Sequence[TopicPartition]) -> Mapping[TopicPartition, int]:
+    async def stored_offsets(
+        self, partitions: Sequence[TopicPartition]
+    ) -> Mapping[TopicPartition, StoredOffset]:
         writers = {partition: self._new_writer(partition) for partition in partitions}
-        await finish_all(writer.take_over() for writer in writers.values())
+        stored = await finish_all(writer.take_over() for writer in writers.values())
         self._writers.update(writers.items())
-        return {
-            partition: writer.next_offset
-            for partition, writer in writers.items()
-            if writer.next_offset is not None
-        }
+        return {partition: found for partition, found in zip(writers, stored, strict=True) if found}
 
     async def release(self, partitions: Sequence[TopicPartition]) -> None:
         for partition in partitions:
@@ -106,7 +105,7 @@ class S3SinkConnector(StorageConfig, Sink):
         log = CommitLog(self._store, self._root + "/".join([_COMMITS, *folders]))
         name = f"{_shortened(topic, _TOPIC_IN_NAME_MAX)}+{number}"
         span_ms = self.rotate_interval_ms if self.rotate_interval_ms > 0 else None
-        return PartitionWriter(name, log, Limits(self.flush_size, span_ms))
+        return PartitionWriter(name, log, Limits(self.flush_size, span_ms), self.task.cluster_id)
 
     def _runs(self, records: Sequence[SinkRecord]) -> Iterator[tuple[tuple[str, int], Run]]:
         """Convert records to runs of rows, each with its partition. Raises DataError."""

@@ -6,6 +6,8 @@ from contextlib import suppress
 import sqlalchemy as sa
 from sqlalchemy import exc
 
+from ottla.client.restored_offsets import StoredOffset
+from ottla.connect.api.connector import SinkTask
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.connectors.sql.database import Database
 from ottla.connect.connectors.sql.tables import TableName, reflect
@@ -17,10 +19,10 @@ Offsets = Mapping[TopicPartition, int]
 class OffsetTable:
     """The table that stores a connector's next offset for each partition."""
 
-    def __init__(self, database: Database, name: TableName, connector: str) -> None:
+    def __init__(self, database: Database, name: TableName, task: SinkTask) -> None:
         self._database = database
         self._name = name
-        self._connector = connector
+        self._task = task
         self._table = sa.Table(
             name.name,
             sa.MetaData(),
@@ -28,12 +30,13 @@ class OffsetTable:
             sa.Column("topic", sa.String(255), primary_key=True),
             sa.Column("kafka_partition", sa.Integer, primary_key=True, autoincrement=False),
             sa.Column("next_offset", sa.BigInteger, nullable=False),
+            sa.Column("cluster_id", sa.String(255)),
             schema=name.schema,
         )
         self._expected: dict[TopicPartition, int] = {}
         """The offsets expected in the table. Another task or an unconfirmed commit may have changed them."""
 
-    def load(self, partitions: Sequence[TopicPartition]) -> Offsets:
+    def load(self, partitions: Sequence[TopicPartition]) -> dict[TopicPartition, StoredOffset]:
         """Return the stored offsets of newly assigned partitions. Creates the table if it is missing."""
         with suppress(ConnectError):  # another task may create it at the same time
             self._create()
@@ -41,7 +44,7 @@ class OffsetTable:
         with self._database.transaction() as connection:
             stored = self._read(connection)
         for partition in partitions:
-            self._expected[partition] = stored.get(partition, -1)
+            self._expected[partition] = stored[partition].offset if partition in stored else -1
         return {partition: stored[partition] for partition in partitions if partition in stored}
 
     def advance(self, connection: sa.Connection, ends: Offsets) -> Offsets:
@@ -52,7 +55,7 @@ class OffsetTable:
         """
         for partition in sorted(ends):
             self._update(connection, partition, self._table.c.next_offset)
-        stored = self._read(connection)
+        stored = {partition: offset for partition, (offset, _) in self._read(connection).items()}
         if any(stored.get(partition, -1) < self._expected.get(partition, -1) for partition in ends):
             raise ConnectError(
                 f"An offset in {self._name} has gone back, as after a failover or a restore of the database. "
@@ -81,23 +84,27 @@ class OffsetTable:
             if reflect(connection, self._name) is None:
                 self._table.create(connection)
 
-    def _read(self, connection: sa.Connection) -> dict[TopicPartition, int]:
-        rows = connection.execute(sa.select(self._table).where(self._table.c.connector == self._connector))
-        return {TopicPartition(topic, partition): offset for _, topic, partition, offset in rows}
+    def _read(self, connection: sa.Connection) -> dict[TopicPartition, StoredOffset]:
+        rows = connection.execute(sa.select(self._table).filter_by(connector=self._task.connector))
+        return {
+            TopicPartition(topic, partition): StoredOffset(offset, cluster_id or "")
+            for _, topic, partition, offset, cluster_id in rows
+        }
 
     def _update(self, connection: sa.Connection, partition: TopicPartition, offset: object) -> None:
         update = sa.update(self._table).filter_by(**self._key(partition))
-        connection.execute(update.values(next_offset=offset))
+        connection.execute(update.values(next_offset=offset, cluster_id=self._task.cluster_id))
 
     def _insert(self, connection: sa.Connection, partition: TopicPartition, offset: int) -> None:
         try:
-            connection.execute(sa.insert(self._table).values(**self._key(partition), next_offset=offset))
+            insert = sa.insert(self._table).values(self._key(partition))
+            connection.execute(insert.values(next_offset=offset, cluster_id=self._task.cluster_id))
         except exc.IntegrityError:
             raise Retry(f"Another task has written to {self._name} at the same time.") from None
 
     def _key(self, partition: TopicPartition) -> dict[str, object]:
         return {
-            "connector": self._connector,
+            "connector": self._task.connector,
             "topic": partition.topic,
             "kafka_partition": partition.partition,
         }

@@ -11,6 +11,7 @@ from typing import Final, Literal
 import sqlalchemy as sa
 
 from ottla import __version__
+from ottla.client.restored_offsets import StoredOffset
 from ottla.config.config_exception import invalid
 from ottla.config.settings import not_empty, setting
 from ottla.connect.api.connector import Sink
@@ -135,19 +136,22 @@ class SqlSink(Sink, DatabaseConfig):
         )
         self._offsets = None
         if self.offsets_table:
-            self._offsets = OffsetTable(self._database, self._table(self.offsets_table), self.task.connector)
+            self._offsets = OffsetTable(self._database, self._table(self.offsets_table), self.task)
         with self._database.transaction():
             pass  # report invalid credentials before the first record
 
-    def stored_offsets(self, partitions: Sequence[TopicPartition]) -> Mapping[TopicPartition, int]:
+    def stored_offsets(self, partitions: Sequence[TopicPartition]) -> Mapping[TopicPartition, StoredOffset]:
         self._topics.update(partition.topic for partition in partitions)
         return {} if self._offsets is None else self._offsets.load(partitions)
 
-    def offsets_in_keys(self, partitions: Sequence[TopicPartition]) -> Mapping[TopicPartition, int]:
+    def offsets_in_keys(self, records: Sequence[SinkRecord]) -> Mapping[TopicPartition, int]:
         if self.pk_mode != "kafka":
             return {}
-        highest = {partition: self._highest_offset(partition) for partition in partitions}
-        return {partition: int(offset) + 1 for partition, offset in highest.items() if offset is not None}
+        ends: dict[TopicPartition, int] = {}
+        for record in records:
+            if (offset := self._highest_offset(record)) is not None:
+                ends[_partition(record)] = max(int(offset) + 1, ends.get(_partition(record), 0))
+        return ends
 
     def write(self, records: Sequence[SinkRecord]) -> None:
         """Write the records in one transaction, except those that must wait for another row."""
@@ -168,9 +172,9 @@ class SqlSink(Sink, DatabaseConfig):
         is_folded = self.quote_sql_identifiers == "never"
         return TableName(schemas[-1] if schemas else None, name.lower() if is_folded else name)
 
-    def _highest_offset(self, partition: TopicPartition) -> int | None:
-        """Return the highest offset in the keys of `pk.mode=kafka`, or None if the partition has no row."""
-        table = self._table(self.table_name_format, partition.topic)
+    def _highest_offset(self, record: SinkRecord) -> int | None:
+        """Return the highest offset of the record's partition in the keys of its table, or None."""
+        table = self._table(self.table_name_format, record.topic)
         with self._database.transaction() as connection:
             columns = {column["name"]: column for column in reflect(connection, table) or ()}
             names = [find_column(field, columns) for field in self.pk_fields or KAFKA_COLUMNS]
@@ -180,7 +184,7 @@ class SqlSink(Sink, DatabaseConfig):
                 table.name, *map(sa.column, filter(None, names)), schema=table.schema
             ).c
             query = sa.select(sa.func.max(offset)).where(
-                topic == partition.topic, index == partition.partition
+                topic == record.original_topic, index == record.original_partition
             )
             return connection.execute(query).scalar()
 

@@ -1,0 +1,86 @@
+"""Programs that keep running while their cluster is lost and restored."""
+
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from os import environ
+from pathlib import Path
+
+import pytest
+from confluent_kafka import Consumer
+
+from ottla.client.blocking import Producer
+from tests.support.paths import sources
+from tests.support.waiting import wait_until
+from tests.system.backup.commands import committed, ottla
+from tests.system.e2e.ottla_node import OttlaNode, ottla_node
+
+COUNTING = """
+import sys
+from ottla.streams import App, Topic
+
+app = App("ward", bootstrap_servers=sys.argv[1], state_dir=sys.argv[2])
+counts = app.stream(Topic("vitals", key=str, value=str)).group_by_key().count("counts")
+counts.to(Topic("counts", key=str, value=int))
+app.main([])
+"""
+
+
+@pytest.fixture
+def node(tmp_path: Path) -> Iterator[OttlaNode]:
+    """A node with a record that its backup has, and a record that its backup lacks."""
+    with ottla_node(tmp_path / "node") as node:
+        ottla("topics", "create", "counts", node.bootstrap)
+        write(node, "kept")
+        ottla("backup", "run", tmp_path / "backup", node.bootstrap)
+        write(node, "lost")
+        yield node
+
+
+def write(node: OttlaNode, *values: str) -> None:
+    with Producer(bootstrap_servers=node.bootstrap) as producer:
+        for value in values:
+            producer.send("vitals", value, key="bed")
+
+
+def lose_and_restore(node: OttlaNode) -> None:
+    node.kill()
+    shutil.rmtree(node.directory / "data")
+    ottla("restore", node.directory.parent / "backup", "--dir", node.directory / "data")
+    node.start()
+
+
+def test_streams_exits_with_a_message_and_no_traceback(node: OttlaNode, tmp_path: Path) -> None:
+    command = [sys.executable, "-c", COUNTING, node.bootstrap, str(tmp_path / "state")]
+    environment = {**environ, "PYTHONPATH": sources()}
+    with subprocess.Popen(command, env=environment, stderr=subprocess.PIPE, text=True) as program:
+        try:
+            wait_until(lambda: committed(node.bootstrap, "counts"))
+            lose_and_restore(node)
+            _, errors = program.communicate(timeout=120)
+        finally:
+            program.kill()
+    assert "Traceback" not in errors, errors
+    assert "was restored from a backup" in errors.splitlines()[-1]
+
+
+def test_librdkafka_skips_no_new_record(node: OttlaNode) -> None:
+    consumer = Consumer(
+        {"bootstrap.servers": node.bootstrap, "group.id": "g", "auto.offset.reset": "earliest"}
+    )
+    values: list[bytes | None] = []
+
+    def last_value() -> bytes | None:
+        values.extend(message.value() for message in consumer.consume(9, 0.1) if not message.error())
+        return values[-1] if values else None
+
+    try:
+        consumer.subscribe(["vitals"])
+        wait_until(last_value, equals=b"lost")
+        lose_and_restore(node)
+        write(node, "new", "newer")
+        wait_until(last_value, equals=b"newer", timeout_s=120)
+    finally:
+        consumer.close()
+    assert b"new" in values
