@@ -61,6 +61,20 @@ def test_the_own_check_of_a_plugin_is_an_error_of_its_key_without_the_secret() -
     assert "tiger" not in json.dumps(result)
 
 
+def test_the_error_of_a_mask_does_not_show_its_salt() -> None:
+    keys = dict.fromkeys(("topic.prefix", "database.hostname", "database.user", "database.dbname"), "a")
+    result = validated(
+        {
+            "name": "a",
+            "connector.class": "PostgresConnector",
+            **keys,
+            "columns.mask.hash.MD5.with.salt.pepper": "a",
+        }
+    )
+    assert list(errors_of(result)) == ["columns.mask.hash.MD5.with.salt.[hidden]"]
+    assert "pepper" not in json.dumps(result)
+
+
 def test_the_value_of_a_variable_is_checked_but_not_shown(tmp_path: Path) -> None:
     (tmp_path / "values").write_text("word=walrus\n")
     variable = f"${{file:{tmp_path}/values:word}}"

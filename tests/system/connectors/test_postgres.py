@@ -13,6 +13,9 @@ import pytest
 from ottla.connect import ConnectError, Retry, SourceRecord
 from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres import stream
+from ottla.connect.connectors.postgres.config import CaptureConfig
+from ottla.connect.connectors.postgres.later_snapshots import plan_snapshot
+from ottla.connect.connectors.postgres.progress import Progress
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import Retention
 from ottla.connect.connectors.postgres.source import PostgresSource
@@ -100,6 +103,76 @@ def test_partitions_inherit_masks_and_exclusions(database: Database) -> None:
         database.execute("alter table t rename a to c; insert into t values (2, 'Ada')")
         with pytest.raises(ConnectError, match="renamed"):
             source.read(1)
+
+
+def test_a_child_table_inherits_masks_and_exclusions(database: Database) -> None:
+    database.execute("""
+        create table t (id int, a text, b text); create table child () inherits (t);
+        create table grandchild () inherits (child); insert into grandchild values (1, 'Ada', 'Ada')
+    """)
+    with capture(database, column_mask_with_2_chars="public.t.a", column_exclude_list="public.t.b") as source:
+        assert summary(source.read(1)) == [("r", 1, "**")]
+
+
+@pytest.mark.parametrize(
+    "columns", [{"column.exclude.list": "public.t.b"}, {"column.include.list": "public.t.(id|a)"}]
+)
+@pytest.mark.parametrize(
+    "retention",
+    [
+        "insert into old values (1, 'Ada', 'Ada'); drop table old",
+        "alter table t detach partition old; insert into old values (1, 'Ada', 'Ada')",
+        """
+        create table new partition of t for values in (1);
+        insert into t values (1, 'Ada', 'Ada'); drop table new
+        """,
+        "insert into t values (1, 'Ada', 'Ada'); drop table t",
+        "create table new (like t including all); insert into new values (1, 'Ada', 'Ada')",
+    ],
+    ids=["dropped", "detached", "created and dropped", "dropped with its parent", "not yet attached"],
+)
+def test_a_former_or_future_partition_has_the_settings_of_its_parent(
+    database: Database, columns: dict[str, str], retention: str
+) -> None:
+    database.execute("""
+        create table t (id int primary key, a text, b text) partition by list (id);
+        create table old partition of t default
+    """)
+    with streaming(database, column_mask_with_2_chars="public.t.a", **columns) as source:
+        source.restart()
+        database.execute(retention)
+        assert summary(source.read(1)) == [("c", 1, "**")]
+
+
+@pytest.mark.parametrize(
+    ("rename", "new_name"),
+    [("rename bpm to pulse", "public.beds.pulse"), ("rename to cots", "public.cots.bpm")],
+)
+def test_a_mask_that_loses_the_old_name_does_not_expose_the_backlog(
+    database: Database, rename: str, new_name: str
+) -> None:
+    database.execute(f"{BEDS}; insert into beds values (1, 60)")
+    with capture(database, column_mask_with_2_chars="public.beds.bpm") as source:
+        progress = Progress.of(source.read(1)[0].source_offset or {})
+    database.execute(f"insert into beds values (2, 60); alter table beds {rename}")
+
+    async def start(columns: str) -> None:
+        keys = {"topic.prefix": "db", "column.mask.with.2.chars": columns}
+        config = CaptureConfig.configured(database.capture_keys() | keys)
+        async with aclosing(await Session.connect(config.libpq_options())) as session:
+            await plan_snapshot(session, config, progress)
+
+    with pytest.raises(ConnectError, match="needs both names"):
+        asyncio.run(start(new_name))
+    asyncio.run(start(f"public.beds.bpm,{new_name}"))
+
+
+def test_the_log_names_the_patterns_that_hide_no_column(
+    database: Database, caplog: pytest.LogCaptureFixture
+) -> None:
+    database.execute(BEDS)
+    with streaming(database, column_mask_with_2_chars="beds.bpm, public.beds.bpm", column_exclude_list="bpm"):
+        assert "match no SCHEMA.TABLE.COLUMN of a captured table: beds.bpm, bpm\n" in caplog.text
 
 
 @pytest.mark.parametrize("keys", [{"field.name.adjustment.mode": "avro"}, {"sanitize.field.names": "true"}])

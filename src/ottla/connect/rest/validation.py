@@ -138,7 +138,9 @@ class _Validation:
             # Scrub only the text around the value, so that the name of a variable stays intact.
             texts = [error.replace(resolved.strip() or shown, shown).split(shown) for error in errors]
             errors = [shown.join(map(self._scrub, parts)) for parts in texts]
-        value = {"name": name, "value": shown, "recommended_values": list(entry.recommended)}
+        if (shown_name := self._secrets.shown_key(name)) != name:
+            errors = list(map(self._scrub, errors))
+        value = {"name": shown_name, "value": shown, "recommended_values": list(entry.recommended)}
         return {
             "definition": entry.key and entry.key.describe(),
             "value": {**value, "errors": errors, "visible": True},

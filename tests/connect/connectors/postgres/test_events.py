@@ -1,3 +1,6 @@
+import pytest
+
+from ottla.config.config_exception import ConfigException
 from ottla.connect.connectors.postgres.events import Events, Place
 from ottla.connect.connectors.postgres.masks import parse_masks
 from ottla.connect.connectors.postgres.pgoutput import Change, Relation
@@ -16,3 +19,8 @@ def test_an_invalid_record_has_no_excluded_or_masked_value() -> None:
     events = Events(prefix="db", database="db", has_tombstones=True, has_context=False, skipped=())
     (record,) = events.of(table, Change("c", 1, None, ["Ada", "NaN", "70"]), Place(1, 1, 0), None)
     assert record.value == b'{"op":"c","before":null,"after":{"dose":"NaN","kg":"*"}}'
+
+
+def test_a_variable_is_refused_as_a_salt() -> None:
+    with pytest.raises(ConfigException, match="variable"):
+        parse_masks({"column.mask.hash.v2.SHA-256.with.salt.${env:SALT}": ".*"})

@@ -5,6 +5,7 @@ from typing import Final
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.connectors.postgres.config import CaptureConfig, matches
+from ottla.connect.connectors.postgres.inventory import PARENTS, Inventory, former_parents
 from ottla.connect.connectors.postgres.pgoutput import Relation
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.tables import Column, Field, Table, field_of
@@ -27,12 +28,7 @@ _TYPE: Final = """
         (SELECT array_agg(enumlabel::text ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid)
     FROM pg_type t WHERE oid = %s
 """
-_PARENTS: Final = """
-    SELECT nspname || '.' || relname
-    FROM pg_partition_ancestors(%s::oid) JOIN pg_class c ON c.oid = relid
-        JOIN pg_namespace n ON n.oid = relnamespace
-    WHERE relkind = 'p'
-"""
+_PARENTS: Final = f"SELECT {PARENTS} FROM pg_class c WHERE c.oid = %s"  # noqa: S608
 _FIRST_USER_OID: Final = 16_384
 
 
@@ -48,7 +44,7 @@ class Catalog:
         self._built_in: dict[tuple[int, int], PgType] = {}
         self._reported: set[str] = set()
 
-    async def table(self, session: Session, relation: Relation) -> Table:
+    async def table(self, session: Session, relation: Relation, known: Inventory) -> Table:
         today = {name: rest for name, *rest in await session.query(_COLUMNS, relation.oid)}
         columns = [
             Column(
@@ -70,8 +66,11 @@ class Catalog:
                 if matches([pattern], column.name)
             )
             key = list(dict.fromkeys(found))
-        tables = [name, *(parent for (parent,) in await session.query(_PARENTS, relation.oid))]
-        names = [[f"{table}.{column.name}" for table in tables] for column in columns]
+        rows = await session.query(_PARENTS, relation.oid)
+        parents = (rows and rows[0][0]) or former_parents(
+            relation.oid, (column.name for column in columns), known, is_dropped=not rows
+        )
+        names = [[f"{table}.{column.name}" for table in (name, *parents)] for column in columns]
         wanted = [at for at in range(len(columns)) if config.captures_column(*names[at])]
         used = {*wanted, *key}
         if len({config.field_name(columns[at].name) for at in used}) < len(used):

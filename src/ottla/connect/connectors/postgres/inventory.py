@@ -7,6 +7,7 @@ catalog from time to time.
 
 import zlib
 from base64 import b64decode, b64encode
+from collections.abc import Iterable
 from functools import lru_cache
 from typing import Final, Literal
 
@@ -14,22 +15,27 @@ import msgspec
 from msgspec.structs import replace
 
 from ottla.connect.api.errors import ConnectError
-from ottla.connect.connectors.postgres.config import CaptureConfig
+from ottla.connect.connectors.postgres.config import CaptureConfig, matches
 from ottla.connect.connectors.postgres.publication import published_tables
 from ottla.connect.connectors.postgres.session import Session
 
+PARENTS: Final = """ARRAY(
+    WITH RECURSIVE up (oid, depth) AS (
+        SELECT inhparent, 1 FROM pg_inherits WHERE inhrelid = c.oid
+        UNION SELECT inhparent, depth + 1 FROM pg_inherits JOIN up ON inhrelid = up.oid
+    )
+    SELECT nspname || '.' || p.relname
+    FROM up JOIN pg_class p USING (oid) JOIN pg_namespace n ON n.oid = p.relnamespace ORDER BY depth, p.oid
+)"""
+"""The names of the tables that the table `c` is a partition of, or inherits from. The root is last."""
 # `xmin` is the transaction that has last written a row of the catalog. The row of the system column -1 is
 # written only when its table is created. A partitioned table is represented by its oldest partition.
 # A rename writes the row of the table's type again, in a later transaction or a later command (`cmin`).
-_TABLES: Final = """
+_TABLES: Final = f"""
     SELECT c.oid, leaf.relfilenode, coalesce(m.oid, 0), coalesce(NOT m.xmin = born.xmin, false),
         c.relreplident = 'i' OR EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary),
         NOT (row_type.xmin = born.xmin AND row_type.cmin = born.cmin),
-        ARRAY(
-            SELECT nspname || '.' || p.relname
-            FROM pg_partition_ancestors(c.oid) JOIN pg_class p ON p.oid = relid AND p.oid <> c.oid
-                JOIN pg_namespace n ON n.oid = p.relnamespace
-        ),
+        {PARENTS},
         CASE WHEN c.oid = ANY(%s::oid[]) THEN (
             SELECT json_agg(json_build_array(
                 a.attnum, a.attname, CASE WHEN a.xmin = born.xmin THEN '' ELSE a.xmin::text END,
@@ -52,7 +58,7 @@ _TABLES: Final = """
         LEFT JOIN pg_publication_rel m ON m.prrelid = coalesce(pg_partition_root(c.oid), c.oid)
             AND m.prpubid = (SELECT oid FROM pg_publication WHERE pubname = %s)
     WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND c.oid >= 16384
-"""
+"""  # noqa: S608
 
 
 class ColumnState(msgspec.Struct, array_like=True):
@@ -66,6 +72,8 @@ class ColumnState(msgspec.Struct, array_like=True):
     is_captured: bool
     labels: list[str]
     """The oid and the name of each value of an enum. Rows store the oid, so a rename changes them."""
+    is_hidden: bool = False
+    """Whether a setting masks or excludes the column."""
 
 
 class TableState(msgspec.Struct, array_like=True, kw_only=True):
@@ -84,7 +92,7 @@ class TableState(msgspec.Struct, array_like=True, kw_only=True):
     columns: dict[int, ColumnState]
     """The columns by their numbers, which survive a rename and are never used again."""
     parents: list[str] = []
-    """The tables that this table is a partition of."""
+    """The tables whose settings also apply to this table. See `former_parents`."""
 
     def names_of(self, number: int) -> list[str]:
         """Return each `SCHEMA.TABLE.COLUMN` by which a setting can name a column."""
@@ -109,24 +117,31 @@ def decode(text: str) -> Inventory:
 
 
 async def read_inventory(session: Session, config: CaptureConfig, earlier: Inventory) -> Inventory:
-    """Return the tables as they are now. Dropped columns of `earlier` are kept, as not captured."""
+    """Return the tables as they are now. Dropped columns of `earlier` are kept, as not captured.
+
+    If all partitions of a table are dropped, one of them is kept, because the log may still have their rows.
+    """
     published = await published_tables(session, config)
     captured = {table.oid: table for table in published if config.captures_table(table.schema, table.name)}
     rows = await session.query(f"{_TABLES} ORDER BY 1", list(captured), config.publication_name)
     inventory: Inventory = {}
-    for oid, file, membership, has_joined_late, has_key, is_renamed, parents, found in rows:
+    for oid, file, membership, has_joined_late, has_key, is_renamed, ancestors, found in rows:
         inventory[oid] = None
         if table := captured.get(oid):
             name = f"{table.schema}.{table.name}"
             old_columns = old.columns if (old := earlier.get(oid)) else {}
             columns = {number: replace(column, is_captured=False) for number, column in old_columns.items()}
+            parents = ancestors or former_parents(oid, (column[1] for column in found or ()), earlier)
             for number, column, version, is_filled, labels in found or ():
+                names = [f"{owner}.{column}" for owner in (name, *parents)]
                 is_published = table.columns is None or column in table.columns
-                is_captured = is_published and config.captures_column(
-                    *(f"{owner}.{column}" for owner in (name, *parents))
-                )
                 columns[number] = ColumnState(
-                    name=column, version=version, is_filled=is_filled, is_captured=is_captured, labels=labels
+                    name=column,
+                    version=version,
+                    is_filled=is_filled,
+                    is_captured=is_published and config.captures_column(*names),
+                    labels=labels,
+                    is_hidden=config.hides_column(*names),
                 )
             inventory[oid] = TableState(
                 name=name,
@@ -138,7 +153,33 @@ async def read_inventory(session: Session, config: CaptureConfig, earlier: Inven
                 columns=columns,
                 parents=parents,
             )
+    roots = {state.parents[-1] for state in inventory.values() if state and state.parents}
+    for oid, state in earlier.items():
+        if oid not in inventory and state and state.parents and state.parents[-1] not in roots:
+            roots.add(state.parents[-1])
+            inventory[oid] = state
     return inventory
+
+
+def former_parents(
+    oid: int, columns: Iterable[str], known: Inventory, *, is_dropped: bool = False
+) -> list[str]:
+    """Return the parents of a table that has none in the catalog.
+
+    The log does not name parents, and a partition may be detached, dropped or not yet attached when its rows
+    are read. So a known table keeps its parents, and another table gets those of partitions with the same
+    columns. A dropped table may lack columns that its siblings have got since.
+    """
+    if table := known.get(oid):
+        return table.parents
+    names = set(columns)
+    parents: list[str] = []
+    for sibling in known.values():
+        if sibling and sibling.parents:
+            sibling_names = {column.name for column in sibling.columns.values()}
+            if names == sibling_names or (is_dropped and names < sibling_names):
+                parents += sibling.parents
+    return list(dict.fromkeys(parents))
 
 
 def has_hidden_column(table: TableState | None, config: CaptureConfig) -> bool:
@@ -146,7 +187,7 @@ def has_hidden_column(table: TableState | None, config: CaptureConfig) -> bool:
 
 
 def check_renames(earlier: Inventory, current: Inventory, config: CaptureConfig) -> None:
-    """Raise ConnectError if the settings hide a column under its old name, but not under its new name."""
+    """Raise ConnectError if the settings hide a column under only one of its old and new names."""
     for oid, table in current.items():
         if table is None or (old := earlier.get(oid)) is None or old == table:
             continue
@@ -154,11 +195,26 @@ def check_renames(earlier: Inventory, current: Inventory, config: CaptureConfig)
             old_names = old.names_of(number)
             names = table.names_of(number)
             is_visible = table.columns[number].is_captured and not config.hides_column(*names)
-            if is_visible and config.hides_column(*old_names):
+            was_hidden = config.hides_column(*old_names)
+            has_lost_old_name = old.columns[number].is_hidden and old_names[0] != names[0] and not was_hidden
+            if (is_visible and was_hidden) or (has_lost_old_name and config.hides_column(*names)):
                 raise ConnectError(
-                    f"The masked or excluded column {old_names[-1]} was renamed to {names[-1]}. Add the new "
-                    "name to its setting, and keep the old name until the connector has caught up."
+                    f"The masked or excluded column {old_names[-1]} was renamed to {names[-1]}. Its setting "
+                    "needs both names until the connector has caught up."
                 )
+
+
+def unmatched_patterns(tables: Inventory, config: CaptureConfig) -> list[str]:
+    """Return the patterns of masks and exclusions that match no column, such as those with a typo."""
+    patterns = [*(pattern for mask in config.masks for pattern in mask.columns), *config.column_exclude_list]
+    names = [
+        name
+        for table in filter(None, tables.values())
+        for number, column in table.columns.items()
+        if column.is_hidden
+        for name in table.names_of(number)
+    ]
+    return [pattern for pattern in patterns if pattern and not matches([pattern], *names)]
 
 
 def what_happened(oid: int, table: TableState, earlier: Inventory) -> Literal["joined", "migrated"] | None:

@@ -116,6 +116,8 @@ def _parse(key: str, columns: list[str]) -> Mask:
             "Use column.mask.with.N.chars, column.truncate.to.N.chars, or "
             f"column.mask.hash.v2.ALGORITHM.with.salt.SALT with one of {', '.join(_ALGORITHMS)}"
         )
+    if "${" in found[3]:
+        raise ValueError("A variable is not resolved in the name of a setting, so give the salt itself")
     encode = str.encode if found[1] else _java_serialized
     return _Hash(columns, algorithm=_ALGORITHMS[found[2].upper()], salt=found[3].encode(), encode=encode)
 

@@ -184,7 +184,7 @@ class Snapshot:
             if column[0] in (published.columns or column[:1])
         ]
         relation = Relation(oid, published.schema, published.name, published.identity, columns)
-        table = await catalog.table(self._session, relation)
+        table = await catalog.table(self._session, relation, inventory.decode(self.progress.inventory))
         conditions = [published.row_filter or "true"]
         orders = {column[0]: column[5] for column in found}
         last_key = self.progress.last_key

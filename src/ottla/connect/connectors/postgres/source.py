@@ -11,7 +11,7 @@ from ottla.client.ports import wall_ms
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Header, Position, SourceRecord
-from ottla.connect.connectors.postgres import foreign_settings
+from ottla.connect.connectors.postgres import foreign_settings, inventory
 from ottla.connect.connectors.postgres.catalog import Catalog
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.events import Events
@@ -85,6 +85,12 @@ class PostgresSource(Source, CaptureConfig):
             await ensure_publication(session, self, has_offset=has_offset)
             first = Progress(0, table_oid=0 if self.snapshot_mode == "initial" else None)
             progress = await plan_snapshot(session, self, stored or first)
+            if patterns := inventory.unmatched_patterns(inventory.decode(progress.inventory), self):
+                _log.warning(
+                    "These masks or exclusions hide nothing, because they match no SCHEMA.TABLE.COLUMN of a "
+                    "captured table: %s",
+                    ", ".join(patterns),
+                )
             if stored is None or progress.table_oid is not None:
                 reader = None if progress.table_oid is None else session
                 position = await create_slot(self, is_temporary=stored is not None, reader=reader)

@@ -176,7 +176,7 @@ class Stream:
             if inventory.has_hidden_column(known.get(oid), self._config):
                 current = await inventory.read_inventory(await self._query_session(), self._config, known)
                 inventory.check_renames(known, current, self._config)
-            self._tables[oid] = await self._catalog.table(await self._query_session(), relation)
+            self._tables[oid] = await self._catalog.table(await self._query_session(), relation, known)
         elif self._tables.get(oid, True):
             self._tables[oid] = None
             # Changes are skipped from here on, so the table needs a snapshot if it is ever captured.
