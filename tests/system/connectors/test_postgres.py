@@ -171,8 +171,22 @@ def test_the_log_names_the_patterns_that_hide_no_column(
     database: Database, caplog: pytest.LogCaptureFixture
 ) -> None:
     database.execute(BEDS)
-    with streaming(database, column_mask_with_2_chars="beds.bpm, public.beds.bpm", column_exclude_list="bpm"):
-        assert "match no SCHEMA.TABLE.COLUMN of a captured table: beds.bpm, bpm\n" in caplog.text
+    with streaming(
+        database, column_mask_with_2_chars="public.beds.bpm", column_exclude_list="public.later.a"
+    ):
+        assert "match no SCHEMA.TABLE.COLUMN of a captured table: public.later.a\n" in caplog.text
+
+
+@pytest.mark.parametrize("pattern", ["bpm", "beds.bpm", "db.public.beds.bpm"])
+def test_a_mask_that_names_a_column_in_the_wrong_form_fails_the_task(
+    database: Database, pattern: str
+) -> None:
+    database.execute(f"{BEDS}; insert into beds values (1, 60)")
+    with (
+        pytest.raises(ConnectError, match=r"Write public\.beds\.bpm"),
+        capture(database, column_mask_with_2_chars=pattern) as source,
+    ):
+        source.read(1)
 
 
 @pytest.mark.parametrize("keys", [{"field.name.adjustment.mode": "avro"}, {"sanitize.field.names": "true"}])

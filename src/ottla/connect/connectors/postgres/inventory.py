@@ -9,6 +9,7 @@ import zlib
 from base64 import b64decode, b64encode
 from collections.abc import Iterable
 from functools import lru_cache
+from itertools import product
 from typing import Final, Literal
 
 import msgspec
@@ -205,16 +206,23 @@ def check_renames(earlier: Inventory, current: Inventory, config: CaptureConfig)
 
 
 def unmatched_patterns(tables: Inventory, config: CaptureConfig) -> list[str]:
-    """Return the patterns of masks and exclusions that match no column, such as those with a typo."""
+    """Return the patterns of masks and exclusions that match no column. They may be for later tables.
+
+    Raises ConnectError if such a pattern names a visible column with too few or too many parts.
+    """
+    hidden: list[str] = []
+    visible: list[str] = []
+    for table in filter(None, tables.values()):
+        for number, column in table.columns.items():
+            if column.is_hidden or column.is_captured:
+                (hidden if column.is_hidden else visible).extend(table.names_of(number))
     patterns = [*(pattern for mask in config.masks for pattern in mask.columns), *config.column_exclude_list]
-    names = [
-        name
-        for table in filter(None, tables.values())
-        for number, column in table.columns.items()
-        if column.is_hidden
-        for name in table.names_of(number)
-    ]
-    return [pattern for pattern in patterns if pattern and not matches([pattern], *names)]
+    unmatched = [pattern for pattern in patterns if pattern and not matches([pattern], *hidden)]
+    for pattern, name in product(unmatched, visible):
+        shorter = (name.partition(".")[2], name.rpartition(".")[2])
+        if matches([pattern], *shorter, f"{config.database_dbname}.{name}", f"{config.topic_prefix}.{name}"):
+            raise ConnectError(f"The mask or exclusion {pattern} would hide nothing. Write {name} instead.")
+    return unmatched
 
 
 def what_happened(oid: int, table: TableState, earlier: Inventory) -> Literal["joined", "migrated"] | None:
