@@ -234,8 +234,9 @@ def test_an_interrupted_snapshot_continues_without_gap_or_repeat(database: Datab
             delete from b where name = 'c';
             update b set name = 'f' where name like 'B%'; update b set name = 'A' where name = 'e'
         """)
-        caught_up = [("u", "z", 1), ("u", "a", 1), ("d", "B'", None), ("c", "A", 0)]
-        assert summary(source.read(8)) == [*caught_up, ("r", "D", 1), ("r", "f", 0), ("r", "y", 1)]
+        caught_up = [("u", "z", 1), ("u", "a", 1), ("d", "c", None), ("d", "B'", None)]
+        caught_up += [("d", "e", None), ("c", "A", 0)]
+        assert summary(source.read(12)) == [*caught_up, ("r", "D", 1), ("r", "f", 0), ("r", "y", 1)]
         source.restart()
         database.execute("update c set n = 2")
         assert summary(source.read(1)) == [("u", "y", 2)]
@@ -297,6 +298,16 @@ def test_a_delete_that_kafka_has_lost_in_a_restore_is_read_again(database: Datab
         source.restart()
         asyncio.run(source.advance({"server": "db"}, restored.source_offset))
         assert summary(source.read(2)) == lost
+
+
+def test_a_restore_into_the_snapshot_loses_no_delete_of_a_row_that_a_copy_has(database: Database) -> None:
+    database.execute(f"{BEDS}; insert into beds values (1, 0), (2, 0), (3, 0)")
+    with capture(database) as source:
+        restored, *_ = source.read(3)
+        source.restart()
+        database.execute("delete from beds where id = 2; insert into beds values (4, 0)")
+        asyncio.run(source.advance({"server": "db"}, restored.source_offset))
+        assert summary(source.read(2))[0] == ("d", 2, None)
 
 
 def test_it_continues_after_a_crash_of_the_database(database: Database, postgres: Postgres) -> None:

@@ -71,9 +71,13 @@ def change_until(stop: threading.Event, database: Database) -> None:
 def replayed(events: list[Any]) -> dict[int, int]:
     """Return the version of each row. Fails if a change is missing, repeated or out of order."""
     rows: dict[int, int] = {}
+    deleted = set[int]()
     for event in filter(None, events):
         if event["op"] == "d":
-            del rows[event["before"]["id"]]
+            bed = event["before"]["id"]
+            assert bed not in deleted, event
+            deleted.add(bed)
+            rows.pop(bed, None)  # a resumed snapshot sends the deletes of unread rows too
         else:
             bed, version = event["after"]["id"], event["after"]["version"]
             assert rows.get(bed) == (version - 1 if event["op"] == "u" else None), event

@@ -110,16 +110,16 @@ class Snapshot:
                 _log.warning("The snapshot can't check whether it delays a migration: %s", error)
                 return
 
-    async def has_passed(self, table: Table, row: Row | None) -> bool:
+    async def has_passed(self, table: Table, row: Row) -> bool:
         """Return whether a row lies in the range that an earlier, interrupted snapshot has already read."""
         oid = table.relation.oid
         last_key = self.progress.last_key
         if oid != self.progress.table_oid or not last_key:
             return self.progress.has_passed(oid)
-        texts = dict(zip((column.name for column in table.relation.columns), row or (), strict=False))
+        texts = dict(zip((column.name for column in table.relation.columns), row, strict=False))
         key = [texts.get(name, texts.get(old.name)) for name, old in zip(self._casts, last_key, strict=False)]
         if not key or not all(isinstance(value, str) for value in key):
-            return True  # a truncation or an altered table: prefer duplicates to loss
+            return True  # an altered table: prefer duplicates to loss
         last = self._key(key_part.text for key_part in last_key)
         return bool((await self._session.query(f"SELECT {self._key(map(str, key))} <= {last}"))[0][0])
 

@@ -49,7 +49,7 @@ class Stream:
 
     An interrupted snapshot resumes with a newer view of the tables, so the rows that it has already read may
     be outdated. A stream therefore runs first. It emits the changes of those rows up to the newer view, and
-    skips the changes of unread rows.
+    skips the inserts and updates of unread rows.
 
     Args:
         snapshot: The newer view. The stream ends at its position.
@@ -218,16 +218,9 @@ class Stream:
         place = Place(lsn, xid, committed_us, self._previous_commit_lsn, self._origin)
         if self._snapshot is None or change.oid in self.progress.repeated:
             return self._events.of(table, change, place, self.progress.offset())
-        ops = "cu" if change.new and await self._snapshot.has_passed(table, change.new) else ""
-        # Without transactions, Kafka may have more rows than the offset says. Their deletes must not be lost.
-        # The same holds for a table whose key is masked, and so is not in the offset.
-        is_read_again = change.oid == self.progress.table_oid and not self.progress.last_key
-        if (
-            not self._task.is_exactly_once
-            or is_read_again
-            or await self._snapshot.has_passed(table, change.old)
-        ):
-            ops += "dt"
+        # After a crash or a restore of Kafka, a copy can have rows that the offset counts as unread.
+        # The snapshot replaces these rows, but deletes none.
+        ops = "cudt" if change.new and await self._snapshot.has_passed(table, change.new) else "dt"
         return self._events.of(table, change, place, self.progress.offset(), ops)
 
     async def _with_progress(self, records: list[SourceRecord], now_ms: int) -> list[SourceRecord]:
