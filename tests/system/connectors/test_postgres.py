@@ -366,7 +366,7 @@ def test_a_gap_in_the_changes_fails_the_task(database: Database, is_created_agai
         database.execute("delete from beds")
         if is_created_again:
             database.execute("select pg_create_logical_replication_slot(%s, 'pgoutput')", database.name)
-        with pytest.raises(ConnectError, match="To start anew"):
+        with pytest.raises(ConnectError, match=r"To start anew.* sinks have no lag, and empty"):
             source.read(1)
 
 

@@ -17,7 +17,8 @@ _SLOT: Final = """
 _END: Final = "SELECT (CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() END)::text"
 START_ANEW: Final = (
     "To start anew with a snapshot, stop the connector, drop the slot, and delete the offsets. "
-    "Rows that were deleted in the gap get no delete event, so empty the copies of the tables first."
+    "Rows that were deleted in the gap get no delete event. So before you resume the connector, "
+    "wait until its sinks have no lag, and empty their copies of the tables."
 )
 
 
