@@ -72,7 +72,9 @@ class FileLog:
         if before and self._values and is_restored(cluster_id):
             raise ConnectError(
                 f"The cluster was restored from a backup, so it may lack records that {self._path} counts as "
-                f"sent. Delete that file to read all sources again, or delete {note} to keep the offsets."
+                f"sent. Delete that file to read all sources again, or delete {note} to keep the offsets. "
+                "Change capture can't repeat old deletes. So first let its sinks catch up without it, and "
+                "empty their copies of the tables."
             )
         note.write_text(cluster_id)
 
