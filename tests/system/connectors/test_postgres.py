@@ -553,6 +553,19 @@ def test_a_table_gets_its_snapshot_although_no_offset_says_that_it_has_joined(da
         assert summary(source.read(1)) == [("u", 7, 2)]
 
 
+def test_a_delete_before_the_snapshot_of_a_replaced_table_is_captured(database: Database) -> None:
+    database.execute(f"{BEDS}; insert into beds values (1, 0), (2, 0)")
+    with capture(database, table_include_list="public.beds") as source:
+        assert len(source.read()) == 2
+        database.execute("create table staging (like beds including all); insert into staging table beds")
+        database.execute("drop table beds; alter table staging rename to beds")
+        database.execute("insert into beds values (3, 0)")
+        assert summary(source.read(1)) == [("c", 3, 0)]
+        source.restart()
+        database.execute("delete from beds where id = 3")
+        assert [change[:2] for change in summary(source.read(2))] == [("d", 3)]
+
+
 def test_an_interrupted_snapshot_continues_after_its_key_is_renamed(database: Database) -> None:
     database.execute("create table t (a int, b int, n int, primary key (b, a))")
     database.execute("insert into t values (2, 1, 0), (1, 2, 0), (1, 3, 0)")
