@@ -8,17 +8,21 @@ import pytest
 
 from ottla.connect import ConnectError, DataError
 from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.tasks import postponed_records
 from ottla.connect.tasks.runner import Runner
 from ottla.testing import Kafka
 from ottla.testing.brokers import broker
 from tests.connect.connectors.sql.test_sink import BY_KEY, event
 from tests.connect.tasks.running import in_loop, runner, running, until
+from tests.support.mariadb import MariaDb
 from tests.support.postgres import Database
 from tests.system.connectors.test_sql import sink_of
 
 pytestmark = pytest.mark.needs("postgres", "mariadb-install-db")
 USERS = "create table test (id int primary key, email varchar(9) unique, n int)"
 STAFF = "create table test (id int primary key, boss int, foreign key (boss) references test (id))"
+UPSERT = {"insert.mode": "upsert", "pk.mode": "record_value", "pk.fields": "id"}
+IMPATIENT = {"errors.tolerance": "all", "errors.retry.timeout": "100"}
 
 
 @pytest.fixture(scope="module")
@@ -79,10 +83,61 @@ async def test_an_orphan_is_invalid_after_the_timeout(kafka: Kafka, target: Any)
     target.execute(STAFF)
     topic = kafka.topic()
     produce(kafka, topic, {"id": 1, "boss": 9}, {"id": 2}, {"id": 3, "boss": 8}, {"id": 4})
-    more = {"table.name.format": "test", "errors.tolerance": "all", "errors.retry.timeout": "100"}
+    more = {"table.name.format": "test"} | IMPATIENT
     async with running(task_of(kafka, target, topic, more)) as task:
         await until(lambda: (task.progress.records, task.progress.failed_records) == (2, 2))
     assert target.execute("select id from test order by id") == [(2,), (4,)]
+
+
+def add_topics(kafka: Kafka, database: Database) -> tuple[str, str]:
+    """Create the topics and tables of patients and their visits. A patient can refer to a mother."""
+    patient = kafka.topic()
+    visit = kafka.topic()
+    database.execute(f"""
+        create table "{patient}" (id int primary key, up int references "{patient}");
+        create table "{visit}" (id int primary key, up int references "{patient}")
+    """)
+    return patient, visit
+
+
+@pytest.mark.parametrize("more", [{}, UPSERT], ids=["insert", "upsert"])
+@in_loop
+async def test_a_child_outwaits_the_orphans_before_its_parent(
+    kafka: Kafka, database: Database, monkeypatch: pytest.MonkeyPatch, more: dict[str, str]
+) -> None:
+    monkeypatch.setattr(postponed_records, "_BYTES_MAX", 1)  # each queue is full
+    patient, visit = add_topics(kafka, database)
+    produce(kafka, patient, *({"id": at, "up": 9 if at < 4 else None} for at in range(5)))
+    produce(kafka, visit, {"id": 1, "up": 4})
+    more = more | IMPATIENT | {"consumer.override.max.poll.records": "1"}
+    async with running(task_of(kafka, database, f"{patient},{visit}", more)) as task:
+        await until(lambda: task.progress.records + task.progress.failed_records == 6)
+    assert database.execute(f'select * from "{visit}"') == [(1, 4)]
+
+
+@in_loop
+async def test_a_child_outwaits_an_invalid_row_before_its_parent(kafka: Kafka, database: Database) -> None:
+    patient, visit = add_topics(kafka, database)
+    produce(kafka, patient, *({"id": at, "up": 9} for at in range(3)), {"id": "x"}, {"id": 4})
+    produce(kafka, visit, {"id": 1, "up": 4})
+    async with running(task_of(kafka, database, f"{patient},{visit}", IMPATIENT)) as task:
+        await until(lambda: task.progress.records + task.progress.failed_records == 6)
+    assert database.execute(f'select * from "{visit}"') == [(1, 4)]
+
+
+@in_loop
+async def test_upserts_overtake_a_waiting_row_and_are_committed_with_it(
+    kafka: Kafka, database: Database
+) -> None:
+    patient, visit = add_topics(kafka, database)
+    produce(kafka, visit, {"id": 1, "up": 4}, {"id": 2})
+    for parent, written in ((3, 2), (4, 3), (5, 1)):
+        async with running(task_of(kafka, database, f"{patient},{visit}", UPSERT)) as task:
+            await until(lambda: task.progress.last_error or parent == 5)  # noqa: B023
+            produce(kafka, patient, {"id": parent})
+            await until(lambda: task.progress.records >= written and task.progress.lag == (parent == 3))  # noqa: B023
+        assert task.progress.records == written
+    assert database.execute(f'select id from "{visit}" order by id') == [(1,), (2,)]
 
 
 @pytest.mark.parametrize(("later", "rows"), [(None, []), ({"boss": None}, [(1, None)])])
@@ -162,6 +217,16 @@ def test_the_late_delete_of_a_reinserted_parent_keeps_its_children(target: Any, 
         sink.write(None, key={"id": 1})
         sink.write({"n": 7}, key={"id": 1})
     assert target.execute("select * from test left join child on up = id") == [(1, 7, 1)]
+
+
+def test_a_delete_does_not_cascade_into_another_database_of_mariadb(mariadb: MariaDb) -> None:
+    other = mariadb.database()
+    mariadb.execute("create table test (id int primary key, n int)", "insert into test values (1, 0)")
+    key = f"foreign key (id) references {mariadb.name}.test (id) on delete cascade"
+    other.execute(f"create table test (id int, {key})", "insert into test values (1)")
+    with sink_of(mariadb, **BY_KEY) as sink:
+        sink.write(None, key={"id": 1})
+    assert other.execute("select id from test") == [(1,)]
 
 
 def test_a_delete_cascades_into_a_table_that_is_listed_for_that(target: Any) -> None:

@@ -124,9 +124,9 @@ class SinkTask(Task, Protocol):
     def postpone(self, record: SinkRecord, reason: str | None) -> None:
         """Report during `write` that a record was not written, because it needs another record first.
 
-        Also postpone all later records of its partition, with None as their `reason`. A later `write` gets
-        them again, and other partitions go on meanwhile. A record that still has a reason after
-        `errors.retry.timeout` is rejected.
+        Also postpone the later records of its partition, with None as their `reason`, unless they may be
+        written first and repeat after a restart. A later `write` gets them again, and other partitions go on
+        meanwhile. A record that still has a reason after `errors.retry.timeout` is rejected.
         """
 
     def partition_count(self, topic: str) -> int:

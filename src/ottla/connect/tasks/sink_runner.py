@@ -180,6 +180,7 @@ class SinkRunner(BaseRunner, RebalanceListener):
         records = sorted(undelivered, key=lambda record: -record.offset)
         first = {TopicPartition(record.topic, record.partition): record.offset for record in records}
         for partition, offset in first.items():
+            self._postponed.forget(partition)
             if partition in assigned:
                 self._consumer.seek(partition, offset)
         self._postponed.limit_fetching()
@@ -372,19 +373,18 @@ class SinkRunner(BaseRunner, RebalanceListener):
         ready = []
         for record in records:
             if self._postponed.holds_back(raw := self._batch[self._index_of(record)]):
-                self._postponed.add(raw)
+                self._postponed.withhold(raw)
             else:
                 ready.append(record)
         return ready
 
     def _queue_postponed(self) -> _Refused:
         """Queue the records that the last `write` has postponed. Returns those that have waited too long."""
-        now_s = asyncio.get_running_loop().time()
         expired = []
         warning = None
         for index, (record, reason) in sorted(self._postponements.items()):
             raw = self._batch[index]
-            if reason and self._postponed.has_expired(raw, now_s):
+            if reason and self._postponed.has_expired(raw):
                 expired.append((record, self._refusal(DataError(reason))))
             else:
                 self._postponed.add(raw)
@@ -400,13 +400,12 @@ class SinkRunner(BaseRunner, RebalanceListener):
         if is_due and self._is_sound and not self._ended.is_set():
             batch = self._postponed.pop_all()
             await self._deliver_or_rewind(batch)
+            self._offsets.mark_written(self._postponed.pop_committable())
             self._postponed.schedule(batch, started_s=started_s, now_s=now_s())
         self._postponed.limit_fetching()
 
     def _mark_written(self, records: list[RawRecord]) -> None:
-        if self._postponed:
-            records = [record for record in records if not self._postponed.holds_back(record)]
-        self._offsets.mark_written(records)
+        self._offsets.mark_written(self._postponed.committable(records))
 
     # --- replays of dead letters -----------------------------------------------------------------
 

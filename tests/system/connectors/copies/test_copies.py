@@ -72,14 +72,14 @@ class Route:
         if converter not in ("plain", "Json"):
             url = request.getfixturevalue("registry_url")
             settings = {"": f"{converter}Converter", ".schema.registry.url": url}
-        self._formats = {
+        self.formats = {
             f"{part}.converter{key}": text for part in ("key", "value") for key, text in settings.items()
         }
 
     def connect(self, random: Random, link: Callable[..., Any] = InDrivers) -> Any:
         name = f"db{uuid4().hex}"
-        source = self.source.keys | self._formats | {"topic.prefix": name}
-        sink = self.target.keys | self._formats | SINK
+        source = self.source.keys | self.formats | {"topic.prefix": name}
+        sink = self.target.keys | self.formats | SINK
         if self.is_capture:
             source |= {"slot.name": name, "skipped.operations": "none", "table.include.list": "public.t"}
             sink |= {"topics": f"{name}.public.t", "pk.mode": "record_key", "delete.enabled": "true"}

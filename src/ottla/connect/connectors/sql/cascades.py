@@ -26,15 +26,14 @@ _CASCADES: Final = {
         ORDER BY k.oid
     """,
     "mysql": """
-        SELECT k.table_schema, k.table_name, k.table_name = :name, k.constraint_name,
-            column_name, referenced_column_name
-        FROM information_schema.key_column_usage k
-            JOIN information_schema.referential_constraints r USING (table_name, constraint_name)
-        WHERE k.table_schema = coalesce(:schema, database())
-            AND r.constraint_schema = coalesce(:schema, database())
-            AND referenced_table_schema = k.table_schema AND k.referenced_table_name = :name
+        SELECT k.table_schema, k.table_name,
+            (k.table_schema, k.table_name) = (referenced_table_schema, :name),
+            k.constraint_name, column_name, referenced_column_name
+        FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r
+            USING (constraint_schema, table_name, constraint_name)
+        WHERE referenced_table_schema = coalesce(:schema, database()) AND k.referenced_table_name = :name
             AND delete_rule NOT IN ('RESTRICT', 'NO ACTION')
-        ORDER BY 2, 4
+        ORDER BY 1, 2, 4
     """,
 }
 """One row for each column of a foreign key. SQLite's foreign keys are not enforced."""

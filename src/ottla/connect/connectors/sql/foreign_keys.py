@@ -19,14 +19,15 @@ _CHUNK_SIZE: Final = 32
 _REMEDY: Final = "If no other record resolves this, drop the constraint until the sink has caught up."
 Conflicts = tuple[type[Exception], ...]
 """The errors that the write of another row can resolve."""
+Reasons = list[tuple[SinkRecord, str]]
+"""The records that can't be written, each with the database's reason."""
 
 
 class Blocked(Exception):
     """Some writes conflict with other rows in every order that was tried."""
 
-    def __init__(self, reasons: list[tuple[SinkRecord, str]], moved: list[SinkRecord]) -> None:
+    def __init__(self, reasons: Reasons, moved: list[SinkRecord]) -> None:
         self.reasons = reasons
-        """The records that can't be written, each with the database's reason."""
         self.moved = moved
         """All records that have failed at their first attempt, including those that have worked later."""
 
@@ -59,11 +60,16 @@ class _Attempts:
         return None
 
 
-def execute_reordered(connection: sa.Connection, writes: Sequence[Write], conflicts: Conflicts) -> None:
-    """Execute writes, and repeat at the end those that have a conflict. Raises Blocked.
+def execute_reordered(
+    connection: sa.Connection, writes: Sequence[Write], *, conflicts: Conflicts, may_overtake: bool
+) -> Reasons:
+    """Execute writes, and repeat at the end those that have a conflict. Return those that still have one.
 
     A later write of the same row is merged into the waiting write. So a child that is inserted and deleted
     needs no parent.
+
+    Raises:
+        Blocked: A write still has a conflict, and writes of other rows must not overtake it.
     """
     if connection.dialect.name == "postgresql":
         connection.exec_driver_sql("SET CONSTRAINTS ALL IMMEDIATE")
@@ -86,8 +92,18 @@ def execute_reordered(connection: sa.Connection, writes: Sequence[Write], confli
         attempts.has_written = False
         # Each pass reverses the order, so that a chain of references in either direction needs few passes.
         rest = [(write, reason) for write, _ in reversed(rest) if (reason := attempts.run(write))]
-    if rest:
+    if rest and not may_overtake:
         raise Blocked([(write.record, reason) for write, reason in rest], moved)
+    return list(_with_merged(writes, {id(write.record): reason for write, reason in rest}))
+
+
+def _with_merged(writes: Sequence[Write], reasons: dict[int, str]) -> Iterator[tuple[SinkRecord, str]]:
+    """Yield the records that have a reason under their `id`, and all later records of the same rows."""
+    by_row: dict[Hashable, str] = {}
+    for write in writes:
+        if reason := reasons.get(id(write.record)) or by_row.get(_row_id(write)):
+            by_row[_row_id(write)] = reason
+            yield write.record, reason
 
 
 def _execute_chunks(

@@ -6,7 +6,7 @@ from contextlib import suppress
 from functools import cache, lru_cache, partial
 from itertools import filterfalse, groupby
 from math import inf
-from typing import Final, Literal
+from typing import Final, Literal, TypeVar
 
 import sqlalchemy as sa
 
@@ -32,6 +32,7 @@ from ottla.protocol.ids import TopicPartition
 _ORPHAN_TIMEOUT_MS: Final = 60_000
 _WAIT_TIMEOUT_MS: Final = 600_000
 _BINDINGS_MAX: Final = 10_000
+Result = TypeVar("Result")
 
 
 class SqlSink(Sink, DatabaseConfig):
@@ -245,13 +246,17 @@ class SqlSink(Sink, DatabaseConfig):
             raise DataError(f"The truncate event could delete rows of other topics from {table}. {remedy}")
 
     def _write(self, records: Sequence[SinkRecord], writes: list[Write]) -> None:
-        """Commit each partition up to its first record that another row blocks, and postpone the rest."""
+        """Commit the writes that no other row blocks, and postpone the rest.
+
+        The records after a postponed record repeat after a restart. Unless that is harmless, they wait too.
+        """
         is_copy = self.insert_mode == "upsert" and self.delete_enabled
         conflicts = (ForeignKeyViolation, UniqueViolation) if is_copy else (ForeignKeyViolation,)
         with suppress(*conflicts):
             self._commit(records, writes, partial(execute, batch_size=self.batch_size))
             return
-        reordered = partial(execute_reordered, conflicts=conflicts)
+        may_overtake = self.insert_mode == "upsert" and self._offsets is None
+        reordered = partial(execute_reordered, conflicts=conflicts, may_overtake=may_overtake)
         reasons: dict[int, str] = {}
         ends: dict[TopicPartition, float] = defaultdict(lambda: inf)
 
@@ -260,7 +265,9 @@ class SqlSink(Sink, DatabaseConfig):
 
         while ready := list(filter(is_ready, records)):
             try:
-                self._commit(ready, [write for write in writes if is_ready(write.record)], reordered)
+                ready_writes = [write for write in writes if is_ready(write.record)]
+                for record, reason in self._commit(ready, ready_writes, reordered):
+                    self.task.postpone(record, reason)
                 break
             except Blocked as blocked:
                 # Leaving out records can block others. The second cut is generous, so that few cuts follow.
@@ -274,8 +281,8 @@ class SqlSink(Sink, DatabaseConfig):
         self,
         records: Sequence[SinkRecord],
         writes: list[Write],
-        run: Callable[[sa.Connection, list[Write]], None],
-    ) -> None:
+        run: Callable[[sa.Connection, list[Write]], Result],
+    ) -> Result:
         offsets = None if records and records[0].is_replay else self._offsets
         ends = {_partition(record): record.offset + 1 for record in records} if offsets else {}
         with self._database.transaction() as connection:
@@ -286,11 +293,12 @@ class SqlSink(Sink, DatabaseConfig):
                     for write in writes
                     if write.record.offset >= written.get(_partition(write.record), 0)
                 ]
-            run(connection, writes)
+            result = run(connection, writes)
             for table in {write.statement.table for write in writes}:
                 self._tables.check_unchanged(connection, table)
         if offsets:
             offsets.confirm(ends, written)
+        return result
 
 
 def _shape(change: Change) -> tuple[object, ...]:
