@@ -29,7 +29,6 @@ from ottla.connect.connectors.sql.statements import Statement, Write, execute
 from ottla.connect.connectors.sql.tables import Columns, TableName, Tables, find_column, reflect
 from ottla.protocol.ids import TopicPartition
 
-_ORPHAN_TIMEOUT_MS: Final = 60_000
 _WAIT_TIMEOUT_MS: Final = 600_000
 _BINDINGS_MAX: Final = 10_000
 Result = TypeVar("Result")
@@ -94,10 +93,7 @@ class SqlSink(Sink, DatabaseConfig):
     @classmethod
     def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
         """Let a row wait for another row. After the timeout, the row is skipped or the task fails."""
-        is_tolerant = properties.get("errors.tolerance", "").strip().lower() == "all"
-        return {
-            "errors.retry.timeout": str(_ORPHAN_TIMEOUT_MS if is_tolerant else _WAIT_TIMEOUT_MS)
-        } | properties
+        return {"errors.retry.timeout": str(_WAIT_TIMEOUT_MS)} | properties
 
     def __post_init__(self) -> None:
         self.address()
