@@ -1,6 +1,8 @@
 """Compare the performance of Ottla and Apache Kafka under the same load on the same machine: `make bench`."""
 
 import argparse
+import platform
+import re
 import shlex
 import sys
 from contextlib import redirect_stdout
@@ -9,7 +11,8 @@ from bench import documents, page
 from bench.before import check_out, slower
 from bench.budgets import above_limits, short_of_kafka
 from bench.contenders import BUILT
-from bench.measuring import measure
+from bench.measuring import ALL_KINDS, PEERS, is_optimized, measure
+from bench.nodes import ROOT
 from bench.results import Results
 from bench.sections import SECTIONS, chosen
 
@@ -23,6 +26,8 @@ def main() -> int:
     options = parser.parse_args()
     if options.docs and options.words:
         parser.error("the pages show one complete run, so --docs takes no words")
+    if options.docs and not options.again and (problem := _why_unpublishable()):
+        parser.error(problem)
     with redirect_stdout(sys.stderr if options.json else sys.stdout):
         results = Results.read(RESULTS) if options.again else _measure(options)
         results.write(RESULTS)
@@ -31,16 +36,27 @@ def main() -> int:
             documents.update(results)
         for title, reason in (results.absent | results.failed).items():
             print(f"{title}: {reason}")
-        for title in results.cold:
-            print(f"the JVM was not yet warm: {title}")
+        for flaw in results.flaws:
+            print(f"no ratio: {flaw}")
         for verdict in short_of_kafka(results.rows) + above_limits(results.rows):
-            print(f"short of the budget: {verdict}")
+            print(f"over the budget: {verdict}")
         for change in slower(results.rows):
             print(f"slower than before: {change}")
         print(f"All figures, with charts: {PAGE}")
     if options.json:
         print(results.json())
     return 1 if results.failed else 0
+
+
+def _why_unpublishable() -> str | None:
+    """Return why this Python is not like that of the image, or None."""
+    [wanted] = re.findall(r"^ARG BASE=python:(\d+\.\d+)", (ROOT / "Dockerfile").read_text(), re.MULTILINE)
+    if is_optimized() and platform.python_version().startswith(f"{wanted}."):
+        return None
+    return (
+        f"--docs needs Python {wanted} with PGO, as in the image. Install it from python.org, Debian or "
+        f"conda-forge, and add PYTHON=python{wanted}"
+    )
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -50,6 +66,9 @@ def _parser() -> argparse.ArgumentParser:
         nargs="*",
         metavar="WORD",
         help=f"select by a word of a title or section: {', '.join(SECTIONS)}",
+    )
+    parser.add_argument(
+        "--all", action="store_true", help="all cases and all contenders, which takes three to five hours"
     )
     parser.add_argument(
         "--repetitions", type=int, default=3, help="number of measurements per median (default: 3)"
@@ -73,7 +92,8 @@ def _parser() -> argparse.ArgumentParser:
 def _measure(options: argparse.Namespace) -> Results:
     words = shlex.join(sys.argv[1:])
     return measure(
-        chosen(options.words),
+        chosen(options.words, is_all=options.all),
+        kinds=ALL_KINDS if options.all else PEERS,
         repetitions=1 if options.quick else options.repetitions,
         scale=0.2 if options.quick else 1.0,
         command=f'make bench ARGS="{words}"' if words else "make bench",

@@ -7,6 +7,7 @@ import argparse
 import sys
 import tempfile
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import NamedTuple
 
@@ -87,8 +88,10 @@ def main() -> int:
     wanted = {title for titles in BUDGETS[table].values() for title in titles}
     cases = [case for section in SECTIONS.values() for case in section if case.title in wanted]
     build()
-    with tempfile.TemporaryDirectory(prefix="budgets-") as name:
-        contenders = [kind(Path(name) / kind.title, _SCALE) for kind in (Contender, other)]
+    with tempfile.TemporaryDirectory(prefix="budgets-") as name, ExitStack() as stack:
+        contenders = [
+            stack.enter_context(closing(kind(Path(name) / kind.title, _SCALE))) for kind in (Contender, other)
+        ]
         comparison = Comparison(cases, contenders, repetitions)
         comparison.run(lambda _: None)
     verdicts = [*judge(comparison.rows(""), BUDGETS[table], lambda row: least(row, other.title))]

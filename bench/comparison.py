@@ -11,9 +11,9 @@ from unittest.mock import patch
 from bench.before import Before
 from bench.cases.case import Case
 from bench.contenders import Contender
-from bench.figures import Figure, Figures
+from bench.figures import SHARE_OF_LIBRARY, Figure, Figures, Unrepresentative
 from bench.results import OURS, Row, Summary
-from bench.warm_up import NotWarm, when_warm
+from bench.warm_up import when_warm
 
 _SHORT_S = 5
 
@@ -40,11 +40,17 @@ class Measurement(NamedTuple):
         return type(self.contender) in self.case.on
 
 
+class _Result(NamedTuple):
+    """The figures of one measurement, and why they are unrepresentative, or ""."""
+
+    figures: Figures
+    flaw: str
+
+
 class Comparison:
     """Measurements of several cases on several contenders."""
 
     def __init__(self, cases: Sequence[Case], contenders: Sequence[Contender], repetitions: int) -> None:
-        self._contenders = contenders
         planned = (
             Measurement(case, contender)
             for number in range(repetitions)
@@ -53,12 +59,11 @@ class Comparison:
             for contender in contenders
         )
         self.measurements = [each for each in planned if each.is_possible]
-        self._measured: dict[str, dict[str, list[Figures]]] = {}
+        self._measured: dict[str, dict[str, list[_Result]]] = {}
         self.failed: dict[str, str] = {}
-        self.cold: set[str] = set()
 
     def run(self, show_progress: Callable[[str], None]) -> None:
-        """Run all measurements, then stop all nodes.
+        """Run all measurements, and leave the contenders to the caller, which must close them.
 
         A case that fails on a contender is not repeated there.
         """
@@ -69,15 +74,13 @@ class Comparison:
                     self._measure(measurement)
         finally:
             show_progress("")
-            for contender in self._contenders:
-                contender.close()
 
     def rows(self, section: str) -> list[Row]:
         """Return one row per figure, in the order of the cases."""
         return [
             Row(section, case, figure, _summaries(figure, by))
             for case, by in self._measured.items()
-            for figure in next(iter(by.values()))[0]
+            for figure in next(iter(by.values()))[0].figures
         ]
 
     def _measure(self, measurement: Measurement) -> None:
@@ -86,16 +89,15 @@ class Comparison:
         try:
             with (
                 patch.dict(os.environ, PYTHONPATH=sources, OTTLA_SOURCES=sources),
-                warnings.catch_warnings(record=True, action="always", category=NotWarm) as warned,
+                warnings.catch_warnings(record=True, action="always", category=Unrepresentative) as warned,
             ):
                 figures = self._figures(measurement)
         except Exception as error:  # noqa: BLE001  continue, and report failures at the end
             self.failed[str(measurement)] = repr(error)
         else:
             by = self._measured.setdefault(case.title, {})
-            by.setdefault(measurement.subject, []).append(figures)
-            if any(each.category is NotWarm for each in warned):
-                self.cold.add(case.title)
+            flaws = [str(warning.message) for warning in warned if warning.category is Unrepresentative]
+            by.setdefault(measurement.subject, []).append(_Result(figures, next(iter(flaws), "")))
 
     def _figures(self, measurement: Measurement) -> Figures:
         """Measure, and do it again if this is the first measurement and a short one.
@@ -106,13 +108,24 @@ class Comparison:
         warm = partial(when_warm, partial(case.measure, contender), contender.shared_pids, contender.scale)
         is_first = measurement.subject not in self._measured.get(case.title, {})
         began_s = time.monotonic()
-        figures = warm()
-        return warm() if is_first and time.monotonic() - began_s < _SHORT_S * contender.scale else figures
+        figures = warm(is_first=is_first)
+        return (
+            warm(is_first=False)
+            if is_first and time.monotonic() - began_s < _SHORT_S * contender.scale
+            else figures
+        )
 
 
-def _summaries(figure: Figure, by: Mapping[str, Sequence[Figures]]) -> dict[str, Summary]:
-    return {
-        title: Summary.of([figures[figure] for figures in measured])
-        for title, measured in by.items()
-        if figure in measured[0]
-    }
+def _summaries(figure: Figure, by: Mapping[str, Sequence[_Result]]) -> dict[str, Summary]:
+    """Summarize a peer's representative results. Without any, summarize all, and name the flaw.
+
+    Ottla's own results all count, unless the figure is a comparison with a peer.
+    """
+    summaries = {}
+    for title, measured in by.items():
+        is_own = title == OURS and figure != SHARE_OF_LIBRARY
+        results = [result._replace(flaw="") if is_own else result for result in measured]
+        kept = [result for result in results if not result.flaw] or results
+        if figure in kept[0].figures:
+            summaries[title] = Summary.of([result.figures[figure] for result in kept], kept[0].flaw)
+    return summaries

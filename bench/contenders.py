@@ -39,6 +39,8 @@ _SOCKET_BUFFERS = (
     "replica.socket.receive.buffer.bytes",
 )
 """With -1, the kernel chooses their sizes, as it does for Ottla."""
+_DEFAULTS: Mapping[str, str] = MappingProxyType({})
+_ALL_NODE_IDS = range(1_000)
 
 
 class Contender:
@@ -64,30 +66,32 @@ class Contender:
         """Build what the contender needs. Returns the reason if it can't run on this machine."""
         return None
 
-    def new(self, count: int = 1, settings: Mapping[str, str] = MappingProxyType({})) -> Nodes:
-        """Return a cluster of `count` formatted nodes that are not started yet."""
+    def new(self, count: int = 1, settings: Mapping[str, str] = _DEFAULTS, *, controllers: int = 0) -> Nodes:
+        """Return `count` formatted brokers that are not started yet. Without `controllers`, they are both."""
         replicas = {
-            "offsets.topic.replication.factor": str(count),
-            "transaction.state.log.replication.factor": str(count),
+            "offsets.topic.replication.factor": str(min(count, 3)),
+            "transaction.state.log.replication.factor": str(min(count, 3)),
             "transaction.state.log.min.isr": "1",
         }
         cluster = OurCluster(
             self._next_directory(),
-            combined=count,
-            apache=range(1, count + 1) if self.apache else (),
+            controllers=controllers,
+            brokers=count if controllers else 0,
+            combined=0 if controllers else count,
+            apache=_ALL_NODE_IDS if self.apache else (),
             properties={**SETTINGS, **self.best_settings, **replicas, **settings},
         )
         for node in cluster.nodes.values():
             cluster.format(node)
             node.environment |= self.environment
-        return Nodes([*cluster.nodes.values()])
+        return Nodes(cluster.nodes_with("broker"), cluster.nodes_with("controller") if controllers else ())
 
     def unformatted(self) -> Nodes:
         """Return a node that formats its empty data directory at its first start."""
         return Nodes([OttlaNode(self._next_directory())])
 
-    def shared(self, count: int = 1, settings: Mapping[str, str] = MappingProxyType({})) -> Nodes:
-        """Return `count` running, warm nodes. All measurements share them until `close`."""
+    def shared(self, count: int = 1, settings: Mapping[str, str] = _DEFAULTS) -> Nodes:
+        """Return `count` running, warm nodes. Measurements share them until `tidy` or `close`."""
         key = count, str(settings)
         if key not in self._shared:
             nodes = self._shared[key] = self.new(count, settings)
@@ -97,6 +101,16 @@ class Contender:
 
     def shared_pids(self) -> list[int]:
         return [pid for nodes in self._shared.values() for pid in nodes.pids()]
+
+    def tidy(self) -> None:
+        """Remove all nodes except a warm JVM with default settings, whose warm-up would take long again."""
+        kept = self._shared.pop((1, str(_DEFAULTS)), None) if self.apache else None
+        for nodes in self._shared.values():
+            nodes.kill()
+        self._shared = {(1, str(_DEFAULTS)): kept} if kept else {}
+        for path in self._directory.glob("*"):
+            if not (kept and kept.each[0].directory.is_relative_to(path)):
+                shutil.rmtree(path, ignore_errors=True)
 
     def close(self) -> None:
         for nodes in self._shared.values():
@@ -152,8 +166,10 @@ class _Program(Contender):
     def unformatted(self) -> Nodes:
         return self.new()
 
-    def new(self, count: int = 1, settings: Mapping[str, str] = MappingProxyType({})) -> Nodes:
-        assert (count, {*settings}) == (1, set()), "only one node with default settings is supported"
+    def new(self, count: int = 1, settings: Mapping[str, str] = _DEFAULTS, *, controllers: int = 0) -> Nodes:
+        assert (count, {*settings}, controllers) == (1, set(), 0), (
+            "only one node with default settings is supported"
+        )
         nodes = Nodes([_ProgramNode(self._next_directory(), run=self.command)])
         nodes.knows_topics = self.knows_topics
         return nodes

@@ -12,6 +12,10 @@ class Figure:
     more_is_better: bool = False
 
 
+class Unrepresentative(UserWarning):
+    """A measurement shows less than its contender can do. The message says why."""
+
+
 Figures = dict[Figure, float]
 """Results of one measurement, most important figure first."""
 
@@ -24,6 +28,7 @@ PAUSE = Figure("longest pause", "s")
 LOOP_PAUSE = Figure("longest pause", "ms")
 IMPORT_TIME = Figure("import time", "ms")
 CPU_SHARE = Figure("CPU", "% of a core")
+BUSIEST_BROKER = Figure("CPU of the busiest broker", "% of a core")
 CPU_PER_REQUEST = Figure("CPU per request", "µs")
 CPU_PER_RECORD = Figure("CPU per record", "µs")
 CPU_PER_MB = Figure("CPU per MB", "ms")

@@ -25,16 +25,10 @@ HIGHLIGHTS = [
     Highlight("a node at rest", RESIDENT, "memory of an idle node", "memoria de un nodo en reposo"),
     Highlight("kafka-topics --list", TIME, "`kafka-topics --list`", "`kafka-topics --list`"),
     Highlight(
-        "produce 100 B, 8 connections",
+        "produce 100 B, 64 connections",
         CPU_PER_REQUEST,
-        "CPU time per small write, 8 connections",
-        "tiempo de CPU por escritura pequeña, 8 conexiones",
-    ),
-    Highlight(
-        "produce 100 B, 32 in flight",
-        CPU_PER_REQUEST,
-        "CPU time per small write, 32 requests in flight",
-        "tiempo de CPU por escritura pequeña, 32 peticiones en vuelo",
+        "CPU time per small write, 64 connections",
+        "tiempo de CPU por escritura pequeña, 64 conexiones",
     ),
     Highlight(
         "librdkafka produces 1 kB",

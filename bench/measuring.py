@@ -4,8 +4,11 @@ import os
 import platform
 import re
 import sys
+import sysconfig
 import tempfile
+import time
 from collections.abc import Sequence
+from contextlib import ExitStack
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -17,12 +20,14 @@ from bench.results import Results
 from bench.table import table
 from ottla.host.open_files import raise_open_files_limit
 
-KINDS = (Contender, ApacheKafka, Kfake, Physical)
+PEERS = (Contender, ApacheKafka)
+ALL_KINDS = (*PEERS, Kfake, Physical)
 
 
 def measure(
     sections: dict[str, list[Case]],
     *,
+    kinds: Sequence[type[Contender]],
     repetitions: int,
     scale: float,
     command: str,
@@ -33,9 +38,10 @@ def measure(
 
     `before` is a checkout of Ottla to compare with.
     """
+    began_s = time.monotonic()
     build()
     raise_open_files_limit()  # the load generator inherits it, and opens thousands of connections
-    with tempfile.TemporaryDirectory(prefix="bench-") as name:
+    with tempfile.TemporaryDirectory(prefix="bench-") as name, ExitStack() as stack:
         directory = Path(name)
         results = Results(
             date=f"{datetime.now(UTC):%Y-%m-%d}",
@@ -43,13 +49,16 @@ def measure(
             command=command,
             repetitions=repetitions,
             limits=limits(directory),
-            absent={kind.title: reason for kind in KINDS if (reason := kind.prepare())},
+            absent={kind.title: reason for kind in kinds if (reason := kind.prepare())},
         )
-        present = [kind(directory / kind.title, scale) for kind in KINDS if kind.title not in results.absent]
+        present = [kind(directory / kind.title, scale) for kind in kinds if kind.title not in results.absent]
         if before is not None:
             present.insert(1, Before(directory / "before", scale, before))
+        for contender in present:
+            stack.callback(contender.close)
         for section, cases in sections.items():
             _section(section, cases, present, results)
+            results.duration_s = time.monotonic() - began_s
             results.write(keep)
     return results
 
@@ -57,12 +66,13 @@ def measure(
 def _section(section: str, cases: Sequence[Case], contenders: Sequence[Contender], results: Results) -> None:
     comparison = Comparison(cases, contenders, results.repetitions)
     comparison.run(_show_progress)
+    for contender in contenders:
+        contender.tidy()
     rows = comparison.rows(section)
     if rows:
         print(table(rows), end="\n\n", flush=True)
     results.rows += rows
     results.failed |= comparison.failed
-    results.cold += sorted(comparison.cold)
 
 
 def _show_progress(text: str) -> None:
@@ -78,4 +88,10 @@ def _machine() -> str:
     return (
         f"{os.cpu_count()} x {names[0] if names else platform.machine()}, {memory_gb:.0f} GB, "
         f"load {os.getloadavg()[0]:.1f}, Linux {platform.release()}, Python {platform.python_version()}"
+        f" {'with' if is_optimized() else 'without'} PGO"
     )
+
+
+def is_optimized() -> bool:
+    """Return whether this Python was built with profile-guided optimization, which saves about 12 %."""
+    return "--enable-optimizations" in (sysconfig.get_config_var("CONFIG_ARGS") or "")

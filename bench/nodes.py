@@ -37,8 +37,10 @@ _names = count()
 class Nodes:
     """The nodes of a cluster. As a context manager, it kills them at the end of the block."""
 
-    def __init__(self, each: Sequence[OttlaNode]) -> None:
+    def __init__(self, each: Sequence[OttlaNode], controllers: Sequence[OttlaNode] = ()) -> None:
+        """`each` has the brokers, and `controllers` the nodes that are only controllers."""
         self.each = each
+        self.controllers = controllers
         self.port = each[0].port
         self.bootstrap = ",".join(node.bootstrap for node in each)
         self.knows_topics = True
@@ -51,7 +53,7 @@ class Nodes:
 
     def start(self) -> None:
         """Start all nodes and wait until they accept connections."""
-        for node in self.each:
+        for node in (*self.controllers, *self.each):
             node.launch()
         for node in self.each:
             wait_until(partial(_accepts, node), timeout_s=TIMEOUT_S, interval_s=POLL_S)
@@ -64,16 +66,13 @@ class Nodes:
         self.kill()
 
     def kill(self) -> None:
-        for node in self.each:
+        for node in (*self.each, *self.controllers):
             node.kill()
 
     @property
     def cpu_s(self) -> float:
-        """User and system time of all nodes so far, in seconds.
-
-        The clock id is that of clock_getcpuclockid(3).
-        """
-        return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.pids())
+        """User and system time of all nodes so far, in seconds."""
+        return sum(map(cpu_s, (*self.each, *self.controllers)))
 
     def timed(self, work: Callable[[], object]) -> Figures:
         """Return the time that `work` takes, and the CPU time of the nodes meanwhile."""
@@ -83,7 +82,7 @@ class Nodes:
         return {TIME: time.perf_counter() - began, CPU_TIME: self.cpu_s - before}
 
     def pids(self) -> list[int]:
-        return [node.process.pid for node in self.each if node.process is not None]
+        return [node.process.pid for node in (*self.each, *self.controllers) if node.process is not None]
 
     def memory_mb(self, kind: str = "Rss") -> float:
         return memory_mb(self.pids(), kind)
@@ -158,6 +157,11 @@ class Nodes:
         return CreatableTopic(
             name=name, num_partitions=-1, replication_factor=-1, assignments=assignments, configs=configs
         )
+
+
+def cpu_s(node: OttlaNode) -> float:
+    """Return the user and system time of a node so far. The clock id is that of clock_getcpuclockid(3)."""
+    return 0.0 if node.process is None else time.clock_gettime(~node.process.pid << 3 | 2)
 
 
 def memory_mb(pids: Sequence[int], kind: str) -> float:

@@ -29,12 +29,14 @@ class Summary:
     spread: float
     """Maximum deviation from the median, as a fraction of the median."""
     values: Sequence[float]
+    flaw: str = ""
+    """Why the median shows less than the contender can do."""
 
     @classmethod
-    def of(cls, values: Sequence[float]) -> Self:
+    def of(cls, values: Sequence[float], flaw: str = "") -> Self:
         middle = median(values)
         farthest = max(abs(value - middle) for value in values)
-        return cls(middle, farthest / middle if middle else 0.0, values)
+        return cls(middle, farthest / middle if middle else 0.0, values, flaw)
 
 
 @dataclass(frozen=True)
@@ -64,8 +66,10 @@ class Row:
         return self.ratio(other, OURS) if self.figure.more_is_better else self.ratio(OURS, other)
 
     def ratio(self, one: str, other: str) -> float | None:
-        """Return the median of `one` divided by that of `other`, or None if one is missing."""
+        """Return the median of `one` divided by that of `other`, or None if one is missing or flawed."""
         if one not in self.by or other not in self.by or not self.by[other].median:
+            return None
+        if self.by[one].flaw or self.by[other].flaw:
             return None
         return self.by[one].median / self.by[other].median
 
@@ -84,8 +88,18 @@ class Results:
     absent: dict[str, str] = field(default_factory=dict)
     """Reasons why contenders were not measured, by title."""
     failed: dict[str, str] = field(default_factory=dict)
-    cold: list[str] = field(default_factory=list)
-    """Titles of the cases in which a JVM was still compiling when the time for its warm-up ended."""
+    duration_s: float = 0
+
+    @property
+    def flaws(self) -> list[str]:
+        """One sentence for each case and contender whose figures have no ratio."""
+        flaws = (
+            f"{row.case}, {title}: {summary.flaw}"
+            for row in self.rows
+            for title, summary in row.by.items()
+            if summary.flaw
+        )
+        return [*dict.fromkeys(flaws)]
 
     def write(self, path: Path) -> None:
         path.write_text(self.json(), encoding="utf-8")

@@ -12,6 +12,7 @@ from bench.cases import (
     group_loading,
     groups,
     growth,
+    hospital,
     latency,
     logs,
     planner,
@@ -25,8 +26,10 @@ from bench.cases import (
     transactions,
 )
 from bench.cases.case import Case
+from bench.results import CONFLUENT, KAFKA, OURS
 
 SECTIONS: dict[str, list[Case]] = {
+    "A hospital": hospital.CASES,
     "Start and rest": start.CASES,
     "Single requests": requests.CASES,
     "Applications": clients.CASES,
@@ -45,16 +48,48 @@ SECTIONS: dict[str, list[Case]] = {
     "Growth": growth.CASES,
     "Connectors": connectors.CASES,
 }
+DEFAULT = (
+    "a hospital of 1,000 beds",
+    "a hospital of 10,000 beds",
+    "start of a formatted node",
+    "a node at rest",
+    "kafka-topics --list",
+    "produce 100 B, 64 connections",
+    "offset commit, 8 connections",
+    "librdkafka produces 1 kB",
+    "librdkafka consumes 1 kB",
+    "a Python client writes 100 B",
+    "a Python client reads 100 B",
+    "Streams: count",
+    "file to file, RegexRouter, text",
+    "librdkafka produces one after the other",
+    "end to end at 1,000 records/s",
+    "50 producers commit transactions",
+    "a consumer joins 50 others",
+    "librdkafka produces 1 kB over TLS",
+    "1,000 topics in one call",
+    "back up 2 GB",
+    "three nodes, memory",
+    "kill -9 of a broker that leads",
+    "three nodes, librdkafka produces 1 kB, acks=all",
+    "three nodes, produce 100 B, acks=all, 1 connection",
+)
+"""The cases that users ask about. They take half an hour."""
 
 
-def chosen(words: list[str]) -> dict[str, list[Case]]:
+def chosen(words: list[str], *, is_all: bool) -> dict[str, list[Case]]:
     """Return the cases whose title or section contains one of these words.
 
-    Without words, return all cases.
+    Without words, return the `DEFAULT` cases. `is_all` adds all other cases, and libraries besides the peer.
     """
+
+    def is_chosen(section: str, case: Case) -> bool:
+        if not is_all and case.library not in (None, OURS, KAFKA, CONFLUENT):
+            return False
+        return _has(f"{section} {case.title}", words) if words else is_all or case.title in DEFAULT
+
     selected = {
-        section: [case for case in cases if not words or _has(f"{section} {case.title}", words)]
-        for section, cases in SECTIONS.items()
+        section: [case for case in cases if is_chosen(section, case)] for section, cases in SECTIONS.items()
     }
     return {section: cases for section, cases in selected.items() if cases}
 

@@ -12,36 +12,37 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
 
+from bench.figures import Unrepresentative
+
 _Result = TypeVar("_Result")
 _COMPILERS = ("C1 Compiler", "C2 Compiler")
 """The names of HotSpot's threads start with these."""
 _SHARE_MAX = 0.05
 _NEGLIGIBLE_NS = 20_000_000
-_QUIET_PASSES = 2
 _PATIENCE_S = 90
 
 
-class NotWarm(UserWarning):
-    """A JVM compiled in each pass, so the result is worse than it can be."""
-
-
-def when_warm(measure: Callable[[], _Result], pids: Callable[[], Iterable[int]], scale: float) -> _Result:
+def when_warm(
+    measure: Callable[[], _Result], pids: Callable[[], Iterable[int]], scale: float, *, is_first: bool = True
+) -> _Result:
     """Repeat a measurement, and return the result of the second pass that is quiet.
 
     In a quiet pass, compilers use at most 5 % of the CPU time of the processes `pids`. Gives up 90 s times
-    `scale` after the first pass, and warns with NotWarm if none was quiet. Processes without a JVM are
-    measured once.
+    `scale` after the first pass, and warns with Unrepresentative if none was quiet. Unless `is_first`, the
+    processes have done this work before, and one quiet pass is enough.
+    Processes without a JVM are measured once.
     """
     result, is_quiet = _pass(measure, pids)
     if not any(name.startswith(_COMPILERS) for name, _ in _threads_ns(pids())):
         return result
     quiet = int(is_quiet)
-    ends_s = time.monotonic() + _PATIENCE_S * scale
-    while quiet < _QUIET_PASSES and time.monotonic() < ends_s:
+    passes, patience_s = (2, _PATIENCE_S) if is_first else (1, _PATIENCE_S / 5)
+    ends_s = time.monotonic() + patience_s * scale
+    while quiet < passes and time.monotonic() < ends_s:
         result, is_quiet = _pass(measure, pids)
         quiet += is_quiet
     if not quiet:
-        warnings.warn("the JIT compiler has not finished", NotWarm, stacklevel=2)
+        warnings.warn("its JIT compiler never became idle", Unrepresentative, stacklevel=2)
     return result
 
 

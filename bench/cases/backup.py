@@ -51,6 +51,6 @@ def _measure(contender: Contender, *, restores: bool) -> Figures:
 
 
 CASES = [
-    Case("back up 2 GB", partial(_measure, restores=False), (Contender,), once=True),
+    Case("back up 2 GB", partial(_measure, restores=False), (Contender,)),
     Case("restore 2 GB", partial(_measure, restores=True), (Contender,), once=True),
 ]

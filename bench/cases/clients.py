@@ -59,7 +59,7 @@ def consume(bootstrap: str, topic: str, count: int, **config: object) -> None:
 
 def text(size: int) -> bytes:
     """Return a value of `size` bytes that compresses like JSON events."""
-    return (b'{"patient": 7, "ward": "B2", "event": "admitted", "at": "2026-01-01T00:00:00Z"} ' * 20)[:size]
+    return (b'{"patient": 7, "ward": "B2", "event": "admitted", "at": "2026-01-01T00:00:00Z"} ' * 30)[:size]
 
 
 def timed(nodes: Nodes, size: int, count: int, work: Callable[[], None]) -> Figures:

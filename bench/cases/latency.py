@@ -3,17 +3,20 @@
 import subprocess
 import sys
 import time
+import warnings
 from functools import partial
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
 from bench.cases.case import SINGLE, Case, case
 from bench.contenders import Contender
-from bench.figures import CPU_SHARE, P50, P99, P999, Figures
+from bench.figures import CPU_SHARE, P50, P99, P999, Figures, Unrepresentative
 from bench.nodes import ROOT
 
 _SECONDS = 4
 _ONE_BY_ONE = 10_000
+_BACKLOG_MS = 100
+"""A longer median latency is time in a queue that grows."""
 
 
 @case("librdkafka produces one after the other", SINGLE)
@@ -51,6 +54,8 @@ def _end_to_end(contender: Contender, rate: int) -> Figures:
         p50, p99, p999 = map(float, reader.stdout.readline().split())
         cpu_percent = (nodes.cpu_s - before) / (time.monotonic() - began) * 100
         reader.wait()
+    if p50 > _BACKLOG_MS:
+        warnings.warn("it fell behind the producer", Unrepresentative, stacklevel=1)
     return {P50: p50, P99: p99, P999: p999, CPU_SHARE: cpu_percent}
 
 

@@ -1,11 +1,12 @@
+import warnings
 from itertools import count
 from pathlib import Path
 
 from bench.cases.case import Case
 from bench.comparison import Comparison
 from bench.contenders import Contender
-from bench.figures import TIME
-from bench.results import OURS
+from bench.figures import TIME, Figures, Unrepresentative
+from bench.results import KAFKA, OURS
 
 
 def counted_passes(contender: Contender) -> list[float]:
@@ -19,6 +20,19 @@ def counted_passes(contender: Contender) -> list[float]:
 
 def test_a_short_first_pass_only_warms_the_machine(tmp_path: Path) -> None:
     assert counted_passes(Contender(tmp_path, scale=1)) == [2, 3]
+
+
+def test_a_peer_is_summarized_without_the_measurements_in_which_it_fell_behind(tmp_path: Path) -> None:
+    passes = count(1)
+
+    def measure(_: Contender) -> Figures:
+        if (number := next(passes)) == 2:
+            warnings.warn("it fell behind", Unrepresentative, stacklevel=1)
+        return {TIME: number}
+
+    comparison = Comparison([Case("start", measure, library=KAFKA)], [Contender(tmp_path, scale=0)], 3)
+    comparison.run(lambda _: None)
+    assert comparison.rows("Start")[0].by[KAFKA].values == [1, 3]
 
 
 def test_a_long_first_pass_counts(tmp_path: Path) -> None:

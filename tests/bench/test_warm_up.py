@@ -5,7 +5,8 @@ from pathlib import Path
 from threading import Event, Thread
 
 import pytest
-from bench.warm_up import NotWarm, when_warm
+from bench.figures import Unrepresentative
+from bench.warm_up import when_warm
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="threads are read from /proc")
 
@@ -52,5 +53,5 @@ def test_the_result_is_that_of_the_second_pass_without_compilation() -> None:
 
 
 def test_a_compiler_that_never_rests_is_reported() -> None:
-    with pytest.warns(NotWarm):
+    with pytest.warns(Unrepresentative):
         assert Passes(compiling=1_000).run(scale=0) == 1
