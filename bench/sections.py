@@ -61,6 +61,7 @@ DEFAULT = (
     "a Python client writes 100 B",
     "a Python client reads 100 B",
     "Streams: count",
+    "Streams: count with a record cache",
     "file to file, RegexRouter, text",
     "librdkafka produces one after the other",
     "end to end at 1,000 records/s",

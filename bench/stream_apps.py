@@ -3,7 +3,7 @@
 Run as `python -m bench.stream_apps LIBRARY STEP BOOTSTRAP NAME DIRECTORY`. The application reads the
 topic NAME, whose keys and values are text, and writes the topic `NAME-out`. STEP is `map`, `count` (per
 key), `windows` (a count per key and minute), `join` (with the table `NAME-table`), or for Ottla and Java
-`latest` (a table with the latest value of each key).
+`latest` (a table with the latest value of each key) and `cached` (`count` with a record cache of 10 MB).
 
 `StreamsApp.java` does the same with Kafka Streams in Java. All applications process each record exactly
 once. Other settings are those that made the library fastest.
@@ -21,12 +21,18 @@ def _ottla(step: str, bootstrap: str, name: str, directory: str, guarantee: Any 
     from ottla.streams import App, TimeWindows, Topic, windowed
 
     minute = timedelta(minutes=1)
-    app = App(name, bootstrap_servers=bootstrap, processing_guarantee=guarantee, state_dir=directory)
+    app = App(
+        name,
+        bootstrap_servers=bootstrap,
+        processing_guarantee=guarantee,
+        state_dir=directory,
+        statestore_cache_max_bytes=10_485_760 if step == "cached" else 0,
+    )
     stream = app.stream(Topic(name, key=str, value=str))
     match step:
         case "map":
             stream.map_values(_exclaim).to(Topic(f"{name}-out", key=str, value=str))
-        case "count":
+        case "count" | "cached":
             stream.group_by_key().count("counts").to(Topic(f"{name}-out", key=str, value=int))
         case "windows":
             counts = stream.group_by_key().windowed_by(TimeWindows(minute)).count("counts")

@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
-from itertools import islice
+from itertools import cycle, islice, repeat
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Thread
@@ -27,6 +27,7 @@ from bench.figures import CPU_PER_RECORD, RECORDS, TIME, Figures
 from bench.nodes import ROOT
 from bench.results import KAFKA, OURS
 from bench.warm_up import when_warm
+from ottla import client
 from ottla.client import Admin
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -39,6 +40,7 @@ _JAVA_APP = ROOT / "bench/StreamsApp.java"
 _RECORDS = 4_000_000
 _KEYS = 1_000
 """The JIT compiler of Java is busy during the first two million records, which are not measured."""
+_BATCH_BYTES = 250_000
 _START_S = 60
 _MEASURED_S = 6
 _RESULT_S = 120
@@ -89,15 +91,15 @@ def _run(contender: Contender, library: str, step: str) -> Figures:
 
 def _write(bootstrap: str, topic: str, count: int, *, keys: int = _KEYS, value: bytes = b"72") -> None:
     """Write records whose timestamps are 1 ms apart."""
-    producer = Producer({"bootstrap.servers": bootstrap, "linger.ms": 100, "log_level": 0})
-    for number in range(count):
-        while True:
-            try:
-                producer.produce(topic, value, b"patient-%d" % (number % keys), timestamp=1 + number)
-                break
-            except BufferError:
-                producer.poll(0.1)
-    producer.flush()
+    names = cycle(b"patient-%d" % number for number in range(keys))
+    records = zip(repeat(topic), repeat(0), names, repeat(value), range(1, count + 1), repeat(()))
+
+    async def write() -> None:
+        async with client.Producer(bootstrap_servers=bootstrap, batch_size=_BATCH_BYTES) as producer:
+            await producer.enqueue_all(records)
+            await producer.flush()
+
+    asyncio.run(write())
 
 
 @contextmanager
@@ -252,6 +254,7 @@ def _cases(title: str, measure: Callable[..., Figures], *libraries: str, once: b
 CASES = [
     *_cases("map", partial(_run, step="map"), _OTTLA, _JAVA, "Quix Streams", "Faust"),
     *_cases("count", partial(_run, step="count"), _OTTLA, _JAVA, "Quix Streams", "Faust"),
+    *_cases("count with a record cache", partial(_run, step="cached"), _OTTLA, _JAVA),
     *_cases("count per minute", partial(_run, step="windows"), _OTTLA, _JAVA, "Quix Streams"),
     *_cases("join with a table", partial(_run, step="join"), _OTTLA, _JAVA, "Quix Streams"),
     *_cases("a result, exactly once", _latency, _OTTLA, _JAVA),

@@ -66,6 +66,7 @@ class App:
             has_dead_letter_topic=settings.errors_dead_letter_queue_topic_name is not None,
             reuses_source_topics=settings.topology_optimization != "none",
             is_optimized=settings.topology_optimization == "all",
+            has_record_cache=settings.statestore_cache_max_bytes > 0,
         )
         self.settings = settings
         self._runner: Runner | None = None

@@ -72,6 +72,11 @@ class StreamsSettings(ClientSettings):
 
     With `all`, steps of one stream also share a repartition topic, and an inner self-join has one store.
     """
+    statestore_cache_max_bytes: int = 0
+    """Memory of a process for the record cache (KIP-63). With 0, later steps get each change of a table.
+
+    With a cache, they get only the last change of each key in a commit, so a filter can miss a value.
+    """
     state_store: StateDatabase = "lmdb"
     """Where table state is stored. In-memory state is restored from the changelogs at each start."""
     state_dir: str | None = None
@@ -171,6 +176,8 @@ class StreamsSettings(ClientSettings):
             raise ValueError("max_poll_interval_ms must be longer than commit_interval_ms.")
         if self.max_poll_records < 1:
             raise ValueError(f"max_poll_records must be at least 1, not {self.max_poll_records}.")
+        if self.statestore_cache_max_bytes < 0:
+            raise ValueError("statestore_cache_max_bytes must be a number of bytes, or 0 for no cache.")
         if self.replication_factor < 1 and self.replication_factor != -1:
             raise ValueError("replication_factor must be at least 1, or -1 for the default of the cluster.")
 

@@ -79,6 +79,7 @@ class Deployment:
             processing_guarantee=settings.processing_guarantee,
             errors_dead_letter_queue_topic_name=settings.errors_dead_letter_queue_topic_name,
             state_store=settings.state_store,
+            statestore_cache_max_bytes=settings.statestore_cache_max_bytes,
             error_handler=settings.error_handler,
             group_instance_id=settings.group_instance_id,
             transaction_timeout_ms=settings.transaction_timeout_ms,

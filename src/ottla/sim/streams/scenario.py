@@ -22,6 +22,8 @@ _BEATS: Final = Topic("beats", value=str)
 _COUNTS: Final = Topic("counts", key=str, value=int)
 _KEYS: Final = "abcde"
 _STUCK_AFTER_MS: Final = 5_000
+_CACHE_BYTES: Final = (0, 4_000, 0, 10_000_000)
+"""Sizes of the record cache, of which the seed selects one. The small cache evicts keys before a commit."""
 _PROCESSES: Final = 3
 _MEAN_TIME_BETWEEN_FAULTS_S = 5.0
 _MEAN_PAUSE_S = 0.02
@@ -77,6 +79,7 @@ class CountingApplication:
         self.written: Counter[str] = Counter()
         """Number of records by key."""
         self.stopping = False
+        self._cache_bytes = _CACHE_BYTES[world.seed % len(_CACHE_BYTES)]
 
     async def run(self) -> None:
         app = App(
@@ -84,6 +87,7 @@ class CountingApplication:
             state_store="memory" if self._random.random() < 0.3 else "lmdb",
             group_instance_id=self._random.choice([None, None, "static"]),
             transaction_timeout_ms=self._random.choice([2_000, 10_000]),
+            statestore_cache_max_bytes=self._cache_bytes,
             max_poll_interval_ms=_STUCK_AFTER_MS,
             **self._settings("application"),
         )
@@ -111,7 +115,10 @@ class CountingApplication:
             await process.inject(random.choice(list(ProcessFault)), random.expovariate(1 / SESSION_S))
 
     async def _check(self) -> None:
-        """Read the results. Each count must appear once, and in order. Raises Violation."""
+        """Read the results. Each count must appear once, and in order. Raises Violation.
+
+        With a record cache, counts may be left out, except for the last one of each key.
+        """
         found: Counter[str] = Counter()
         async with Consumer(
             _COUNTS,
@@ -121,9 +128,10 @@ class CountingApplication:
         ) as consumer:
             while found.total() < self.written.total():
                 for record in await consumer.poll():
-                    found[record.key] += 1
-                    if record.value != found[record.key]:
-                        text = f"result {found[record.key]} for {record.key} is {record.value}"
+                    before = found[record.key]
+                    found[record.key] = record.value
+                    if record.value <= before or (record.value > before + 1 and not self._cache_bytes):
+                        text = f"the count of {record.key} has changed from {before} to {record.value}"
                         raise Violation(Invariant.EXACTLY_ONCE, text)
         if found != self.written:
             raise Violation(Invariant.EXACTLY_ONCE, f"{self.written} were counted as {found}")

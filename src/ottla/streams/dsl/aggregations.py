@@ -55,7 +55,8 @@ def aggregate(
     store, key, start = _results(step.key, value, windows, emit, ttl, values)
     step.topology.add_store(store)
     step.topology.has_idle_timers |= emit.idle_ms is not None
-    return replace(before.then_named(last, start(aggregation), (name,)), key=key, value=value), values
+    table = replace(before.then_named(last, start(aggregation), (name,)), key=key, value=value)
+    return table if emit.on_close else table.cached(), values
 
 
 def aggregate_cogrouped(
@@ -80,7 +81,7 @@ def aggregate_cogrouped(
     ]
     merged = topology.new_name("COGROUPKSTREAM-MERGE-")
     topology.add(Processor(merged, tuple(step.name for step in aggregated), stateless.pass_through))
-    return replace(steps[0], name=merged, key=key, value=value), values
+    return replace(steps[0], name=merged, key=key, value=value).cached(), values
 
 
 def _cogrouping(
@@ -183,4 +184,4 @@ def aggregate_table(
     topology.add(Source(source, (topic,), key, changes))
     topology.add_store(latest_values_store(name, step.key, value))
     start = aggregating.aggregate_table(values, aggregation, remove)
-    return replace(step, name=source, value=value).then(f"KTABLE-{kind}-", start, (name,)), values
+    return replace(step, name=source, value=value).then(f"KTABLE-{kind}-", start, (name,)).cached(), values

@@ -171,6 +171,7 @@ def join_by_foreign_key(
         left_values, right_values, select, function, left_value, foreign_key, store, is_left
     )
     subscribed = left.then_named(f"{requests}-processor", without_late_changes(left_values, join.subscribe))
+    topology.subscribing_steps.add(subscribed.name)
     received = _send_through_topic(
         [subscribed], requests, nullable(foreign_key), SubscriptionSerde(key)
     ).then_named(f"{name}-subscription-receive", join.receive, (store,))
@@ -252,4 +253,5 @@ def join_tables(
         values.store = name
         topology.add_store(latest_values_store(name, left.key, value))
     topology.add(Processor(merged, (this.name, other.name), values.merge, stores))
-    return replace(left, name=merged, value=value)
+    joined = replace(left, name=merged, value=value)
+    return joined if name is None else joined.cached()

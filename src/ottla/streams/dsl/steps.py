@@ -67,6 +67,12 @@ class Step:
         self.topology.add(Processor(name, (self.name,), start, stores, uses_null_keys))
         return replace(self, name=name)
 
+    def cached(self) -> "Step":
+        """Let the record cache hold back the changes of this step, which has a table with a store."""
+        serdes = require_serde(self.key, self.name), require_serde(self.value, self.name)
+        self.topology.table_serdes[self.name] = serdes
+        return self
+
     def partitioned_by_key(self, name: str | None) -> "Step":
         """Repartition records that have new keys. An optimized topology does this only once for each step."""
         if not self.has_new_key:

@@ -109,8 +109,8 @@ def replace_values(
         # A filter needs the old value, so that it sends no tombstones for keys that it has never forwarded.
         computed.sends_old = values.require_old_values(if_stored=True)
     start = tables.replace_values(computed, function, name, skips_empty=is_filter and not values.is_versioned)
-    step = table.then(prefix, start, () if name is None else (name,))
-    return replace(step, value=value), computed
+    step = replace(table.then(prefix, start, () if name is None else (name,)), value=value)
+    return step if name is None else step.cached(), computed
 
 
 def suppress(

@@ -93,9 +93,10 @@ def aggregate_sessions(
                     store.put(session, None, timestamp)
                     forward(session, (None, found), session.end_ms)
             merged = Windowed(key, start_ms, end_ms)
+            old = store.get(merged) if near and start_ms == end_ms else None  # it was not deleted above
             new = of_key.combine(total, value)
             store.put(merged, new, timestamp)
-            forward(merged, (new, None), end_ms)
+            forward(merged, (new, None if old is None else old.value), end_ms)
 
         return process
 

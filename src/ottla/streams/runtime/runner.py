@@ -47,6 +47,7 @@ from ottla.streams.runtime.task_manager import StateFactory, TaskManager, open_s
 from ottla.streams.runtime.topic_limits import REFUSED_RECORD
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.cleaning import clean_regularly, delete_unused_state
+from ottla.streams.tasks.record_cache import RECORD_CACHE
 from ottla.streams.tasks.task import Task
 from ottla.streams.topics.offset_ranges import POSITION_LOST
 from ottla.streams.topics.partition_counts import exists, refresh_regularly
@@ -94,6 +95,9 @@ _CALLS_TIMED_OUT: Final = (
     "their records are processed again."
 )
 _RETRYING: Final = "A step has raised %s at %s. Trying again in %d ms."
+_CACHED_CHANGE_FAILED: Final = (
+    "A step has raised %s for a change from the record cache. Its records are processed again without it."
+)
 _log = logging.getLogger("ottla.streams")
 
 RawConsumer = Consumer[bytes | None, bytes | None]
@@ -464,6 +468,9 @@ class Runner:
             failure = next(
                 (task.failure for task in self.tasks if task.failure and task.failure.error is error), None
             )
+            if failure is not None and failure.record.topic == RECORD_CACHE:
+                _log.warning(_CACHED_CHANGE_FAILED, type(error).__name__)
+                raise _Retry from None
             if failure is None or (decision := self._retries.count_attempt(failure)).action is Action.GIVE_UP:
                 raise
             _log.warning(_RETRYING, type(error).__name__, place_of(failure.record), decision.delay_ms)

@@ -48,6 +48,8 @@ _DEFERRING_TRANSACTIONS: Final = 100
 
 The timeout of a transaction starts with its first write. Without deferring, a record that takes longer than
 the timeout could abort every retry.
+
+These transactions also bypass the record cache, so that a step that fails again fails for its input record.
 """
 _TOO_MANY_STORES: Final = (
     "Task %s has too many stores to commit their formats with its offsets. A new version that does not fit "
@@ -193,6 +195,9 @@ class TaskExecutor:
                     break
                 await self._process(ends_s)
             began_s = self._now_s()
+            for task in self._changed_tasks:
+                await self._evict(task, 0)
+                self._collect_results(task, ())
             await self._write_outputs()
             if not self._producer.has_transactions:
                 # Otherwise, the state could be restored with the effects of results that were not written.
@@ -269,6 +274,8 @@ class TaskExecutor:
         task = feeder.task
         began_s = self._now_s()
         dropped = task.dropped_records
+        cache_bytes = 0 if self._deferring_transactions else self._settings.statestore_cache_max_bytes
+        task.cache.bytes_max = cache_bytes // len(self._feeders)
         records: Sequence[RawRecord] = self._replays.pop(task)
         if records:
             task.process(records, self._now_ms())
@@ -280,15 +287,26 @@ class TaskExecutor:
         _warn_of_drops(task, dropped)
         has_closed_windows = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
         await finish_calls(task, self._calls_timeout_s)
-        outputs, changes = task.take_results()
-        if not (records or outputs or changes or has_closed_windows):
+        await self._evict(task, task.cache.bytes_max)
+        if not (self._collect_results(task, records) or has_closed_windows):
             return False
         self._changed_tasks[task] = None
+        if not self._deferring_transactions:
+            await self._write_outputs()
+        return True
+
+    async def _evict(self, task: Task, bytes_max: int) -> None:
+        task.evict(bytes_max)
+        await finish_calls(task, self._calls_timeout_s)
+
+    def _collect_results(self, task: Task, records: Sequence[RawRecord]) -> bool:
+        """Take the results of a task after it has processed `records`. Returns whether it had work."""
+        outputs, changes = task.take_results()
+        if not (records or outputs or changes):
+            return False
         self._metrics.count_batch(task, records, outputs, changes)
         self._changelogs.add(changes)
         self._outputs += outputs
-        if not self._deferring_transactions:
-            await self._write_outputs()
         return True
 
     async def _write_outputs(self) -> None:

@@ -20,6 +20,7 @@ from ottla.streams.state.journal import Journal, Reloadable
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.task_state import TaskState
 from ottla.streams.tasks.pipeline import Pipeline, QueuedWork
+from ottla.streams.tasks.record_cache import RECORD_CACHE, RecordCache
 from ottla.streams.tasks.sinks import start_sink
 from ottla.streams.tasks.sources import (
     NO_TIMESTAMP,
@@ -95,6 +96,7 @@ class Task:
         self._stream_timers.handled_ms = self._stream_time.ms
         self._outputs: list[EncodedRecord] = []
         self._changes: list[Change] = []
+        self.cache = RecordCache(self)
         self.record: RawRecord = self._placeholder("", None, None)
         """The record that is being processed."""
         self.failure: Failure | None = None
@@ -279,6 +281,14 @@ class Task:
             self.idle_timers.run(now_ms, caught_up_ms)
         return self._times_ms() != before
 
+    def evict(self, bytes_max: int) -> None:
+        """Forward cached changes until the cache has at most `bytes_max`. `finish_calls` must follow.
+
+        A change that fails is never skipped, because the records that have caused it can't be undone. The
+        caller can process these records again without the cache.
+        """
+        self._run_for(self._placeholder(RECORD_CACHE, None, None), partial(self.cache.evict, bytes_max))
+
     def isolate(self, step: str, release: ReleaseHandler) -> ReleaseHandler:
         """See `ProcessorContext.isolate`."""
 
@@ -316,6 +326,7 @@ class Task:
         outputs = len(self._outputs)
         changes = len(self._changes)
         queued = len(self.pipeline.queue)
+        cached = len(self.cache.added)
         savepoint = self.state.savepoint()
         times = [(time, time.ms) for time in self.saved_times.values()]
         try:
@@ -323,6 +334,7 @@ class Task:
             self._skipper.check_results(self._outputs[outputs:], self._changes[changes:], self.now_ms)
         except Exception as error:
             del self._outputs[outputs:], self._changes[changes:], self.pipeline.queue[queued:]
+            del self.cache.added[cached:]
             self.state.undo(savepoint)
             for time, before_ms in times:
                 time.ms = before_ms
@@ -330,7 +342,7 @@ class Task:
                 if isinstance(store, Reloadable):
                     store.reload()
             failure = Failure(self.record, error)
-            if not self._skipper.should_skip(failure):
+            if self.record.topic == RECORD_CACHE or not self._skipper.should_skip(failure):
                 raise
             self._write_dead_letters(
                 self._skipper.report(

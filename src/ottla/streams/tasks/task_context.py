@@ -30,6 +30,8 @@ class TaskContext:
         """
         self.isolate = partial(task.isolate, self._name)
         self.forward = self._connect(task.children(node))
+        if serdes := task.topology.cached_serdes(node.name):
+            self.forward = task.cache.holding_back(self.forward, *serdes)
         self.only_writes = all(map(partial(_is_plain_sink, task, node), task.topology.children(node.name)))
         self.shared_stores = [name for name in node.stores if name in task.topology.stores_after(node.name)]
         self.record = lambda: task.record

@@ -149,6 +149,8 @@ class TopologyTestDriver(Driver):
                 state=MemoryState(),
                 skipper=skipper,
             )
+            if skipper is None:  # to skip a record, an application would process it again without the cache
+                task.cache.bytes_max = app.settings.statestore_cache_max_bytes
             self._tasks.append(task)
             if subtopology.is_global:
                 stores |= task.stores
@@ -180,8 +182,11 @@ class TopologyTestDriver(Driver):
                 task.offsets[TopicPartition(record.topic, 0)] = record.offset + 1
 
     def _results(self, task: Task) -> list[Output]:
+        """Commit a task. As in Java, this follows each record, and empties the record cache."""
         with _discarding_results_on_error(task):
-            if task.pipeline.queue:
+            self._finish_calls(task)
+            if task.cache.bytes_max:
+                self._in_loop(partial(task.evict, 0))
                 self._finish_calls(task)
         outputs, changes = task.take_results()
         task.state.commit({})
@@ -208,6 +213,8 @@ class TopologyTestDriver(Driver):
 
     def _finish_calls(self, task: Task) -> None:
         """Run all calls of a test in one event loop, so that they can share connections and locks."""
+        if not task.pipeline.queue:
+            return
         if not has_running_loop():
             self._loop.run_until_complete(finish_calls(task))
             return
@@ -237,5 +244,6 @@ def _discarding_results_on_error(task: Task) -> Iterator[None]:
         yield
     except Exception:
         task.pipeline.queue.clear()
+        task.cache.clear()
         task.take_results()
         raise

@@ -194,6 +194,13 @@ class Store:
     """If the store's windows take part in a join, the names of all window stores in that join."""
 
     @property
+    def serdes(self) -> tuple[Serde[Any], Serde[Any]]:
+        """The serdes of key and value, if the store holds a table."""
+        assert isinstance(self.create, partial), "all steps create their stores in this way"
+        key, value = self.create.args
+        return key, value
+
+    @property
     def changelog_retention_ms(self) -> int | None:
         """How long the changelog must keep records.
 
@@ -261,6 +268,11 @@ class Topology:
     """For each asynchronous step, how many of its calls may run at the same time."""
     timed_steps: set[str] = field(default_factory=set)
     """The steps that can have timers: the processors that users write."""
+    has_record_cache: bool = False
+    table_serdes: dict[str, tuple[Serde[Any], Serde[Any]]] = field(default_factory=dict)
+    """The serdes of key and value, for each step that forwards the changes of a table with a store."""
+    subscribing_steps: set[str] = field(default_factory=set)
+    """The steps that send the subscriptions of joins by foreign key."""
     has_idle_timers: bool = False
     is_running: bool = False
     _index: int = 0
@@ -358,6 +370,25 @@ class Topology:
             if not reached.isdisjoint(node.parents):
                 reached.add(node.name)
         return {store for name in reached - {step} for store in self.nodes[name].stores}
+
+    def cached_serdes(self, step: str) -> tuple[Serde[Any], Serde[Any]] | None:
+        """Return the serdes of a step's changes, or None if they do not pass through the record cache."""
+        is_cached = self.has_record_cache and self.children(step) and not self._needs_each_change(step)
+        return self.table_serdes.get(step) if is_cached else None
+
+    def _needs_each_change(self, step: str) -> bool:
+        """Return whether a later step of the task has state, so that a delay could change its results.
+
+        For example, a join of two tables would combine the old value of one table with a value that the other
+        table has not forwarded yet. A subscription counts too: its response is compared with the table.
+        """
+        return any(
+            node.stores
+            or node.name in self.timed_steps
+            or node.name in self.subscribing_steps
+            or self._needs_each_change(node.name)
+            for node in self.children(step)
+        )
 
     def uses_null_keys(self, step: str) -> bool:
         """Return whether a later step uses records without a key."""

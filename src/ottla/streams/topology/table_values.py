@@ -77,6 +77,8 @@ class SourceValues:
             self._topology.add_store(self._store)
             self._topology.table_inputs[self.store] = self._topology.inputs(self._step.name)
             self._step.stores = (self.store,)
+            if not self.is_versioned:
+                self._topology.table_serdes[self._step.name] = self._store.serdes
         return (self.store,)
 
     def getter(self, context: ProcessorContext) -> ValueGetter:
