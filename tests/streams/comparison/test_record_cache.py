@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from ottla.client import nullable
 from ottla.streams import App, SessionWindows, SlidingWindows, Table, TimeWindows, Topic, TopologyTestDriver
 from ottla.streams.tasks.record_cache import RecordCache
 from ottla.streams.tasks.task import Task
@@ -127,7 +126,7 @@ def _write(random: Random, table: Table[Any, Any]) -> None:
     table.to_stream(deletions=True).map(lambda key, value: (str(key), value)).to(OUT)
     if random.random() < 0.7:
         groups = table.group_by(lambda value: value[-1], key=str)
-        groups.count("groups").to(Topic("groups", key=str, value=nullable(int)))
+        groups.count("groups").to(Topic("groups", key=str, value=int))
 
 
 def _send(driver: Driver, app: App, records: Iterable[Input]) -> None:
