@@ -22,7 +22,7 @@ _BEATS: Final = Topic("beats", value=str)
 _COUNTS: Final = Topic("counts", key=str, value=int)
 _KEYS: Final = "abcde"
 _STUCK_AFTER_MS: Final = 5_000
-_CACHE_BYTES: Final = (0, 4_000, 0, 10_000_000)
+_CACHE_BYTES: Final = (10_000_000, 4_000, 0, 0, 0)
 """Sizes of the record cache, of which the seed selects one. The small cache evicts keys before a commit."""
 _PROCESSES: Final = 3
 _MEAN_TIME_BETWEEN_FAULTS_S = 5.0
