@@ -120,3 +120,10 @@ def test_without_probes_the_recent_end_of_a_file_counts_as_cached(tmp_path: Path
         file.write(0, b"records")
         with patch("os.preadv", side_effect=OSError(errno.EOPNOTSUPP, "refused")), disk.cache_only:
             assert file.read(0, 7) == b"records"
+
+
+def test_a_write_may_have_more_parts_than_one_system_call_takes(tmp_path: Path) -> None:
+    parts = [b"%d," % number for number in range(os.sysconf("SC_IOV_MAX") + 1)]
+    with closing(LocalDisk(lambda path, error: pytest.fail(path))) as disk:
+        disk.open(f"{tmp_path}/file").writev(0, parts)
+    assert (tmp_path / "file").read_bytes() == b"".join(parts)

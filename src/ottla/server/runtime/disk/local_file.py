@@ -25,6 +25,8 @@ _READ_AHEAD_BLOCKS: Final = 2
 _BUFFER_BYTES: Final = 64 * 1024
 _RECENT_BYTES: Final = 64 * 1024 * 1024
 _RECENT_S: Final = 60
+_PARTS_MAX: Final = 1024
+"""The number of buffers that `pwritev` accepts (IOV_MAX)."""
 _CLOCK: Final = Clock()
 _ONE_BYTE: Final = (bytearray(1),)
 
@@ -61,7 +63,7 @@ class LocalFile:
             self.write(position + written, memoryview(data)[written:])
 
     def writev(self, position: int, parts: Sequence[Buffer]) -> None:
-        written = os.pwritev(self._descriptors.get(self.path), parts, position)
+        written = os.pwritev(self._descriptors.get(self.path), parts[:_PARTS_MAX], position)
         if written < sum(map(len, parts)):
             self.write(position + written, memoryview(b"".join(parts))[written:])
 
