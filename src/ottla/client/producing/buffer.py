@@ -69,7 +69,7 @@ class RecordBuffer:
         self._core = core
         self._partitioners = partitioners
         self._sender = sender
-        self._deliveries = deliveries
+        self.deliveries = deliveries
         self._wall_s = current_ports().wall_s
         self._allowance_max = min(settings.max_request_size, settings.buffer_memory) - HEADER_SIZE
         self._iteration_bytes_left: int | None = None
@@ -102,7 +102,7 @@ class RecordBuffer:
         """Accept a record from another thread. Returns False if it needs `wait_and_append`."""
         headers = check_record(topic, headers, partition, timestamp_ms)
         partitioner = self._partitioners.get(topic)
-        if partitioner is None or self._deliveries.has_failure:
+        if partitioner is None or self.deliveries.has_failure:
             return False
         if partition is not None and not 0 <= partition < len(partitioner.partitions):
             return False
@@ -125,7 +125,7 @@ class RecordBuffer:
     ) -> Batch:
         """Wait for earlier calls, metadata and memory, and add a record to a batch. Raises ApiError."""
         transaction = self.check_open()
-        self._deliveries.raise_failure()
+        self.deliveries.raise_failure()
         headers = check_record(topic, headers, partition, timestamp_ms)
         key = as_bytes(key)
         value = as_bytes(value)
@@ -253,7 +253,7 @@ class RecordBuffer:
         try:
             async with asyncio.timeout_at(deadline_s), self._allocating:
                 while (free := memory - self._core.buffered_bytes) < size:
-                    await self._deliveries.wait_for_next()
+                    await self.deliveries.wait_for_next()
                 return free
         except TimeoutError:
             free = memory - self._core.buffered_bytes

@@ -47,6 +47,8 @@ class Deliveries:
         self._failure: EarlierRecordFailed | None = None
         self._completed = asyncio.Event()
         self.written_records = self.failed_records = 0
+        self.on_outcome: Callable[[Outcome], None] = _notify_all
+        """Handles the tickets of a completed batch. Connect replaces it: its tickets are not callbacks."""
 
     @property
     def has_failure(self) -> bool:
@@ -64,14 +66,9 @@ class Deliveries:
                     if self._failure is None:
                         self._failure = EarlierRecordFailed(outcome.error.code, text)
                         self._failure.__cause__ = outcome.error
-                for _, ticket in batch.tickets:
-                    _notify(ticket, outcome.error)
-                continue
-            self.written_records += batch.count
-            (topic, partition) = batch.partition
-            base = outcome.base_offset
-            for index, ticket in batch.tickets:
-                _notify(ticket, RecordMetadata(topic, partition, base + index if base >= 0 else -1))
+            else:
+                self.written_records += batch.count
+            self.on_outcome(outcome)
         self._completed.set()
 
     async def wait_for_next(self) -> None:
@@ -111,6 +108,17 @@ def notify(ticket: Any, result: RecordMetadata | ApiError) -> None:
         ticket(result)
     except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001  # must not stop the client
         _log.error("The function on_delivery failed for %r: %s", result, describe_error(error))
+
+
+def _notify_all(outcome: Outcome) -> None:
+    if isinstance(outcome, Failed):
+        for _, ticket in outcome.batch.tickets:
+            _notify(ticket, outcome.error)
+        return
+    (topic, partition) = outcome.batch.partition
+    base = outcome.base_offset
+    for index, ticket in outcome.batch.tickets:
+        _notify(ticket, RecordMetadata(topic, partition, base + index if base >= 0 else -1))
 
 
 def _notify(ticket: Any, result: RecordMetadata | ApiError) -> None:

@@ -6,14 +6,14 @@ from collections.abc import AsyncIterator, Awaitable, Hashable, Iterable, Sequen
 from contextlib import asynccontextmanager
 from functools import partial
 from inspect import iscoroutine
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, cast
 
 from ottla.client.core.dead_letter import DeadLetter
+from ottla.client.core.producer.producer import Failed, Outcome
 from ottla.client.dead_letters.replays import Replay
 from ottla.client.dead_letters.states import StateRecord
 from ottla.client.producer import Producer
 from ottla.client.producing.buffer import check_record
-from ottla.client.producing.deliveries import RecordMetadata
 from ottla.connect.api.errors import ConnectError, DataError, Retry, TaskStopped, explain
 from ottla.connect.api.passing import POSITIONS, check_positions
 from ottla.connect.api.records import Position, SourceRecord
@@ -57,9 +57,8 @@ class Parts(NamedTuple):
 
 
 class Outgoing(Submitted):
-    """An in-flight record. It is also the producer's callback, which saves a closure per record."""
+    """An in-flight record. It is also the record's ticket in the producer's batch."""
 
-    writer: "SourceWriter"
     partition: Position | None
     record: SourceRecord | None
     """The source's record. None after encoding, and for an entry that only advances an offset."""
@@ -82,25 +81,6 @@ class Outgoing(Submitted):
     original: bytes | None = None
     """The start of the record's `original` that the next dead letter without content tries to keep."""
 
-    def __call__(self, result: RecordMetadata | Exception) -> None:
-        writer = self.writer
-        if isinstance(result, Exception):
-            writer.refuse(self, result)
-            return
-        if writer.written is not None and self.encoded is not None:
-            writer.written.append((self.number, self.encoded))
-        if self.error is None and not self.is_receipt:
-            writer.progress.records += 1
-        self.is_acknowledged = True
-        self.encoded = None
-        writer.has_acknowledgements.set()
-
-    def drop(self) -> None:
-        """Complete the record without writing it."""
-        self.is_acknowledged = True
-        self.encoded = None
-        self.writer.has_acknowledgements.set()
-
 
 class SourceWriter:
     """Delivers records at least once. `write`, `confirm` and `watch` are its background tasks.
@@ -116,9 +96,9 @@ class SourceWriter:
         self._parts = parts
         self.progress = parts.steps.progress
         self.submitted = SubmittedRecords(stored)
-        self.written: list[tuple[int, Encoded]] | None = None
+        self._written: list[tuple[int, Encoded]] | None = None
         """The acknowledged records with their numbers, if they may have to be written again."""
-        self.has_acknowledgements = asyncio.Event()
+        self._has_acknowledgements = asyncio.Event()
         self._has_work = asyncio.Event()
         self._has_progressed = asyncio.Event()
         self._inbox: list[Outgoing] = []
@@ -129,6 +109,7 @@ class SourceWriter:
         """The id of each topic, and its number of partitions."""
         self._sender_topics = SenderTopics(parts.producer.cluster, parts.steps)
         self._is_closed = False
+        self._producer.buffer.deliveries.on_outcome = self._on_outcome
 
     # --- for the source --------------------------------------------------------------------------
 
@@ -145,9 +126,9 @@ class SourceWriter:
             offset = record.source_offset
             try:
                 if offset is None:
-                    outgoing = Outgoing(None, False, on_durable, False, self, partition, record)
+                    outgoing = Outgoing(None, False, on_durable, False, partition, record)
                 else:  # a copy, because the source may change its mapping for the next record
-                    outgoing = Outgoing({**offset}, True, on_durable, False, self, partition, record)
+                    outgoing = Outgoing({**offset}, True, on_durable, False, partition, record)
                 submit(partition, outgoing)
             except (TypeError, ValueError, AttributeError):
                 raise ConnectError(POSITIONS) from None
@@ -175,7 +156,7 @@ class SourceWriter:
     async def advance(self, partition: Position, offset: Position | None) -> None:
         self._check_not_overrun()
         check_positions(partition, offset)
-        outgoing = Outgoing(None if offset is None else {**offset}, True, None, False, self, partition, None)
+        outgoing = Outgoing(None if offset is None else {**offset}, True, None, False, partition, None)
         self.submitted.submit(partition, outgoing)
         self._inbox.append(outgoing)
         self._has_work.set()
@@ -236,7 +217,6 @@ class SourceWriter:
             has_offset=False,
             on_durable=None,
             is_acknowledged=False,
-            writer=self,
             partition=position_in(letter, "source.partition"),
             record=restored if isinstance(restored, SourceRecord) else None,
             encoded=None if isinstance(restored, SourceRecord) else restored,
@@ -246,7 +226,7 @@ class SourceWriter:
 
     def _receipt(self, receipt: StateRecord) -> Outgoing:
         encoded = receipt.topic, receipt.value, receipt.key, (), 0, None
-        return Outgoing(None, False, None, False, self, None, None, encoded=encoded, is_receipt=True)
+        return Outgoing(None, False, None, False, None, None, encoded=encoded, is_receipt=True)
 
     def _accept_own(self, batch: list[Outgoing]) -> asyncio.Event:
         """Take records that the source has not passed. The event is set when they are durable."""
@@ -288,9 +268,9 @@ class SourceWriter:
         while True:
             if self.submitted.count:
                 with self._steps.step("Kafka's acknowledgement of records"):
-                    await self.has_acknowledgements.wait()
-            await self.has_acknowledgements.wait()
-            self.has_acknowledgements.clear()
+                    await self._has_acknowledgements.wait()
+            await self._has_acknowledgements.wait()
+            self._has_acknowledgements.clear()
             self._advance()
 
     async def watch(self) -> None:
@@ -320,7 +300,7 @@ class SourceWriter:
         self._inbox = []
         self._inbox_bytes = 0
         self._has_progressed.set()
-        self.has_acknowledgements.set()  # for dropped records, and so that `confirm` shows its step
+        self._has_acknowledgements.set()  # for dropped records, and so that `confirm` shows its step
         encode = self._pipeline.encode
         append = self._producer.buffer.appender.append
         first = self._taken_count
@@ -338,7 +318,7 @@ class SourceWriter:
                 assert record is not None, "only a record can fail"
                 outgoing.encoded = encoded = await self._recover(outgoing, record, error)
             if encoded is None:
-                outgoing.drop()
+                self._drop(outgoing)
                 continue
             try:
                 batch = append(*encoded)
@@ -451,15 +431,41 @@ class SourceWriter:
             outgoing.is_topic_from_sender = False
             await self._append(outgoing)
         else:
-            outgoing.drop()
+            self._drop(outgoing)
 
     def _return_to_source(self, outgoing: Outgoing, error: StageError) -> None:
         outgoing.error = error
-        outgoing.drop()
+        self._drop(outgoing)
         self.progress.failed_records += 1
         self.progress.last_error = f"A record was refused to its sender. It has failed in {error}"
 
     # --- acknowledging ---------------------------------------------------------------------------
+
+    def _on_outcome(self, outcome: Outcome) -> None:
+        """Acknowledge or refuse all records of a batch that the producer has completed."""
+        tickets = cast("list[tuple[int, Outgoing]]", outcome.batch.tickets)
+        if isinstance(outcome, Failed):
+            for _, outgoing in tickets:
+                self.refuse(outgoing, outcome.error)
+            return
+        if self._written is not None:
+            self._written += [
+                (outgoing.number, outgoing.encoded) for _, outgoing in tickets if outgoing.encoded
+            ]
+        count = 0
+        for _, outgoing in tickets:
+            outgoing.is_acknowledged = True
+            outgoing.encoded = None
+            if outgoing.error is None and not outgoing.is_receipt:
+                count += 1
+        self.progress.records += count
+        self._has_acknowledgements.set()
+
+    def _drop(self, outgoing: Outgoing) -> None:
+        """Complete a record without writing it."""
+        outgoing.is_acknowledged = True
+        outgoing.encoded = None
+        self._has_acknowledgements.set()
 
     def _advance(self) -> None:
         self._has_progressed.set()

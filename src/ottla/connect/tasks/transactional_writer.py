@@ -48,7 +48,7 @@ class TransactionalWriter(SourceWriter):
         self._blocks = asyncio.Lock()
         self._callbacks: list[OnDurable] = []
         self._written_bytes = self._counted = 0
-        """The bytes of the first `_counted` records of `written`."""
+        """The bytes of the first `_counted` records of `_written`."""
         self._uncopied: dict[Hashable, SourceOffset] = {}
 
     def accept(self, records: Sequence[SourceRecord], on_durable: OnDurable | None = None) -> None:
@@ -125,7 +125,7 @@ class TransactionalWriter(SourceWriter):
         if self._inbox and self._due_s is None:
             self._producer.begin_transaction()
             self._due_s = now_s() + self._settings.interval_s
-            self.written = []
+            self._written = []
         if self._due_s is None:
             return
         was_in_block = self._is_in_block
@@ -163,8 +163,8 @@ class TransactionalWriter(SourceWriter):
         call_all(callbacks)
 
     async def _write_again(self) -> None:
-        written = self.written
-        self.written = None
+        written = self._written
+        self._written = None
         if written is None:
             raise ConnectError(
                 "Kafka has refused a record of a transaction that is too large to write again without it. "
@@ -186,19 +186,19 @@ class TransactionalWriter(SourceWriter):
         self._end()
 
     def _end(self) -> None:
-        self._due_s = self.written = None
+        self._due_s = self._written = None
         self._written_bytes = self._counted = 0
         self._has_refusal = False
         self._has_progressed.set()
 
     def _on_acknowledged(self, callbacks: list[OnDurable]) -> None:
         self._callbacks += callbacks
-        if self.written is None:
+        if self._written is None:
             return
-        for _, (_, value, key, headers, _, _) in self.written[self._counted :]:
+        for _, (_, value, key, headers, _, _) in self._written[self._counted :]:
             self._written_bytes += len(value or b"") + len(key or b"") + _RECORD_BYTES
             if headers:
                 self._written_bytes += sum(len(data or b"") + _RECORD_BYTES for _, data in headers)
-        self._counted = len(self.written)
+        self._counted = len(self._written)
         if self._written_bytes > _WRITTEN_BYTES_MAX and self._is_in_block:
-            self.written = None
+            self._written = None
