@@ -1,8 +1,10 @@
 import json
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from enum import Enum
+from itertools import product
 from typing import Any
 from uuid import UUID
 
@@ -89,6 +91,24 @@ def test_values_with_a_schema_are_read_as_they_were_written(schema: Schema, valu
 def test_an_error_names_the_field_and_the_type(schema: Schema | None, value: Any, text: str) -> None:
     with pytest.raises(DataError, match=text):
         PLAIN.serialize("t", schema, value)
+
+
+@pytest.mark.parametrize("replaces", [True, False])
+def test_a_field_is_written_or_refused_like_a_value_of_its_own(replaces: bool) -> None:
+    converter = JsonConverter(schemas_enable=False, replace_null_with_default=replaces)
+
+    def written(schema: Schema, value: Any) -> bytes | None:
+        with suppress(DataError):
+            return converter.serialize("t", schema, value)
+        return None
+
+    schemas = [*map(Schema, Type), Schema(Type.INT8, default=7), DATE_SCHEMA, decimal_schema(0)]
+    schemas += [schema.as_optional() for schema in schemas]
+    values = [None, True, "a", b"a", 1e9, 0, 127, 128, -128, -129, 2**63 - 1, 2**63, date(2026, 1, 1)]
+    for schema, value in product(schemas, values):
+        alone = written(schema, value)
+        in_struct = written(Schema(Type.STRUCT, fields={"a": schema}), {"a": value})
+        assert in_struct == (alone and b'{"a":%b}' % alone), (schema, value)
 
 
 def test_plain_json_with_schemas_enabled_names_the_keys_to_set() -> None:

@@ -20,8 +20,10 @@ class SimpleHeaderConverter(Converter):
     is_only_for_headers = True
 
     def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:
+        if value is None:
+            return None
         try:
-            return None if value is None else header_text(schema, value).encode(errors="replace")
+            return (value if type(value) is str else header_text(schema, value)).encode("utf-8", "replace")
         except RecursionError:
             raise InvalidValue(TOO_DEEP) from None
 

@@ -5,7 +5,7 @@ So the database sources add a header such as `id=int32&seen=timestamp-ms`, which
 """
 
 from collections.abc import Mapping
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Final
 from urllib.parse import parse_qsl, urlencode
 
@@ -26,12 +26,8 @@ _CACHE_SIZE: Final = 1000
 
 def type_headers(record: Record) -> tuple[Header, ...]:
     """Return the headers that describe the key and the row of a record."""
-    schemas = ((KEY_HEADER, record.key_schema), (VALUE_HEADER, record.value_schema))
-    return tuple(
-        Header(name, _TEXTS.get(schema), _STRING)
-        for name, schema in schemas
-        if schema is not None and schema.type is not Type.STRING
-    )
+    key = () if record.key_schema is None else _KEY_HEADERS.get(record.key_schema)
+    return key if record.value_schema is None else key + _VALUE_HEADERS.get(record.value_schema)
 
 
 def field_types(record: Record, schema: Schema | None, header_name: str) -> Types:
@@ -50,10 +46,17 @@ def _of_schema(schema: Schema) -> Types:
     return {name: logical_type(field) for name, field in fields.items()}
 
 
+def _headers(name: str, schema: Schema) -> tuple[Header, ...]:
+    if schema.type is Type.STRING:
+        return ()
+    return (Header(name, urlencode(_of_schema(schema), safe=":[]"), _STRING),)
+
+
 @lru_cache(32)
 def _parse(text: str) -> Types:
     return dict(parse_qsl(text))
 
 
 _TYPES: Final = SchemaCache(_of_schema, _CACHE_SIZE)
-_TEXTS: Final = SchemaCache(lambda schema: urlencode(_of_schema(schema), safe=":[]"), _CACHE_SIZE)
+_KEY_HEADERS: Final = SchemaCache(partial(_headers, KEY_HEADER), _CACHE_SIZE)
+_VALUE_HEADERS: Final = SchemaCache(partial(_headers, VALUE_HEADER), _CACHE_SIZE)

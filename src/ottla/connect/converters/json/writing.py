@@ -148,28 +148,38 @@ class Writers:
         return lambda value: value if value.__class__ is expected else _as(expected, kind, value)
 
     def _of_struct(self, schema: Schema) -> Writer:
-        fields = [
-            (name, str if field.type is Type.STRING and not field.name else None, self.of(field))
-            for name, field in schema.fields.items()
-        ]
-        names = frozenset(schema.fields)
+        fields = [(name, *self._unchanged(field), self.of(field)) for name, field in schema.fields.items()]
+        nulls = dict.fromkeys(schema.fields)
 
         def write_struct(value: Any) -> Any:
-            if value.__class__ is not dict:
-                value = _as(dict, Type.STRUCT, value)
-            if not names.issuperset(value):
-                unknown = next(name for name in value if name not in names)
+            tree = nulls | (value if value.__class__ is dict else _as(dict, Type.STRUCT, value))
+            if len(tree) > len(nulls):
+                unknown = next(name for name in tree if name not in nulls)
                 raise InvalidValue("The schema does not have this field.").within(unknown)
-            tree = {}
-            for name, unchanged, write in fields:
-                item = value.get(name)
+            for name, classes, low, high, write in fields:
+                item = tree[name]
+                kind = type(item)
+                if (kind is int and low <= item < high) or kind in classes:
+                    continue
                 try:
-                    tree[name] = item if item.__class__ is unchanged else write(item)
+                    tree[name] = write(item)
                 except InvalidValue as error:
                     raise error.within(name) from None
             return tree
 
         return write_struct
+
+    def _unchanged(self, schema: Schema) -> tuple[set[type], int, int]:
+        """Return the values that the writer of a schema returns as they are: classes, and a range of ints."""
+        classes: set[type] = set()
+        if schema.optional and (schema.default is None or not self.replaces_null):
+            classes.add(type(None))
+        if schema.name == DECIMAL_NAME or schema.name in _TEMPORAL:
+            return classes, 0, 0
+        if schema.type in (Type.BOOLEAN, Type.STRING, Type.BYTES):
+            classes.add(_CLASSES[schema.type])
+        limit = 1 << BITS[schema.type] - 1 if schema.type in BITS else 0
+        return classes, -limit, limit
 
     def _of_map(self, schema: Schema) -> Writer:
         if schema.key_schema is None:
