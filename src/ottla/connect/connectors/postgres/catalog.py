@@ -3,6 +3,8 @@
 import logging
 from typing import Final
 
+from msgspec import structs
+
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.connectors.postgres.config import CaptureConfig, matches
 from ottla.connect.connectors.postgres.inventory import PARENTS, Inventory, former_parents
@@ -90,7 +92,7 @@ class Catalog:
 
     def _field(self, names: list[str], at: int, column: Column, *, is_key: bool) -> Field | None:
         if (codec := self._codecs.of(column.type)) is not None:
-            field = field_of(at, column, codec)._replace(name=self._config.field_name(column.name))
+            field = structs.replace(field_of(at, column, codec), name=self._config.field_name(column.name))
             if (mask := self._config.mask_of(*names)) is None:
                 return field
             return mask.in_key(field, column.type) if is_key else mask.in_value(field, column.type)

@@ -1,7 +1,7 @@
 """Builds the records of a change."""
 
 from collections.abc import Collection
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import msgspec
 
@@ -18,7 +18,7 @@ _HEARTBEAT: Final = named(Type.STRUCT, "connector.common.Heartbeat", fields={"ts
 _SERVER: Final = named(Type.STRUCT, "connector.common.ServerNameKey", fields={"serverName": _STRING})
 
 
-class Place(NamedTuple):
+class Place(msgspec.Struct, frozen=True):
     """Where and when PostgreSQL has made a change."""
 
     lsn: int
@@ -82,7 +82,7 @@ class Events:
     def _records(
         self, table: Table, change: Change, place: Place, offset: Position | None, ops: Collection[str]
     ) -> list[SourceRecord]:
-        op, _, old, new = change
+        op, old, new = change.op, change.old, change.new
         is_full = table.relation.identity == "f"
         before = None if old is None else table.values(old, table.fields, is_partial=not is_full)
         after = None if new is None else table.values(new, table.fields)
@@ -99,15 +99,12 @@ class Events:
         records = []
         for op, key, before, after, headers in steps:
             if op in ops:
-                is_strict = all(
-                    row[name] is not None for row in (before, after) if row for name in table.required
-                )
                 record = SourceRecord(
                     topic=table.topic,
                     key=key,
                     key_schema=None if key is None else table.key_schema,
                     value=self._envelope(table, op, before, after, place),
-                    value_schema=table.envelope if is_strict else table.lenient_envelope,
+                    value_schema=table.envelope_for(before, after),
                     headers=headers + self._headers,
                     source_partition=self.partition,
                 )
@@ -115,24 +112,29 @@ class Events:
                 if op == "d" and self._has_tombstones and (key or not table.key):
                     records.append(record.replace(value=None, value_schema=None))
         if records and offset is not None:
-            records[-1] = records[-1].replace(source_offset=offset)
+            records[-1] = msgspec.structs.replace(records[-1], source_offset=offset)
         return records
 
     def _envelope(self, table: Table, op: str, before: Any, after: Any, place: Place) -> dict[str, Any]:
-        lsn, xid, committed_us, previous, origin, snapshot = place
+        lsn, committed_us, previous, origin = (
+            place.lsn,
+            place.committed_us,
+            place.previous_commit_lsn,
+            place.origin,
+        )
         source = {
             "version": __version__,
             "connector": "postgresql",
             "name": self._prefix,
             "ts_ms": committed_us // 1000,
-            "snapshot": snapshot,
+            "snapshot": place.snapshot,
             "db": self._database,
             "sequence": f'[null,"{lsn}"]' if previous is None else f'["{previous}","{lsn}"]',
             "ts_us": committed_us,
             "ts_ns": committed_us * 1000,
             "schema": table.relation.schema,
             "table": table.relation.name,
-            "txId": xid,
+            "txId": place.xid,
             "lsn": lsn,
             "xmin": None,
             "origin": origin and origin.name,
@@ -152,11 +154,12 @@ class Events:
 
 def completed(change: Change) -> Change:
     """Return an update with its unchanged large (TOAST) values filled in from the old row."""
-    op, oid, old, new = change
+    old, new = change.old, change.new
     if old is None or new is None or UNCHANGED not in new:
         return change
     pairs = zip(old, new, strict=True)
-    return Change(op, oid, old, [was if now is UNCHANGED and was is not None else now for was, now in pairs])
+    filled = [was if now is UNCHANGED and was is not None else now for was, now in pairs]
+    return Change(change.op, change.oid, old, filled)
 
 
 def _null(_: object) -> None:

@@ -18,7 +18,7 @@ _IS_RUNNING: Final = "SELECT 1 FROM pg_locks WHERE transactionid::text = %s"
 
 def lacks_values(table: Table, change: Change) -> bool:
     """Return whether a change gives a row a new key, and omits a captured value."""
-    _, _, old, new = change
+    old, new = change.old, change.new
     if old is None or new is None:
         return False
     has_new_key = any(old[at] != new[at] for at in table.identity)
@@ -47,4 +47,4 @@ async def with_current_values(session: Session, table: Table, change: Change, xi
         return change
     for at, text in zip(omitted, found[0] if found else (), strict=False):
         row[at] = text
-    return change._replace(new=row)
+    return Change(change.op, change.oid, change.old, row)

@@ -8,6 +8,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final
 
+from msgspec import structs
+
 from ottla.config.config_exception import ConfigException
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.schema import Schema, Type
@@ -84,7 +86,7 @@ class _Truncation(Mask):
             return field
         end = len(r"\x") + 2 * self.length if type_.name == "bytea" else self.length
         schema = replace(field.schema, parameters={"truncateLength": str(self.length)})
-        return field._replace(schema=schema, mask=lambda text: text and text[:end])
+        return structs.replace(field, schema=schema, mask=lambda text: text and text[:end])
 
     def in_key(self, field: Field, type_: PgType) -> Field:
         del type_
@@ -128,7 +130,9 @@ def _masked(field: Field, mask: Callable[[str | None], str | None]) -> Field:
     schema = Schema(
         Type.STRING, optional=field.schema.optional, default=default, parameters={"masked": "true"}
     )
-    return field._replace(schema=schema, decode=str, missing=None if schema.optional else "", mask=mask)
+    return structs.replace(
+        field, schema=schema, decode=str, missing=None if schema.optional else "", mask=mask
+    )
 
 
 def _length_max(type_: PgType) -> int | None:

@@ -4,6 +4,8 @@ import re
 from struct import Struct, unpack_from
 from typing import Any, Final, NamedTuple
 
+import msgspec
+
 UNCHANGED: Final = object()
 """Stands for a large value that an update has not changed, which PostgreSQL does not send."""
 Row = list[Any]
@@ -55,8 +57,8 @@ class Relation(NamedTuple):
     columns: list[RelationColumn]
 
 
-class Change(NamedTuple):
-    """A change of one table."""
+class Change(msgspec.Struct, frozen=True):
+    """A change of one table. It is created several times as fast as a NamedTuple."""
 
     op: str
     """The operation, with the letters that events use: `c`reate, `u`pdate, `d`elete or `t`runcate."""

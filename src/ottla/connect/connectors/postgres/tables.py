@@ -8,6 +8,8 @@ from decimal import ROUND_HALF_UP, Decimal
 from functools import cached_property
 from typing import Any, Final, NamedTuple
 
+from msgspec import Struct
+
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.connectors.postgres.pgoutput import UNCHANGED, Relation, Row
@@ -57,7 +59,7 @@ class Column(NamedTuple):
     """The column's default, as an SQL expression."""
 
 
-class Field(NamedTuple):
+class Field(Struct, frozen=True):
     """A column that appears in events."""
 
     at: int
@@ -125,13 +127,20 @@ class Table:
         in_key = {field.at for field in key}
         self.has_old_keys = bool(key) and (in_key <= sent or sent <= in_key)
         """Whether old rows contain the whole key. A key filled with placeholders could match another row."""
-        self.required = [field.name for field in fields if not field.schema.optional]
+        self._required = [field.name for field in fields if not field.schema.optional]
         key_fields = {field.name: field.schema for field in key}
         self.key_schema = Schema(Type.STRUCT, name=f"{self.topic}.Key", fields=key_fields) if key else None
-        self.envelope = self._envelope({field.name: field.schema for field in fields})
+        self._strict_envelope = self._envelope({field.name: field.schema for field in fields})
+
+    def envelope_for(self, before: dict[str, Any] | None, after: dict[str, Any] | None) -> Schema:
+        """Return the schema of an event with these rows."""
+        for name in self._required:
+            if (before and before[name] is None) or (after and after[name] is None):
+                return self._lenient_envelope
+        return self._strict_envelope
 
     @cached_property
-    def lenient_envelope(self) -> Schema:
+    def _lenient_envelope(self) -> Schema:
         """The envelope with all fields optional, for events from before a column became NOT NULL."""
         return self._envelope(
             {field.name: replace(field.schema, optional=True, default=None) for field in self.fields}
@@ -141,13 +150,15 @@ class Table:
         """Decode these fields of a row. Raises DataError."""
         values = {}
         for field in fields:
-            at, name, schema, decode, missing, mask = field
-            text = row[at] if mask is None else field.text_in(row)
+            name = field.name
+            text = row[field.at] if field.mask is None else field.text_in(row)
             try:
                 if text is None:
-                    values[name] = missing if is_partial else None
+                    values[name] = field.missing if is_partial else None
+                elif text is UNCHANGED:
+                    values[name] = self._unavailable(name, field.schema)
                 else:
-                    values[name] = self._unavailable(name, schema) if text is UNCHANGED else decode(text)
+                    values[name] = field.decode(text)
             except (ValueError, ArithmeticError):
                 raise DataError(
                     f"The schema of the column {name} of {self.topic} can't express its value, such as NaN "
