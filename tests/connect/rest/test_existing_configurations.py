@@ -94,7 +94,8 @@ def test_one_warning_names_all_harmless_keys(base: str, caplog: pytest.LogCaptur
 def test_a_key_that_would_change_the_result_is_refused_with_a_remedy(
     base: str, entry: str, remedy: str
 ) -> None:
-    assert remedy in errors(base, entry)[entry.partition("=")[0]][0]
+    key = entry.partition("=")[0].replace(".salt.a", ".salt.[hidden]")
+    assert remedy in errors(base, entry)[key][0]
 
 
 def test_a_former_name_yields_to_the_current_name(caplog: pytest.LogCaptureFixture) -> None:
