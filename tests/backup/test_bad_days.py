@@ -236,7 +236,8 @@ async def test_an_excluded_topic_without_a_leader_holds_up_no_restore_point(site
     await broker.stop()
     with pytest.raises(BackupError, match="Start its brokers, or add --exclude scratch"):
         await site.back_up()
-    assert list((await site.back_up(excluded=frozenset({"scratch"}))).topics) == ["vitals"]
+    manifest = await site.back_up(excluded=frozenset({"scratch"}))
+    assert (list(manifest.topics), manifest.restore_point.excluded) == (["vitals"], ["scratch"])
 
 
 @on_site()

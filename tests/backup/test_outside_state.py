@@ -91,7 +91,7 @@ async def run_on_earlier_point(site: Site, application: Callable[[], Awaitable[N
 @on_site()
 async def test_an_offset_from_a_restore_of_an_earlier_point_is_refused(site: Site) -> None:
     cluster_id = await run_on_earlier_point(site, site.write)
-    with pytest.raises(ClusterRestored, match="after another restore"):
+    with pytest.raises(ClusterRestored, match="from another restored cluster"):
         await first_value((2, cluster_id))
 
 
@@ -242,7 +242,7 @@ async def test_a_reader_that_missed_two_restores_gets_the_end_of_the_first(site:
         await first_value((2, original_id))
     with pytest.raises(ClusterRestored, match=AHEAD):
         await copy_to(table)
-    with pytest.raises(ClusterRestored, match="after another restore"):
+    with pytest.raises(ClusterRestored, match="from another restored cluster"):
         await first_value((2, second_id))
 
 
@@ -261,7 +261,7 @@ class TableWithClusterIds(Sink):
 async def test_a_sink_that_ran_on_a_restore_of_an_earlier_point_fails(site: Site) -> None:
     table = TableWithClusterIds()
     await run_on_earlier_point(site, lambda: copy_to(table))
-    with pytest.raises(ClusterRestored, match="after another restore"):
+    with pytest.raises(ClusterRestored, match="from another restored cluster"):
         await copy_to(table)
 
 
@@ -312,6 +312,34 @@ async def test_a_sink_with_offsets_as_keys_fails_until_its_newer_rows_are_moved(
     for _ in range(2):
         await copy_to(sink, ROUTED)
     assert sink.tables == {"routed": {0: "kept", 1: "new", 2: "newer"}}
+
+
+class KeyedWithOffsets(KeyedByOffset):
+    async def stored_offsets(self, partitions: Sequence[TopicPartition]) -> Offsets:
+        return {VITALS: (1, self.task.cluster_id)}
+
+
+@on_site()
+async def test_lowered_stored_offsets_do_not_confirm_the_keys(site: Site) -> None:
+    await write_past_backup(site)
+    await copy_to(sink := KeyedWithOffsets())
+    await restore_and_grow(site)
+    for _ in range(2):
+        with pytest.raises(ClusterRestored, match=AHEAD):
+            await copy_to(sink)
+    assert sink.tables["vitals"] == {1: "lost"}
+
+
+@on_site()
+async def test_a_sink_fails_if_its_target_goes_back_to_an_offset_of_the_lost_cluster(site: Site) -> None:
+    await write_past_backup(site)
+    await copy_to(table := TableWithClusterIds())
+    lost = table.offsets.pop(VITALS)
+    await restore_and_grow(site)
+    await copy_to(table)
+    table.offsets[VITALS] = lost
+    with pytest.raises(ClusterRestored, match=AHEAD):
+        await copy_to(table)
 
 
 def worker(settings: dict[str, str]) -> Herder:

@@ -498,10 +498,7 @@ def reads_committed(consumer: Consumer[Key, Value]) -> bool:
 
 
 async def commit_with_metadata(
-    consumer: Consumer[Key, Value], offsets: Mapping[TopicPartition, int], metadata: str
+    consumer: Consumer[Key, Value], offsets: Mapping[TopicPartition, CommittedOffset]
 ) -> None:
-    """Commit offsets with a metadata string. Use it only for consumers without `enable_auto_commit`."""
-    positions = {
-        partition: CommittedOffset(offset, metadata=metadata) for partition, offset in offsets.items()
-    }
-    await consumer._member().commit(positions)  # noqa: SLF001  # a method would be public
+    """Commit offsets with metadata strings. Use it only for consumers without `enable_auto_commit`."""
+    await consumer._member().commit(dict(offsets))  # noqa: SLF001  # a method would be public

@@ -87,11 +87,11 @@ async def check_not_ahead(
         if stored.offset > ends[partition] or is_restored(stored.cluster_id)
     ]
     if invalid:
-        is_related = not any(is_restored(stored.cluster_id) for stored in foreign.values())
-        reason = "that is older than" if is_related else "after another restore, which gave"
+        is_unrelated = any(is_restored(stored.cluster_id) for stored in foreign.values())
+        problem = "are from another restored cluster" if is_unrelated else "are newer than the backup"
         raise ClusterRestored(
             ErrorCode.INCONSISTENT_CLUSTER_ID,
-            f"The cluster {own_id} was restored from a backup {reason} the stored offsets of "
+            f"The cluster {own_id} was restored from a backup. These stored offsets {problem}: "
             f"{', '.join(invalid)}. New records get the offsets of the lost records. Decide whether to keep "
             f"the data from the lost records. {advice}",
         )

@@ -47,7 +47,7 @@ class Series:
         self._cluster = cluster
         self._cluster_id = repository.cluster_id
         self._credentials = credentials
-        self._excluded = excluded | {STATUS_PARTITION.topic}
+        self._excluded = excluded
         # While a new base is copied, its large responses must not delay the previous series.
         self._leaders = Leaders(cluster, connection_name=f"series-{last.series % 2}")
         self._writer = SeriesWriter(repository, last)
@@ -88,6 +88,7 @@ class Series:
             omissions=self._metadata.omissions,
             position_ends={copies[partition].id: offset for partition, offset in cut.positions.items()},
             rolled_back={},
+            excluded=sorted(self._excluded),
         )
         for partition, offset in sorted((marker.partition, marker.offset) for marker in markers):
             point.rolled_back.setdefault(copies[partition].id, []).append(offset)
@@ -119,7 +120,9 @@ class Series:
         if topics != self._metadata_topics or loop.time() >= self._metadata_due_s:
             began_s = loop.time()
             metadata = ClusterMetadata(self._cluster)
-            await metadata.read(sorted(topics.keys() - self._excluded), self._credentials)
+            await metadata.read(
+                sorted(topics.keys() - {STATUS_PARTITION.topic, *self._excluded}), self._credentials
+            )
             self._metadata = metadata
             self._metadata_topics = topics
             self._metadata_due_s = began_s + min(

@@ -76,6 +76,8 @@ class RestorePoint(Struct):
     """For `POSITION_TOPICS`, by copy id: non-transactional batches from this offset on are left out."""
     rolled_back: dict[int, list[int]]
     """By copy id, the offsets of commit markers whose transactions a restore aborts."""
+    excluded: list[str] = field(default_factory=list)
+    """The topics that the user has left out."""
 
 
 class Manifest(Struct):

@@ -58,6 +58,8 @@ def warn_about_point(manifest: Manifest, *, keeps_expired: bool, option: str) ->
     """Print what a restore of this point will lack. `option` is how the user keeps expired records."""
     for omission in manifest.restore_point.omissions:
         click.echo(printable(f"Warning: {omission}"), err=True)
+    if excluded := ", ".join(manifest.restore_point.excluded):
+        click.echo(printable(f"Warning: The backup was made without these topics: {excluded}"), err=True)
     if (age_ms := wall_ms() - manifest.point_ms) > _OLD_MS and not keeps_expired:
         click.echo(
             f"Warning: The restore point is {duration_text(age_ms)} old. Brokers will delete the records "

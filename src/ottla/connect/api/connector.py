@@ -124,9 +124,9 @@ class SinkTask(Task, Protocol):
     def postpone(self, record: SinkRecord, reason: str | None) -> None:
         """Report during `write` that a record was not written, because it needs another record first.
 
-        Also postpone the later records of its partition, with None as their `reason`, unless they may be
-        written first and repeat after a restart. A later `write` gets them again, and other partitions go on
-        meanwhile. A record that still has a reason after `errors.retry.timeout` is rejected.
+        Also postpone the later records of its partition, with None as their `reason`. A later `write` gets
+        them again, and other partitions go on meanwhile. A record that still has a reason after
+        `errors.retry.timeout` is rejected. You may write later records instead, but they can repeat.
         """
 
     def partition_count(self, topic: str) -> int:
@@ -346,10 +346,10 @@ class Sink(Connector):
         return {}
 
     def offsets_in_keys(self, records: Sequence[SinkRecord]) -> MaybeAsync[Mapping[TopicPartition, int]]:
-        """If the target uses offsets as keys, return the highest offset plus one where these records will go.
+        """If the target uses offsets as keys, return the highest offset plus one for each original partition.
 
-        The result is by original partition. Called only on a cluster that was restored from a backup, before
-        the first write of each partition and topic. The task fails if new records would replace lost ones.
+        Search the tables that `records` will go to. Called only on a cluster that was restored from a backup,
+        before the first write to a table. The task fails if new records would replace lost ones.
         """
         return {}
 

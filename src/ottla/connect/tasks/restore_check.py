@@ -24,48 +24,50 @@ _MOVE_ROWS: Final = (
 _NO_COMMIT: Final = CommittedOffset(0)
 
 
-def commit_note(consumer: Consumer[Any, Any]) -> str:
-    """Return the metadata for a sink's commits: the id of a restored cluster, else "".
-
-    It tells the next task that the target was checked, and that its offsets are now from this cluster.
-    """
-    return consumer.cluster_id if is_restored(consumer.cluster_id) else ""
-
-
 class RestoreCheck:
-    """The checks of one task. They send no request unless the cluster was restored."""
+    """The checks of one task. They send no request unless the cluster was restored.
+
+    When a partition has passed all checks, its commits get the cluster id as their metadata. This note tells
+    the next task that offsets without a cluster id are now from this cluster.
+    """
 
     def __init__(self, consumer: Consumer[Any, Any]) -> None:
         self._consumer = consumer
         self._commits: dict[TopicPartition, CommittedOffset] = {}
-        """The group's commits when the partitions were assigned, unless they have the note."""
+        """The group's commits when the partitions were assigned."""
         self._checked_topics: dict[TopicPartition, set[str]] = {}
-        """For these partitions, the topics of transformed records whose keys in the target are checked."""
+        """For each partition that had no note, the topics of transformed records whose keys are checked."""
+
+    def metadata(self, partition: TopicPartition) -> str:
+        """Return the metadata for a commit: the note, or until the checks have passed, the old metadata."""
+        if self._checked_topics.get(partition):
+            return self._consumer.cluster_id
+        return self._commits.get(partition, _NO_COMMIT).metadata
 
     async def check_stored(
         self, partitions: Sequence[TopicPartition], stored: Mapping[TopicPartition, StoredOffset]
     ) -> None:
         """Check the stored offsets of newly assigned partitions. Raises ClusterRestored."""
-        if not (note := commit_note(self._consumer)):
+        if not is_restored(self._consumer.cluster_id):
             return
         group_id = self._consumer.group_metadata.group_id
         commits, _ = await start_positions(self._consumer.cluster, group_id, partitions)
         for partition in partitions:
-            self._commits.pop(partition, None)
-            if (commit := commits.get(partition, _NO_COMMIT)).metadata != note:
-                self._commits[partition] = commit
+            self._commits[partition] = commits.get(partition, _NO_COMMIT)
+            self._checked_topics.pop(partition, None)
+            if self._commits[partition].metadata != self._consumer.cluster_id:
                 self._checked_topics[partition] = set()
         await self._check({name: stored[name] for name in partitions if name in stored}, _RESET_OFFSETS)
 
     def unchecked(self, records: Sequence[SinkRecord]) -> list[SinkRecord]:
         """Return one record for each partition and topic whose keys in the target are not checked yet."""
-        if not self._commits or (records and records[0].is_replay):
+        if not self._checked_topics or (records and records[0].is_replay):
             return []
         by_target = {(origin_of(record), record.topic): record for record in records}
         return [
             record
             for (partition, topic), record in by_target.items()
-            if partition in self._commits and topic not in self._checked_topics[partition]
+            if partition in self._checked_topics and topic not in self._checked_topics[partition]
         ]
 
     async def check_keys(
@@ -82,14 +84,14 @@ class RestoreCheck:
         return first
 
     async def _check(self, offsets: Mapping[TopicPartition, StoredOffset], advice: str) -> None:
-        """Check offsets, except those that the group had reached in the cluster that they are from."""
+        """Check offsets, except those that a commit of the group confirms."""
         unconfirmed = {}
         for partition in offsets.keys() & self._commits.keys():
             commit = self._commits[partition]
             offset, cluster_id = offsets[partition]
-            cluster_id = cluster_id or commit.metadata
-            if offset > commit.offset or (is_restored(cluster_id) and cluster_id != commit.metadata):
-                unconfirmed[partition] = StoredOffset(offset, cluster_id)
+            notes = (cluster_id, self._consumer.cluster_id) if is_restored(cluster_id) else ()
+            if offset > commit.offset or (cluster_id and commit.metadata not in notes):
+                unconfirmed[partition] = StoredOffset(offset, cluster_id or commit.metadata)
         read_committed = reads_committed(self._consumer)
         await check_not_ahead(self._consumer.cluster, unconfirmed, advice, read_committed=read_committed)
 

@@ -7,9 +7,10 @@ from operator import attrgetter, itemgetter
 from typing import Any, Final, NamedTuple
 
 from ottla.client.consumer import Consumer, commit_with_metadata
+from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import RawRecord
 from ottla.connect.api.errors import explain
-from ottla.connect.tasks.restore_check import commit_note
+from ottla.connect.tasks.restore_check import RestoreCheck
 from ottla.connect.tasks.steps import Steps
 from ottla.protocol.errors import ApiError, AuthenticationFailed, AuthorizationFailed, FencedInstanceId
 from ottla.protocol.ids import TopicPartition
@@ -33,7 +34,10 @@ class _Next(NamedTuple):
 class SinkOffsets:
     """Tracks a sink's offsets through three stages: written, flushed, and committed."""
 
-    def __init__(self, consumer: Consumer[Any, Any], steps: Steps, timeout_ms: int) -> None:
+    def __init__(
+        self, consumer: Consumer[Any, Any], steps: Steps, restore_check: RestoreCheck, timeout_ms: int
+    ) -> None:
+        self._restore_check = restore_check
         self._consumer = consumer
         self._steps = steps
         self._timeout_ms = timeout_ms
@@ -98,7 +102,7 @@ class SinkOffsets:
         """Commit the flushed offsets. Raises ApiError only if the next commit would fail too."""
         assigned = set(self._consumer.assignment)
         offsets = {
-            partition: flushed.offset
+            partition: CommittedOffset(flushed.offset, metadata=self._restore_check.metadata(partition))
             for partition, flushed in self._flushed.items()
             if partition in assigned and flushed.topic_id == self._topic_id(partition.topic)
         }
@@ -106,7 +110,7 @@ class SinkOffsets:
             return
         try:
             async with asyncio.timeout(self._timeout_ms / 1000):
-                await commit_with_metadata(self._consumer, offsets, commit_note(self._consumer))
+                await commit_with_metadata(self._consumer, offsets)
         except (AuthenticationFailed, AuthorizationFailed, FencedInstanceId):
             raise
         except TimeoutError:
@@ -116,9 +120,9 @@ class SinkOffsets:
         except ApiError as error:
             self._steps.survive(f"The offsets were not committed: {explain(error)}")
         else:
-            for partition, offset in offsets.items():
+            for partition, commit in offsets.items():
                 flushed = self._flushed.pop(partition)
-                assert flushed.offset == offset, "a flushed offset is forgotten only after its commit"
+                assert flushed.offset == commit.offset, "a flushed offset is forgotten only after its commit"
 
     def _topic_id(self, topic: str) -> bytes | None:
         return self._consumer.cluster.view.topic_id(topic)

@@ -63,8 +63,10 @@ class SinkRunner(BaseRunner, RebalanceListener):
         if isinstance(self._sink, ReportingSink):
             self._reporter = Reporter(spec, configured, worker, self._steps)
             self._reporter.check(subscription(configured.config))
-        self._offsets = SinkOffsets(self._consumer, self._steps, worker.offset_flush_timeout_ms)
         self._restore_check = RestoreCheck(self._consumer)
+        self._offsets = SinkOffsets(
+            self._consumer, self._steps, self._restore_check, worker.offset_flush_timeout_ms
+        )
         self._using_sink = asyncio.Lock()
         self._open_partitions: set[TopicPartition] = set()
         """The assigned partitions for which the sink is ready."""

@@ -69,7 +69,7 @@ class MarkerWriter:
         return written
 
     def _write_pending(self, to: TopicPartition) -> None:
-        """Write the markers for one partition together. From the first unusual one on, write them singly."""
+        """Write the markers for one partition together. If one is refused, write the rest singly."""
         for _, of_version in groupby(self._pending.pop(to), lambda entry: entry.marker.transaction_version):
             entries = list(of_version)
             for entry in self._write_first(entries, to):
