@@ -102,7 +102,7 @@ def _waiting_sends_are_overtaken() -> Plant:
     async def wait(self: RecordBuffer, topic: str, partition: int | None, size: int) -> int:
         await self._partitioners.find(topic, partition)
         while (free := self._settings.buffer_memory - self._core.buffered_bytes) < size:
-            await self._deliveries.wait_for_next()
+            await self.deliveries.wait_for_next()
         return free
 
     return instead(RecordBuffer, "_wait_in_order", wait)
