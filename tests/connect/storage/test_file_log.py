@@ -64,3 +64,15 @@ def test_a_file_with_a_damaged_offset_is_refused(tmp_path: Path) -> None:
     (tmp_path / "offsets").write_bytes(encode({b'["lab",{"a":2}]': b'{"row":\0}'}))
     with pytest.raises(ConnectError, match="is damaged"):
         asyncio.run(store_and_load(tmp_path / "offsets"))
+
+
+def test_a_connector_whose_offsets_are_reset_takes_no_memory(tmp_path: Path) -> None:
+    async def count_connectors() -> int:
+        store = OffsetStore(FileLog(tmp_path / "offsets"))
+        async with store.reading():
+            await store.store("lab", [OFFSET])
+            await store.store("lab", [OFFSET._replace(offset=None)])
+            await store.load("lab")
+        return len(store._offsets)
+
+    assert asyncio.run(count_connectors()) == 0

@@ -41,3 +41,5 @@ class OffsetStore:
             offsets.pop(encode_key(connector, offset.partition), None)
         else:
             offsets[encode_key(connector, offset.partition)] = key, offset
+        if not offsets:
+            del self._offsets[connector]

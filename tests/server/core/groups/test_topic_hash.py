@@ -1,5 +1,7 @@
 """The hash of a group's topics is that of Apache Kafka."""
 
+import sys
+
 import pytest
 
 from ottla.protocol.wire.messages.partition_record import PartitionRecord
@@ -22,6 +24,16 @@ def test_the_hash_includes_the_racks_of_the_replicas(racks: tuple[str | None, ..
     partition = PartitionRecord(partition_id=0, topic_id=topic_id("t"), replicas=[1, 2, 3], isr=[1], leader=1)
     image = with_racks(apply(with_topics(t=0), partition), *racks)
     assert hash_of_topics(["t"], image) == hash_
+
+
+def test_deleted_topics_do_not_stay_in_memory() -> None:
+    image = with_topics(deleted=1)
+    topic = image.topics.by_name("deleted")
+    references = sys.getrefcount(topic)
+    hash_of_topics(["deleted"], image)
+    for number in range(10):
+        hash_of_topics([f"t{number}"], with_topics(**{f"t{number}": 1}))
+    assert sys.getrefcount(topic) == references
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ between Ottla and Kafka.
 """
 
 from collections.abc import Iterable
-from functools import lru_cache
+from functools import cache
 from struct import Struct
 from typing import Generic, TypeVar
 
@@ -40,11 +40,13 @@ def hash_of_topics(names: Iterable[str], image: MetadataImage) -> int:
     topics = [topic for topic in map(image.topics.by_name, sorted(names)) if topic is not None]
     if not topics:
         return 0
+    if _hash_of_topic.cache_info().currsize > 2 * len(image.topics.ids):
+        _hash_of_topic.cache_clear()  # most of its topics have since been changed or deleted
     brokers = _Identity(image.brokers)
     return xxh3_64(b"".join([_LONG.pack(_hash_of_topic(_Identity(topic), brokers)) for topic in topics]))
 
 
-@lru_cache(maxsize=10_000)
+@cache
 def _hash_of_topic(topic: _Identity[Topic], brokers: _Identity[BrokersImage]) -> int:
     racks = {broker.id: broker.rack for broker in brokers.value.sorted() if broker.rack is not None}
     name, topic_id, partitions = topic.value
