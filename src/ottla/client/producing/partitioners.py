@@ -70,12 +70,16 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
                 ErrorCode.REQUEST_TIMED_OUT, f"Topic {topic} not present in metadata after {within_ms} ms."
             ) from None
 
-    async def refresh(self, topics: Iterable[str]) -> None:
+    async def refresh(self, topics: Iterable[str], *, create: bool = True) -> None:
         """Refresh the metadata of these topics, and update their partitioners. Raises CallTimedOut."""
-        await self._cluster.refresh(topics, create=True)
+        await self._cluster.refresh(topics, create=create)
         for topic in topics:
             if topic in self:
                 self._update(topic)
+
+    async def refresh_existing(self) -> None:
+        """Look for new partitions. Only a record creates a deleted topic again. Raises CallTimedOut."""
+        await self.refresh(list(filter(self._cluster.view.partitions_of, self)), create=False)
 
     def _update(self, topic: str) -> None:
         """Update a topic's partitioner from the metadata.

@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+from contextlib import suppress
 from functools import partial
 
 from ottla.client.attempt import CallTimedOut
@@ -143,7 +144,8 @@ class Sender:
             await self._get_producer_id()
         if self._time_ms() >= self._refresh_all_ms:  # topics may have more partitions
             self._refresh_all_ms = self._time_ms() + self._settings.metadata_max_age_ms
-            self._core.topics_to_refresh |= self._partitioners.keys()
+            with suppress(CallTimedOut):  # the known partitions still work
+                await self._partitioners.refresh_existing()
         if self._core.topics_to_refresh:
             await self._refresh()
         if self._transactions is not None and (partitions := self._core.partitions_to_add()):
