@@ -18,7 +18,7 @@ export PYTHONPATH := src
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: start test integration coverage check lint types wheel messages docs diagrams site bench budgets simulate chaos fuzz
-.PHONY: screenshots hospital buttons nightly oracle peers lock clean python compiled
+.PHONY: endurance screenshots hospital buttons nightly oracle peers lock clean python compiled
 
 start: python
 	@$(INSTALL) run --compile=background
@@ -100,6 +100,10 @@ simulate: $(VENV)/run
 # Kill, pause and disconnect nodes and let their disks fail, while clients write and read.
 chaos: $(VENV)/integration compiled $(KAFKA)/complete
 	$(RUN) -m tests.system.chaos $(ARGS)
+
+# Let clients, groups, topics and connectors come and go for an hour, or for SECONDS. No process may grow.
+endurance: $(VENV)/test compiled
+	$(RUN) -m tests.system.endurance $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
 # Press random buttons of the hospital for an hour, or for SECONDS.
 buttons: $(VENV)/integration compiled

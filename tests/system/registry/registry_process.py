@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Self
 
 from tests.support.oracle.ports import free_ports
-from tests.support.paths import ROOT
+from tests.support.paths import sources
 from tests.support.waiting import wait_for_output
 
 
@@ -22,7 +22,7 @@ class RegistryProcess:
 
     def start(self) -> Self:
         with self.output.open("wb") as output:
-            environment = {**os.environ, "PYTHONPATH": str(ROOT / "src")}
+            environment = {**os.environ, "PYTHONPATH": sources()}
             self.process = subprocess.Popen(self._command, stdout=output, stderr=output, env=environment)
         wait_for_output(self.process, self.output, "is ready", timeout_s=120)
         return self

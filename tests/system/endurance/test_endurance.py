@@ -1,0 +1,25 @@
+"""Six minutes of `make endurance`, and the rule by which it judges."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.system.endurance.scenario import run
+from tests.system.endurance.usage import Usage, is_flat, quarters
+
+
+@pytest.mark.slow
+def test_no_process_grows_while_clients_topics_and_connectors_come_and_go(tmp_path: Path) -> None:
+    samples = run(360, 2, tmp_path)
+    assert not {name: quarters(series) for name, series in samples.items() if not is_flat(series)}
+
+
+def test_growth_in_the_first_half_and_single_peaks_count_as_flat() -> None:
+    samples = [Usage(min(number, 360), min(number, 360)) for number in range(720)]
+    samples[700] = Usage(1_000, 1_000)
+    assert is_flat(samples)
+
+
+@pytest.mark.parametrize("leak", [Usage(0.006, 0), Usage(0, 0.03)])
+def test_an_hour_shows_a_leak_of_6_kb_in_each_round_or_of_a_file_in_30_rounds(leak: Usage) -> None:
+    assert not is_flat([Usage(number * leak.memory_mb, number * leak.open_files) for number in range(720)])
