@@ -18,6 +18,7 @@ from bench.cases import (
     planner,
     python_clients,
     requests,
+    scale,
     security,
     shares,
     size,
@@ -45,6 +46,7 @@ SECTIONS: dict[str, list[Case]] = {
     "Three nodes": cluster.CASES,
     "Synced writes": durable.CASES,
     "Size": [*size.CASES, *planner.CASES],
+    "Scale": scale.CASES,
     "Growth": growth.CASES,
     "Connectors": connectors.CASES,
 }

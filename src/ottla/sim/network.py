@@ -59,6 +59,8 @@ class SimNetwork:
         """The mean latency of each route that does not use the default latency."""
         self.split_share = 0.1
         """Probability that received data is split in two."""
+        self.on_write: Callable[[SimPipe, bytes], None] = lambda pipe, data: None
+        """Called with all data that is written to a connection."""
         self._listening: dict[tuple[str, int], tuple[Callable[[], Any], Context]] = {}
         self._pipes: dict[SimPipe, None] = {}
         self.refused_ports: set[int] = set()

@@ -49,6 +49,7 @@ class SimPipe(asyncio.Transport):
             return
         copy = bytes(data)
         self._network.trace.note_bytes(f"{self._name}>", copy)
+        self._network.on_write(self, copy)
         self._bytes_in_flight += len(copy)
         if self._bytes_in_flight > _HIGH_WATER and not self._writing_paused:
             self._writing_paused = True
