@@ -92,6 +92,7 @@ def test_a_secret_is_never_shown_and_stays_with_its_host(follower: Follower) -> 
     answers = [
         follower.call("POST", "/connectors", {"name": "secret", "config": LAB, "initial_state": "STOPPED"})
     ]
+    wait_until(lambda: follower.call("GET", path).status, equals=200)  # the follower reads the log later
     answers.append(follower.call("PUT", path, follower.call("GET", path).body | {"topic": "other"}))
     answers.append(follower.call("PATCH", path, {"tasks.max": 1}))
     answers.append(follower.call("PATCH", path, {"host": "evil.example"}))

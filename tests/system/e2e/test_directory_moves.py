@@ -134,6 +134,7 @@ def slow_move(node: Served, topic: str, path: Path) -> Iterator[None]:
     after = other(path, before)
     throttle(node, f"--add-config {RATE}=1")
     assert move(node, topic, after) is ErrorCode.NONE
+    wait_until(lambda: any(file.stat().st_size for file in Path(after).glob(f"{topic}-0.*-future/*.log")))
     yield
     throttle(node, f"--delete-config {RATE}")
     wait_until(lambda: log_dirs_of(node, topic), equals={after: False})
