@@ -113,7 +113,7 @@ buttons: $(VENV)/integration compiled
 fuzz: $(VENV)/integration compiled
 	$(RUN) -m tests.system.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
-# The 25 cases that users ask about, in half an hour. Only the other cases need more peers.
+# By default, 25 cases that users ask about. Only the other cases need more peers.
 OTHER_PEERS = $(if $(findstring --all,$(ARGS)),$(FRAMEWORKS)/frameworks) $(filter-out %/hapi-fhir/complete,$(JAVA_PEERS))
 bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(if $(filter-out --docs --quick,$(ARGS)),$(OTHER_PEERS))
 	@$(RUN) -m bench $(ARGS)

@@ -61,7 +61,11 @@ def short_of_kafka(rows: Iterable[Row]) -> list[Verdict]:
 
 def above_limits(rows: Iterable[Row]) -> list[Verdict]:
     """Return the budgets in absolute figures that Ottla misses."""
-    verdicts = judge(rows, BUDGETS["absolute"], lambda row: row.by[OURS].median if OURS in row.by else None)
+    verdicts = judge(
+        rows,
+        BUDGETS["absolute"],
+        lambda row: row.by[OURS].median if OURS in row.by and not row.by[OURS].flaw else None,
+    )
     return [
         verdict._replace(unit=f" {verdict.row.figure.unit}") for verdict in verdicts if not verdict.holds()
     ]

@@ -77,7 +77,7 @@ DEFAULT = (
     "three nodes, librdkafka produces 1 kB, acks=all",
     "three nodes, produce 100 B, acks=all, 1 connection",
 )
-"""The cases that users ask about. They take half an hour."""
+"""The cases that users ask about."""
 
 
 def chosen(words: list[str], *, is_all: bool) -> dict[str, list[Case]]:

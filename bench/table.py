@@ -6,7 +6,7 @@ from bench.figures import shown
 from bench.results import LIMIT, OURS, Row, Summary, main_figures, titles_of
 
 _CASE = 52
-_FIGURE = 24
+_FIGURE = 28
 _CELL = 17
 _RATIO = 10
 

@@ -31,8 +31,9 @@ _GROUPS = 3
 _PARTITIONS = 6
 _TICKS_PER_SECOND = 10
 """In each tick, each gateway sends its records, and a service commits one transaction."""
-_SETTLING_S = 4
+_SETTLING_S = 5
 _MEASURED_S = 10
+_QUIET_S = 2
 _PRODUCTION = {"log.flush.interval.messages": "1", "min.insync.replicas": "2"}
 
 
@@ -44,6 +45,7 @@ def _hospital(contender: Contender, beds: int) -> Figures:
     ):
         nodes.start()
         nodes.create([*(flow.topic for flow in FLOWS), "bills"], _PARTITIONS)
+        list(readers.map(time.sleep, [1] * _GROUPS))  # starts the processes
         billing = Producer(
             {"bootstrap.servers": nodes.bootstrap, "transactional.id": "bills", "log_level": 0}
         )
@@ -101,7 +103,7 @@ def _read(bootstrap: str, group: int, began_s: float, ends_s: float) -> list[flo
     consumer = Consumer({"bootstrap.servers": bootstrap, **settings})
     consumer.subscribe([flow.topic for flow in FLOWS])
     latencies = []
-    while (message := consumer.poll(_SETTLING_S if time.time() > ends_s else TIMEOUT_S)) is not None:
+    while (message := consumer.poll(_QUIET_S if time.time() > ends_s else TIMEOUT_S)) is not None:
         if began_s < (due_s := message.timestamp()[1] / 1e3) <= ends_s:
             latencies.append((time.time() - due_s) * 1e3)
     consumer.close()
