@@ -130,7 +130,7 @@ def _write(random: Random, table: Table[Any, Any]) -> None:
 
 
 def _send(driver: Driver, app: App, records: Iterable[Input]) -> None:
-    topics = {topic for each in app.topology.subtopologies() for topic in each.topics}
+    topics = {topic for part in app.topology.subtopologies() for topic in part.topics}
     for topic, key, value, timestamp in records:
         if topic in topics:
             driver.send(LEFT if topic == "left" else RIGHT, value, key=key, timestamp_ms=timestamp)

@@ -81,7 +81,7 @@ class Churn:
         shutil.rmtree(state)
 
     def _connect(self, topic: str) -> None:
-        """Run a source and a sink. The source's offsets are reset, because Connect keeps them for ever."""
+        """Run a source and a sink. The source's offsets are reset, because Connect never expires them."""
         worker, file = self.worker, self.worker.directory / f"{topic}.txt"
         source, sink = f"{topic}-source", f"{topic}-sink"
         worker.put(source, "GeneratorSource", topic=topic, key_field="bed", records_max=1)
