@@ -17,9 +17,9 @@ from ottla.streams.topology.graph import RecordHandler
 
 RECORD_CACHE: Final = "the record cache"
 """The topic in the `Failure` of a change that the cache has forwarded. No real topic has such a name."""
-_ENTRY_BYTES: Final = 450
-"""The memory of the Python objects of an entry, without the content of its key, values and headers."""
-_HEADER_BYTES: Final = 150
+_ENTRY_BYTES: Final = 500
+"""The memory of an entry on Python 3.14, which needs most, without the content of key, values and headers."""
+_HEADER_BYTES: Final = 200
 
 _Release = Callable[[Any, bytes | None, bytes | None, int], None]
 _TableKey = tuple[_Release, bytes | None]
