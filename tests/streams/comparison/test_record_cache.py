@@ -1,6 +1,7 @@
 """The final tables of a topology are the same with a record cache of any size, and with any commits."""
 
 from collections.abc import Callable, Iterable
+from datetime import timedelta
 from functools import partial
 from random import Random
 from typing import Any
@@ -24,6 +25,7 @@ _CACHE_BYTES = (1, 1_000, 2_500, 10_000_000)
 _SEEDS = range(60)
 _RECORDING_EACH_CHANGE = ("table_aggregate", "table_reduce")
 """These topologies append each change to a string, so their results show the cache."""
+_TABLES = ("table", "to_table", "reduce")
 _KEYS = ("a", "b", "ab")
 
 Build = Callable[[App], None]
@@ -108,9 +110,13 @@ def random_windows(seed: int, app: App) -> None:
 
 
 def _first_table(random: Random, app: App, topic: Topic[Any, Any]) -> Table[Any, Any]:
-    name = f"{topic.name}-table"
     ttl = random.choice((None, None, ms(150)))
-    match random.choice(("table", "to_table", "reduce")):
+    return _table(random.choice(_TABLES), app, topic, ttl=ttl)
+
+
+def _table(kind: str, app: App, topic: Topic[Any, Any], ttl: timedelta | None) -> Table[Any, Any]:
+    name = f"{topic.name}-table"
+    match kind:
         case "table":
             return app.table(topic, name=name, ttl=ttl)
         case "to_table":
@@ -204,6 +210,20 @@ def test_a_value_that_exists_only_between_two_commits_does_not_hide_a_deletion_f
     driver.send(LEFT, None, key="key")
     driver.commit()
     assert _final_tables(driver, ["out"]) == {}
+
+
+@pytest.mark.parametrize("kind", _TABLES)
+def test_a_key_that_changes_and_expires_between_two_commits_is_deleted(kind: str) -> None:
+    app = App("app", statestore_cache_max_bytes=_CACHE_BYTES[-1])
+    _table(kind, app, LEFT, ttl=ms(150)).to(OUT)
+    driver = RarelyCommittingDriver(app, Random(1))
+    driver.send(LEFT, "a", key="old", timestamp_ms=0)
+    driver.commit()
+    driver.commit_chance = 0
+    driver.send(LEFT, "b", key="old", timestamp_ms=1)
+    driver.send(LEFT, "c", key="new", timestamp_ms=100_000)
+    driver.commit()
+    assert _final_tables(driver, ["out"]) == {("out", b"new"): b"c"}
 
 
 @pytest.mark.integration

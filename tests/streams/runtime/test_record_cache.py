@@ -1,5 +1,6 @@
 """With `statestore_cache_max_bytes`, a table forwards the last change of each key in a commit (KIP-63)."""
 
+import operator
 import tracemalloc
 from collections.abc import Sequence
 from datetime import timedelta
@@ -78,6 +79,18 @@ def test_a_record_with_the_timestamp_of_its_session_replaces_the_session_in_its_
     driver.send(PULSES, 1, key="ana")
     driver.send(PULSES, 2, key="ana")
     assert driver.query(groups)["sessions"] == 1
+
+
+def test_merged_sessions_leave_their_groups_although_the_reducer_changes_its_argument() -> None:
+    app = App("ward")
+    lists = Topic("lists", key=str, value=list[int])
+    gap = timedelta(milliseconds=10)
+    windows = app.stream(lists).group_by_key().windowed_by(SessionWindows(gap, grace=100 * gap))
+    groups = windows.reduce("all", operator.iadd).group_by(len, key=int).count("groups")
+    driver = TopologyTestDriver(app)
+    for timestamp_ms in (0, 0, 20, 10):
+        driver.send(lists, [72], key="ana", timestamp_ms=timestamp_ms)
+    assert {length: count for length, count in driver.query(groups).items() if count} == {4: 1}
 
 
 @pytest.mark.parametrize("is_async", [False, True])

@@ -72,7 +72,7 @@ def aggregate(values: StoredValues, aggregation: Aggregation) -> ProcessorFactor
         sends_old = values.sends_old
         add_value = aggregation.add
         store: KeyValueStore[Any, Any] = context.store(values.store)
-        forward_expired(store, context)
+        forward_expired(store, context, sends_old=sends_old)
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None or value is None:

@@ -29,11 +29,16 @@ def release_changes(context: ProcessorContext, key: Serde[Any], value: Serde[Any
     return context.isolate(release)
 
 
-def forward_expired(store: KeyValueStore[Any, Any], context: ProcessorContext) -> None:
-    """Forward a deletion for each key that expires."""
+def forward_expired(store: KeyValueStore[Any, Any], context: ProcessorContext, *, sends_old: bool) -> None:
+    """Forward a deletion for each key that expires.
+
+    The record cache requires that either all changes of a table have their old value, or none.
+    """
     if isinstance(store, ExpiringStore):
         release = release_changes(context, *store.formats)
-        store.on_expired = lambda key, old, timestamp: release(key, None, old, timestamp)
+        store.on_expired = lambda key, old, timestamp: release(
+            key, None, old if sends_old else None, timestamp
+        )
 
 
 def read_table(values: SourceValues) -> ProcessorFactory:
@@ -43,7 +48,7 @@ def read_table(values: SourceValues) -> ProcessorFactory:
         forward = context.forward
         store: KeyValueStore[Any, Any] | None = None if values.store is None else context.store(values.store)
         if store is not None:
-            forward_expired(store, context)
+            forward_expired(store, context, sends_old=True)
 
         def process(key: Any, value: Any, timestamp: int) -> None:
             if key is None:

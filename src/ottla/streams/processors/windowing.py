@@ -89,9 +89,10 @@ def aggregate_sessions(
                 context.pass_late(key, value, timestamp)
                 return
             if start_ms < end_ms:
-                for session, found in near:
+                for session, _ in near:
+                    old = store.get(session)  # again, because `merge` may change the objects that it gets
                     store.put(session, None, timestamp)
-                    forward(session, (None, found), session.end_ms)
+                    forward(session, (None, None if old is None else old.value), session.end_ms)
             merged = Windowed(key, start_ms, end_ms)
             old = store.get(merged) if near and start_ms == end_ms else None  # it was not deleted above
             new = of_key.combine(total, value)
