@@ -23,6 +23,7 @@ def test_only_a_record_creates_a_deleted_topic_again() -> None:
                 await asyncio.sleep(1)
                 await producer.send("tuesday", b"x")
             assert [topic.name for topic in await admin.list_topics()] == ["tuesday"]
+            assert "monday" not in producer.cluster.view.topics, "Connect would create it, or fail its task"
             await producer.send("monday", b"x")
 
     world.run(work())

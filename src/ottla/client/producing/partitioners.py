@@ -78,8 +78,13 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
                 self._update(topic)
 
     async def refresh_existing(self) -> None:
-        """Look for new partitions. Only a record creates a deleted topic again. Raises CallTimedOut."""
-        await self.refresh(list(filter(self._cluster.view.partitions_of, self)), create=False)
+        """Look for new partitions, and forget deleted topics until their next record. Raises CallTimedOut."""
+        view = self._cluster.view
+        topics = list(filter(view.partitions_of, self))
+        await self.refresh(topics, create=False)
+        for topic in topics:
+            if not view.partitions_of(topic):
+                view.topics.pop(topic, None)
 
     def _update(self, topic: str) -> None:
         """Update a topic's partitioner from the metadata.
