@@ -11,6 +11,7 @@ import pytest
 
 from ottla.client.blocking import Admin
 from ottla.testing import Kafka
+from tests.support.waiting import wait_until
 from tests.system.connect.worker_process import WorkerProcess, distributed
 from tests.system.e2e.our_cluster import our_cluster
 
@@ -218,6 +219,22 @@ def test_a_connector_gets_its_own_offsets_topic_again_after_a_deletion(
     with Admin(bootstrap_servers=kafka.bootstrap) as admin:
         admin.delete_topics([f"{group}-own"])
     worker.expect(lambda: worker.request("GET", "/connectors/in/offsets")[0], equals=200)
+
+
+def test_deleted_connectors_leave_no_connections_to_their_offsets_topics(create: Create, group: str) -> None:
+    worker = create().start()
+
+    def sockets() -> int:
+        return sum(path.is_socket() for path in Path(f"/proc/{worker.process.pid}/fd").iterdir())
+
+    worker.put("lasting", "GeneratorSource", **IDLE)
+    expect_running(worker, "lasting")
+    before = sockets()
+    for name in "abc":
+        worker.put(name, "GeneratorSource", **IDLE, offsets_storage_topic=f"{group}-own")
+        expect_running(worker, name)
+        worker.expect(lambda: worker.request("DELETE", f"/connectors/{name}")[0], equals=204)  # noqa: B023
+    wait_until(lambda: sockets() < before + 6)  # each connector had at least four
 
 
 def test_a_worker_says_why_its_group_may_have_no_coordinator(tmp_path: Path, group: str) -> None:

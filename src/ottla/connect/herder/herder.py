@@ -114,8 +114,9 @@ class Herder:
             group = GroupMember(config, admin.cluster, state, rebalancing)
         writer = StatusWriter(state, self.supervisor, self._leader)
         membership = self._background.start(group.run())
-        for work in (self.supervisor.run(), self._leader.run(), writer.run(), _fail_after_restore(admin)):
-            self._background.start(work)
+        for reconciler in (self.supervisor, self._leader, writer, self._sources):
+            self._background.start(reconciler.run())
+        self._background.start(_fail_after_restore(admin))
         try:
             yield
         finally:

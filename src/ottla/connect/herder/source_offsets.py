@@ -30,6 +30,12 @@ class _OwnTopic:
         self.settings: Properties | None = None
         """The settings with which `store` was opened."""
 
+    async def close(self) -> None:
+        """Close the store. The caller holds the lock."""
+        self.settings = None
+        self.store = None
+        await self.stack.aclose()
+
 
 class SourceOffsets:
     """Reads and writes the offsets of all sources. Offsets in a connector's own topic have priority."""
@@ -44,6 +50,18 @@ class SourceOffsets:
     async def reading(self) -> AsyncIterator[None]:
         async with self.shared.reading(), self._stack:
             yield
+
+    async def run(self) -> None:
+        """Close the own topics of connectors when these are deleted."""
+        while True:
+            await self._worker.changes.until(self._of_deleted)
+            for own in self._of_deleted():
+                async with own.lock:
+                    await own.close()
+
+    def _of_deleted(self) -> list[_OwnTopic]:
+        existing = self._worker.configs.connectors
+        return [own for name, own in self._own.items() if own.store is not None and name not in existing]
 
     async def load(self, name: str, properties: Properties) -> list[SourceOffset]:
         offsets = await self.shared.load(name)
@@ -76,9 +94,7 @@ class SourceOffsets:
         async with own.lock:
             settings = {key: text for key, text in properties.items() if key.startswith((_KEY, "admin."))}
             if own.settings != settings:
-                own.settings = None
-                own.store = None
-                await own.stack.aclose()
+                await own.close()
                 clients = await self._worker.host.call(jobs.find_clients, properties)
                 if clients.offsets_topic:
                     topic = replace(log_topic(config, "offset"), name=clients.offsets_topic, key=_KEY)
