@@ -14,7 +14,7 @@ from ottla.server.core.metadata.image import EMPTY
 from ottla.server.core.metadata.topics import Topic
 from ottla.server.core.replication.config import ReplicationConfig
 from ottla.server.core.replication.fetch_plan import FetchingFollower, FetchParams
-from ottla.server.core.replication.fetch_sessions import FetchResult, FetchSession, RequestedPartition
+from ottla.server.core.replication.fetch_sessions import FetchResult, FetchSessions, RequestedPartition
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
@@ -59,8 +59,15 @@ class Reader:
         isr = (1,) if follower is None else (1, 2)
         for index in range(COUNT):
             self.partitions.lead(ORDERS, index, a_state(isr), at())
-        self.session = FetchSession(7, follower is not None, uses_topic_ids=True, created_ms=0, used_ms=0)
+        self._sessions = FetchSessions(slots=10)
+        session = self._sessions.open(7, 0, privileged=follower is not None, uses_topic_ids=True, now_ms=0)
+        assert session is not None
+        self.session = session
         self._params = FetchParams(1, 1_000_000, 0, read_committed=False, follower=follower)
+
+    def abandon(self) -> None:
+        """Let another consumer open a session an hour later."""
+        self._sessions.open(8, 0, privileged=False, uses_topic_ids=True, now_ms=3_600_000)
 
     def sizes(self, *changed: tuple[int, int]) -> list[int]:
         """Return the results of a fetch."""
@@ -122,6 +129,33 @@ def test_a_partition_is_read_again_for_a_follower_out_of_sync_while_it_may_join_
         assert reader.ask() == []
         reader.cluster.change(3, fenced=False)
         assert reader.ask() == reader.ask() == [1]
+
+    on_a_loop(scene)
+
+
+def test_an_abandoned_session_holds_no_partition() -> None:
+    def scene() -> None:
+        reader = Reader(CONSUMER)
+        reader.ask((1, 0))
+        reader.abandon()
+        assert [requested.watched for requested in reader.session.partitions.values()] == [None]
+
+    on_a_loop(scene)
+
+
+@pytest.mark.parametrize("follower", [CONSUMER, FOLLOWER])
+def test_a_reader_that_returns_to_an_abandoned_session_misses_no_append(
+    follower: FetchingFollower | None,
+) -> None:
+    def scene() -> None:
+        reader = Reader(follower)
+        reader.ask((1, 0), (2, 0))
+        reader.ask()
+        reader.abandon()
+        reader.append(1)
+        assert [size > 0 for size in reader.sizes()] == [True, False]
+        reader.append(2)
+        assert 2 in reader.ask()
 
     on_a_loop(scene)
 

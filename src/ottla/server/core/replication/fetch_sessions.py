@@ -114,6 +114,7 @@ class FetchSession:
     created_ms: int
     used_ms: int
     epoch: int = 1
+    is_suspended: bool = False
     partitions: dict[Key, RequestedPartition] = field(default_factory=dict)
     due: dict[Key, None] = field(default_factory=dict)
     """Partitions that may have something to send, the one that has waited longest first."""
@@ -180,6 +181,18 @@ class FetchSession:
                 del self.due[key]
                 self.due[key] = None
 
+    def suspend(self) -> None:
+        """Stop watching the partitions. If the client returns, its next request reads and watches them all.
+
+        Otherwise the session of a vanished client slows down each commit, and keeps deleted logs in memory.
+        """
+        self.is_suspended = True
+        for key, requested in self.partitions.items():
+            self.mark_due(key)
+            if requested.watched is not None:
+                requested.watched.unwatch(self)
+                requested.watched = None
+
     def close(self) -> None:
         """Stop watching all partitions."""
         for key in list(self.partitions):
@@ -220,6 +233,7 @@ class FetchSessions:
         session.epoch = 1 if epoch == _EPOCH_MAX else epoch + 1
         assert 0 < session.epoch <= _EPOCH_MAX, "epochs 0 and -1 are reserved to open and close sessions"
         session.used_ms = now_ms
+        session.is_suspended = False
         return session
 
     def close(self, session_id: int) -> None:
@@ -232,12 +246,15 @@ class FetchSessions:
     def open(
         self, session_id: int, size: int, *, privileged: bool, uses_topic_ids: bool, now_ms: int
     ) -> FetchSession | None:
-        """Open a session for `size` partitions.
+        """Open a session for `size` partitions, and suspend the sessions that are no longer used.
 
         Return None if the cache is full or the random id is taken.
         """
         if session_id == INVALID_SESSION or session_id in self._sessions:
             return None
+        for other in self._sessions.values():
+            if now_ms - other.used_ms > _EVICTION_MS and other.on_due is None and not other.is_suspended:
+                other.suspend()
         if len(self._sessions) >= self._slots and not self._evict(size, privileged, now_ms):
             return None
         session = FetchSession(session_id, privileged, uses_topic_ids, now_ms, now_ms)

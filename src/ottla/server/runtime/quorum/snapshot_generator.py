@@ -89,6 +89,7 @@ class SnapshotGenerator:
         """Delete snapshots that exceed the retention, and the log before the oldest remaining snapshot."""
         while not self._driver.is_waiting and (start := self._next_start()) is not None:
             self._driver.step(LogCleaned(start))
+            self._taken_at = {kept: time_ms for kept, time_ms in self._taken_at.items() if kept >= start}
         self._deadlines.after(RETENTION_CHECK_MS, self._clean)
 
     def _next_start(self) -> EpochAndOffset | None:
