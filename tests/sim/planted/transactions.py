@@ -51,7 +51,7 @@ def _a_marker_is_not_sent_again() -> Plant:
 def _a_marker_is_acknowledged_before_it_is_replicated() -> Plant:
     return all_of(
         instead(marker_writer, "wait_until_committed", lambda *given: None),
-        unannounced(MarkerWriter, "_append"),
+        unannounced(MarkerWriter, "write"),
     )
 
 

@@ -200,16 +200,8 @@ class PartitionLog(ReadableLog):
         append_time = now.wall_ms if config.message_timestamp_type == LOG_APPEND_TIME else NO_TIMESTAMP
         return _new(Appended, (first, last, header.max_timestamp, append_time, self.log_start_offset, False))
 
-    def append_run(
-        self,
-        batches: Sequence[memoryview | bytearray],
-        *,
-        leader_epoch: LeaderEpoch,
-        now: Now,
-        origin: Origin = Origin.CLIENT,
-        transaction_version: int = TV_0,
-    ) -> list[int]:
-        """Append batches as leader with one write. Return the first offset of each appended batch.
+    def append_run(self, batches: Sequence[memoryview], *, leader_epoch: LeaderEpoch, now: Now) -> list[int]:
+        """Append batches of clients with one write. Return the first offset of each appended batch.
 
         Stops before the first batch that `append` would refuse, rewrite or recognise as a duplicate, before
         one that needs a new segment, and when the checks take too long. Raises OSError if the disk fails.
@@ -230,7 +222,7 @@ class PartitionLog(ReadableLog):
         # separately. Every batch may need an index entry.
         for data in batches[: segment.index_room if segment.size else 1]:
             try:
-                checked, header = check_batch(data, origin, config, now.wall_ms, self.partition, allowance)
+                checked, header = check_batch(data, _CLIENT, config, now.wall_ms, self.partition, allowance)
                 last = end + header.last_offset_delta
                 newest = header.max_timestamp
                 length = len(data)
@@ -239,10 +231,9 @@ class PartitionLog(ReadableLog):
                     break
                 if header.producer_id >= 0:
                     staged = staged or Staged()
-                    may_repeat = origin is _CLIENT and header.producer_id not in staged.entries
-                    if may_repeat and self._state.find_duplicate(header):
+                    if header.producer_id not in staged.entries and self._state.find_duplicate(header):
                         break
-                    self._state.stage(staged, data, 0, header, end, origin, transaction_version)
+                    self._state.stage(staged, data, 0, header, end, _CLIENT)
             except (AppendRefused, TooMuchWork):
                 break
             set_offset_and_epoch(data, header, end, leader_epoch)

@@ -95,7 +95,7 @@ class CoordinatorLog(Generic[Record]):
             content: list[_Encoded] = []
             for record in of_producer:
                 if isinstance(record, TransactionMarker):
-                    yield marker_batch(record, wall_ms), record.transaction_version
+                    yield _marker_batch(record, wall_ms), record.transaction_version
                 else:
                     content.append(self._machine.encode(record))
             for batch in _split(content, self._partition.log.config.max_message_bytes):
@@ -112,7 +112,7 @@ class CoordinatorLog(Generic[Record]):
         )
 
 
-def marker_batch(marker: TransactionMarker, wall_ms: int) -> bytearray:
+def _marker_batch(marker: TransactionMarker, wall_ms: int) -> bytearray:
     return build_end_transaction(
         marker.is_commit,
         producer_id=marker.producer.id,

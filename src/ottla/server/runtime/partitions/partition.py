@@ -183,28 +183,14 @@ class Partition:
         self._appended(leader, now)
         return appended
 
-    def append_run(
-        self,
-        batches: Sequence[memoryview | bytearray],
-        now: Now,
-        required_acks: int,
-        *,
-        origin: Origin = Origin.CLIENT,
-        transaction_version: int = TV_0,
-    ) -> list[int]:
-        """Append batches with one write, stopping before any batch that `append` must handle.
+    def append_run(self, batches: Sequence[memoryview], now: Now, required_acks: int) -> list[int]:
+        """Append client batches with one write, stopping before any batch that `append` must handle.
 
         Returns the first offset of each appended batch. Raises AppendRefused, and OSError if the disk fails.
         """
         leader = self._leader_for(required_acks)
         try:
-            offsets = self.log.append_run(
-                batches,
-                leader_epoch=leader.epoch,
-                now=now,
-                origin=origin,
-                transaction_version=transaction_version,
-            )
+            offsets = self.log.append_run(batches, leader_epoch=leader.epoch, now=now)
         except OSError as error:
             self.disk_failed("appending records to", error)
             raise
