@@ -12,6 +12,7 @@ from bench.before import Before
 from bench.cases.case import Case
 from bench.contenders import Contender
 from bench.figures import SHARE_OF_LIBRARY, Figure, Figures, Unrepresentative
+from bench.nodes import Nodes
 from bench.results import OURS, Row, Summary
 from bench.warm_up import when_warm
 
@@ -60,6 +61,7 @@ class Comparison:
         )
         self.measurements = [each for each in planned if each.is_possible]
         self._measured: dict[str, dict[str, list[_Result]]] = {}
+        self._used: dict[Measurement, set[Nodes]] = {}
         self.failed: dict[str, str] = {}
 
     def run(self, show_progress: Callable[[str], None]) -> None:
@@ -105,7 +107,8 @@ class Comparison:
         In a virtual machine, the first write to a page of memory is slow. That can triple a short result.
         """
         case, contender = measurement
-        warm = partial(when_warm, partial(case.measure, contender), contender.shared_pids, contender.scale)
+        contender.used = self._used.setdefault(measurement, set())
+        warm = partial(when_warm, partial(case.measure, contender), contender.used_pids, contender.scale)
         is_first = measurement.subject not in self._measured.get(case.title, {})
         began_s = time.monotonic()
         figures = warm(is_first=is_first)

@@ -4,10 +4,12 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass, field
 from itertools import cycle
 from pathlib import Path
 from types import MappingProxyType
+from typing import Any, TypeVar
 
 from tests.support.oracle.apache_kafka import KAFKA_LIB
 from tests.system.e2e.ottla_node import OttlaNode
@@ -41,6 +43,7 @@ _SOCKET_BUFFERS = (
 """With -1, the kernel chooses their sizes, as it does for Ottla."""
 _DEFAULTS: Mapping[str, str] = MappingProxyType({})
 _ALL_NODE_IDS = range(1_000)
+_Value = TypeVar("_Value")
 
 
 class Contender:
@@ -59,6 +62,10 @@ class Contender:
         self._directory = directory
         self.scale = scale
         self._shared: dict[tuple[int, str], Nodes] = {}
+        self.used: set[Nodes] = set()
+        """The shared nodes that the current case has asked for."""
+        self._entered: dict[str, Any] = {}
+        self._exits = ExitStack()
         self._made = 0
 
     @classmethod
@@ -97,13 +104,24 @@ class Contender:
             nodes = self._shared[key] = self.new(count, settings)
             nodes.start()
             self._warm_up(nodes)
+        self.used.add(self._shared[key])
         return self._shared[key]
 
-    def shared_pids(self) -> list[int]:
-        return [pid for nodes in self._shared.values() for pid in nodes.pids()]
+    def enter_once(self, name: str, setup: AbstractContextManager[_Value]) -> _Value:
+        """Enter a slow set-up in the first call with this name. Repetitions share it until `tidy`."""
+        if name not in self._entered:
+            self._entered[name] = self._exits.enter_context(setup)
+            self._exits.callback(self._entered.pop, name)
+        value: _Value = self._entered[name]
+        return value
+
+    def used_pids(self) -> list[int]:
+        """Return the processes that must be warm. An idle JVM of another case may compile at any time."""
+        return [pid for nodes in self.used for pid in nodes.pids()]
 
     def tidy(self) -> None:
         """Remove all nodes except a warm JVM with default settings, whose warm-up would take long again."""
+        self._exits.close()
         kept = self._shared.pop((1, str(_DEFAULTS)), None) if self.apache else None
         for nodes in self._shared.values():
             nodes.kill()
@@ -113,6 +131,7 @@ class Contender:
                 shutil.rmtree(path, ignore_errors=True)
 
     def close(self) -> None:
+        self._exits.close()
         for nodes in self._shared.values():
             nodes.kill()
         self._shared.clear()

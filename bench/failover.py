@@ -12,7 +12,10 @@ import os
 import signal
 import tempfile
 import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from itertools import count
 from pathlib import Path
 from statistics import median
 from unittest.mock import patch
@@ -26,6 +29,7 @@ from bench.pulse import Pulse, changing, producing
 
 _CALM_S = 3.0
 """Time for the cluster and the client to reach a steady state before the fault."""
+_runs = count()
 
 
 @dataclass(frozen=True)
@@ -64,25 +68,30 @@ def main() -> None:
     options = parser.parse_args()
     for name in options.cases or CASES:
         case = CASES[name]
-        pauses = measure(case, options.runs, options.refresh_ms, apache=options.apache)
+        with running_cluster(case, apache=options.apache) as cluster:
+            pauses = [longest_pause(cluster, case, options.refresh_ms) for _ in range(options.runs)]
         summary = f"p50 {median(pauses):6.2f} s   max {max(pauses):6.2f} s"
         print(f"{case.title:60}{summary}   {' '.join(f'{pause:.2f}' for pause in pauses)}", flush=True)
 
 
-def measure(case: Case, runs: int, refresh_ms: int, *, apache: bool) -> list[float]:
-    """Return the longest pause of each run in seconds."""
+@contextmanager
+def running_cluster(case: Case, *, apache: bool) -> Iterator[OurCluster]:
+    """Yield a cluster for any number of runs of this case."""
     size = {"combined": 3} if case.combined else {"controllers": 3, "brokers": 3}
     nodes = (1, 2, 3) if case.combined else (1, 2, 3, 101, 102, 103)
-    with (
-        tempfile.TemporaryDirectory() as directory,
-        patch.dict(os.environ, ApacheKafka.environment),
-        our_cluster(Path(directory), **size, apache=nodes if apache else ()) as cluster,
-    ):
-        return [_pause(cluster, case, f"run-{number}", refresh_ms) for number in range(runs)]
+    with tempfile.TemporaryDirectory() as directory, ExitStack() as stack:
+        with patch.dict(os.environ, ApacheKafka.environment):
+            cluster = stack.enter_context(
+                our_cluster(Path(directory), **size, apache=nodes if apache else ())
+            )
+        for node in cluster.nodes.values():
+            node.environment |= ApacheKafka.environment  # for its restarts
+        yield cluster
 
 
-def _pause(cluster: OurCluster, case: Case, topic: str, refresh_ms: int) -> float:
+def longest_pause(cluster: OurCluster, case: Case, refresh_ms: int) -> float:
     """Send the fault to one node, then restore the cluster. Returns the longest pause in seconds."""
+    topic = f"run-{next(_runs)}"
     _, active = cluster.active_controller()
     partition = _led_by(active if case.victim == "both" else 1, Replicated(cluster.bootstrap, topic, 2))
     victim = active if case.victim == "controller" else partition.leader

@@ -76,9 +76,11 @@ def _section(section: str, cases: Sequence[Case], contenders: Sequence[Contender
 
 
 def _show_progress(text: str) -> None:
-    """Replace the progress line if stderr is a terminal."""
+    """Replace the progress line of a terminal. A log gets a line with the time instead."""
     if sys.stderr.isatty():
         print(f"\r\x1b[K{text}", end="", file=sys.stderr, flush=True)
+    elif text:
+        print(time.strftime("%X"), text, file=sys.stderr, flush=True)
 
 
 def _machine() -> str:

@@ -21,13 +21,8 @@ def _ottla(step: str, bootstrap: str, name: str, directory: str, guarantee: Any 
     from ottla.streams import App, TimeWindows, Topic, windowed
 
     minute = timedelta(minutes=1)
-    app = App(
-        name,
-        bootstrap_servers=bootstrap,
-        processing_guarantee=guarantee,
-        state_dir=directory,
-        statestore_cache_max_bytes=10_485_760 if step == "cached" else 0,
-    )
+    cache: dict[str, Any] = {"statestore_cache_max_bytes": 10_485_760} if step == "cached" else {}
+    app = App(name, bootstrap_servers=bootstrap, processing_guarantee=guarantee, state_dir=directory, **cache)
     stream = app.stream(Topic(name, key=str, value=str))
     match step:
         case "map":

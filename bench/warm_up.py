@@ -35,14 +35,16 @@ def when_warm(
     result, is_quiet = _pass(measure, pids)
     if not any(name.startswith(_COMPILERS) for name, _ in _threads_ns(pids())):
         return result
-    quiet = int(is_quiet)
+    quiet = [result] if is_quiet else []
     passes, patience_s = (2, _PATIENCE_S) if is_first else (1, _PATIENCE_S / 5)
     ends_s = time.monotonic() + patience_s * scale
-    while quiet < passes and time.monotonic() < ends_s:
+    while len(quiet) < passes and time.monotonic() < ends_s:
         result, is_quiet = _pass(measure, pids)
-        quiet += is_quiet
-    if not quiet:
-        warnings.warn("its JIT compiler never became idle", Unrepresentative, stacklevel=2)
+        if is_quiet:
+            quiet.append(result)
+    if quiet:
+        return quiet[-1]
+    warnings.warn("its JIT compiler never became idle", Unrepresentative, stacklevel=2)
     return result
 
 

@@ -1,7 +1,7 @@
 """Clusters of three combined nodes with a replication factor of three."""
 
 from bench import failover
-from bench.cases.case import BOTH, Case, case
+from bench.cases.case import case
 from bench.cases.clients import BYTES, produce, text, timed
 from bench.contenders import Contender
 from bench.figures import CPU_PER_REQUEST, P50, P99, P999, PAUSE, PROPORTIONAL, RESIDENT, Figures
@@ -39,10 +39,12 @@ def memory(contender: Contender) -> Figures:
         return {RESIDENT: nodes.memory_mb(), PROPORTIONAL: nodes.memory_mb("Pss")}
 
 
-def _gap(contender: Contender) -> Figures:
+@case("kill -9 of a broker that leads")
+def kill(contender: Contender) -> Figures:
     """Measure the longest pause of a producer with acks=all when a leader is killed. See failover.py."""
     struck = failover.CASES["broker"]
-    return {PAUSE: failover.measure(struck, 1, refresh_ms=300_000, apache=contender.apache)[0]}
+    cluster = contender.enter_once(struck.title, failover.running_cluster(struck, apache=contender.apache))
+    return {PAUSE: failover.longest_pause(cluster, struck, refresh_ms=300_000)}
 
 
-CASES = [memory, Case("kill -9 of a broker that leads", _gap, BOTH), throughput, latency]
+CASES = [memory, throughput, latency]

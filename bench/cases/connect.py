@@ -143,16 +143,20 @@ def _rest(contender: Contender, copies: int) -> Figures:
 
 def _file_to_file(contender: Contender, converter: str, transform: Mapping[str, str]) -> Figures:
     """Measure a warm worker. A record costs the CPU time of the source and the sink together."""
-    with new_worker(contender, 1) as worker:
-        copy = _Copy(worker.start(), "lines-0", converter, transform)
-        count = int(_LINES * contender.scale)
+    count = int(_LINES * contender.scale)
 
-        def measure() -> Figures:
-            before_s = worker.cpu_s
-            time_s = copy.run(count)
-            return {CPU_PER_RECORD: (worker.cpu_s - before_s) / count * 1e6, RECORDS: count / time_s}
+    @contextmanager
+    def copying() -> Iterator[tuple[Worker, _Copy]]:
+        with new_worker(contender, 1) as worker:
+            yield worker, _Copy(worker.start(), "lines-0", converter, transform)
 
-        return when_warm(measure, lambda: worker.pids, contender.scale)
+    def measure() -> Figures:
+        before_s = worker.cpu_s
+        time_s = copy.run(count)
+        return {CPU_PER_RECORD: (worker.cpu_s - before_s) / count * 1e6, RECORDS: count / time_s}
+
+    worker, copy = contender.enter_once(converter, copying())
+    return when_warm(measure, lambda: worker.pids, contender.scale)
 
 
 CASES = [

@@ -1,6 +1,7 @@
 """Compares stream-processing libraries: records per second, and CPU time of the process per record."""
 
 import asyncio
+import math
 import os
 import random
 import signal
@@ -8,7 +9,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from functools import partial
 from itertools import cycle, islice, repeat
 from pathlib import Path
@@ -38,8 +39,8 @@ _JAVA = "Kafka Streams in Java"
 _COLUMNS = {_OTTLA: OURS, _AT_LEAST_ONCE: OURS, _JAVA: KAFKA}
 _JAVA_APP = ROOT / "bench/StreamsApp.java"
 _RECORDS = 4_000_000
-_KEYS = 1_000
 """The JIT compiler of Java is busy during the first two million records, which are not measured."""
+_KEYS = 1_000
 _BATCH_BYTES = 250_000
 _START_S = 60
 _MEASURED_S = 6
@@ -74,12 +75,9 @@ def _run(contender: Contender, library: str, step: str) -> Figures:
             TemporaryDirectory() as directory,
             _running(library, step, nodes.bootstrap, topic, directory) as pid,
         ):
-            samples = [*_samples(nodes.bootstrap, topic, pid, count, warm_up_s + _MEASURED_S)]
-    warm = [
-        each for each in samples if each.offset >= count / 2 or each.time_s > samples[0].time_s + warm_up_s
-    ]
+            warm = _warm(_samples(nodes.bootstrap, topic, pid, count), count // 2, warm_up_s)
     if len(warm) < 2:
-        raise RuntimeError(f"it committed {len(samples)} times, and only {len(warm)} times after its warm-up")
+        raise RuntimeError(f"it committed only {len(warm)} times after its warm-up")
     first = warm[0]
     last = warm[-1]
     records = last.offset - first.offset
@@ -127,20 +125,29 @@ def _running(library: str, step: str, bootstrap: str, topic: str, directory: str
         process.wait()
 
 
-def _samples(bootstrap: str, topic: str, pid: int, count: int, duration_s: float) -> Iterator[_Sample]:
-    """Yield a sample after each commit, until all records are processed or the time is over."""
-    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": topic, "log_level": 0})
-    ends_s = time.monotonic() + _START_S
-    last = 0
-    while time.monotonic() < ends_s and last < count:
-        offset = consumer.committed([TopicPartition(topic, 0)], 10)[0].offset
-        if offset > last:
-            if not last:
-                ends_s = time.monotonic() + duration_s
-            last = offset
-            yield _Sample(time.monotonic(), time.clock_gettime(~pid << 3 | 2), offset)
-        time.sleep(0.01)
-    consumer.close()
+def _samples(bootstrap: str, topic: str, pid: int, count: int) -> Iterator[_Sample]:
+    """Yield a sample after each commit, until all records are processed or the commits stop."""
+    with closing(Consumer({"bootstrap.servers": bootstrap, "group.id": topic, "log_level": 0})) as consumer:
+        last = _Sample(time.monotonic(), 0, 0)
+        while time.monotonic() < last.time_s + _START_S and last.offset < count:
+            offset = consumer.committed([TopicPartition(topic, 0)], 10)[0].offset
+            if offset > last.offset:
+                last = _Sample(time.monotonic(), time.clock_gettime(~pid << 3 | 2), offset)
+                yield last
+            time.sleep(0.01)
+
+
+def _warm(samples: Iterator[_Sample], warm_up_records: int, warm_up_s: float) -> list[_Sample]:
+    """Return the samples of `_MEASURED_S` after the warm-up, which ends at the first of its two limits."""
+    warm: list[_Sample] = []
+    warm_from_s = math.inf
+    for sample in samples:
+        warm_from_s = min(warm_from_s, sample.time_s + warm_up_s)
+        if sample.offset >= warm_up_records or sample.time_s > warm_from_s:
+            warm.append(sample)
+            if sample.time_s > warm[0].time_s + _MEASURED_S:
+                break
+    return warm
 
 
 def _latency(contender: Contender, library: str) -> Figures:
