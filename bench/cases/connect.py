@@ -163,6 +163,9 @@ CASES = [
     start,
     Case("a worker at rest", partial(_rest, copies=0)),
     Case("ten idle connectors", partial(_rest, copies=5)),
+]
+COPYING = [
     Case("file to file, HoistField, JSON", partial(_file_to_file, converter=_JSON, transform=_HOIST)),
     Case("file to file, RegexRouter, text", partial(_file_to_file, converter=STRINGS, transform=_ROUTE)),
 ]
+"""Their workers run until the section ends, and would share memory with those of the other cases."""

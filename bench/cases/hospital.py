@@ -34,7 +34,7 @@ _GATEWAYS = 10
 _GROUPS = 3
 _PARTITIONS = 6
 _TICKS_PER_SECOND = 10
-"""In each tick, each gateway sends its records, and a service commits one transaction."""
+"""In each tick, each gateway sends its records, and a service commits at most one transaction."""
 _TURNS_PER_SECOND = _GATEWAYS * _TICKS_PER_SECOND
 _SETTLING_S = 5
 _MEASURED_S = 10

@@ -75,11 +75,10 @@ def _run(contender: Contender, library: str, step: str) -> Figures:
             TemporaryDirectory() as directory,
             _running(library, step, nodes.bootstrap, topic, directory) as pid,
         ):
-            warm = _warm(_samples(nodes.bootstrap, topic, pid, count), count // 2, warm_up_s)
-    if len(warm) < 2:
-        raise RuntimeError(f"it committed only {len(warm)} times after its warm-up")
-    first = warm[0]
-    last = warm[-1]
+            samples = _samples(nodes.bootstrap, topic, pid, count)
+            first = _read_until(samples, warm_up_s, offset=count // 2)
+            measure = partial(_read_until, samples, _MEASURED_S, offset=count)
+            last = when_warm(measure, lambda: [pid], scale=0)  # the records are enough for one pass
     records = last.offset - first.offset
     return {
         CPU_PER_RECORD: (last.cpu_s - first.cpu_s) / records * 1e6,
@@ -137,17 +136,14 @@ def _samples(bootstrap: str, topic: str, pid: int, count: int) -> Iterator[_Samp
             time.sleep(0.01)
 
 
-def _warm(samples: Iterator[_Sample], warm_up_records: int, warm_up_s: float) -> list[_Sample]:
-    """Return the samples of `_MEASURED_S` after the warm-up, which ends at the first of its two limits."""
-    warm: list[_Sample] = []
-    warm_from_s = math.inf
+def _read_until(samples: Iterator[_Sample], duration_s: float, offset: int) -> _Sample:
+    """Return the first sample that has reached `offset`, or is `duration_s` later than the next one."""
+    ends_s = math.inf
     for sample in samples:
-        warm_from_s = min(warm_from_s, sample.time_s + warm_up_s)
-        if sample.offset >= warm_up_records or sample.time_s > warm_from_s:
-            warm.append(sample)
-            if sample.time_s > warm[0].time_s + _MEASURED_S:
-                break
-    return warm
+        ends_s = min(ends_s, sample.time_s + duration_s)
+        if sample.offset >= offset or sample.time_s > ends_s:
+            return sample
+    raise RuntimeError("the application has stopped committing")
 
 
 def _latency(contender: Contender, library: str) -> Figures:
