@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from ottla.client.blocking import Producer
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
 from tests.system.chaos.proxy import Proxies
@@ -99,6 +100,9 @@ def test_partitions_of_a_killed_broker_have_new_leaders_within_three_seconds(
 
 def test_metadata_does_not_contain_a_dead_leader(cluster: OurCluster) -> None:
     create(cluster, "not-sent-back")
+    with Producer(bootstrap_servers=cluster.bootstrap) as producer:
+        for partition in range(6):  # then each follower is connected to its leader
+            producer.send("not-sent-back", b"x", partition=partition)
     cluster.nodes[3].kill()
     assert 3 not in leaders(cluster, "not-sent-back")
 
