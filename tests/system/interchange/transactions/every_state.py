@@ -25,6 +25,8 @@ PREPARED = {"PrepareCommit": "CompleteCommit", "PrepareAbort": "CompleteAbort"}
 Apache Kafka 4.4.0 writes no markers to partitions without a leader, and no partition has one when it starts.
 """
 NEVER_MS, SOON_MS = 900_000, 15_000
+AFTER_APACHE_START_MS = 55_000
+"""For the same reason, a transaction may time out only when both brokers of Apache Kafka have started."""
 TIMEOUT_S = 60
 
 
@@ -42,9 +44,10 @@ class EveryState:
         """The committed offset by group."""
         brokers.start(FIRST)
         self._create("near", FIRST)
+        soon_ms = SOON_MS if brokers.is_apache else AFTER_APACHE_START_MS
         self.producers = {
             f"{kind}-{state}": client(
-                self._bootstrap, f"{kind}-{state}", SOON_MS if state == "TimesOut" else NEVER_MS
+                self._bootstrap, f"{kind}-{state}", soon_ms if state == "TimesOut" else NEVER_MS
             )
             for kind, client in CLIENTS.items()
             for state in self._outcomes
