@@ -1,7 +1,6 @@
 """Compares stream-processing libraries: records per second, and CPU time of the process per record."""
 
 import asyncio
-import math
 import os
 import random
 import signal
@@ -9,7 +8,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from functools import partial
 from itertools import cycle, islice, repeat
 from pathlib import Path
@@ -38,16 +37,12 @@ _AT_LEAST_ONCE = "ottla.streams at least once"
 _JAVA = "Kafka Streams in Java"
 _COLUMNS = {_OTTLA: OURS, _AT_LEAST_ONCE: OURS, _JAVA: KAFKA}
 _JAVA_APP = ROOT / "bench/StreamsApp.java"
-_RECORDS = 4_000_000
-"""The JIT compiler of Java is busy during the first two million records, which are not measured."""
+_BACKLOG = 3_000_000
 _KEYS = 1_000
 _BATCH_BYTES = 250_000
 _START_S = 60
 _MEASURED_S = 6
 _RESULT_S = 120
-_WARM_UP_S = 8
-_JAVA_WARM_UP_S = 60
-"""Slow libraries are measured after this time, even if they have not processed half of the records."""
 _KEPT = {"retention.ms": "-1"}
 """Records have timestamps of 1970, so the broker would delete them during a measurement."""
 _SETTLE_S = 8
@@ -64,32 +59,41 @@ class _Sample(NamedTuple):
 
 
 def _run(contender: Contender, library: str, step: str) -> Figures:
+    """Measure an application with a backlog. Each pass first replaces the records that the last one read."""
     nodes = contender.shared()
-    count = int(_RECORDS * contender.scale)
-    warm_up_s = (_JAVA_WARM_UP_S if library == _JAVA else _WARM_UP_S) * contender.scale
-    with nodes.topic(configs=_KEPT) as topic:
+    backlog = int(_BACKLOG * contender.scale)
+    written = read = 0
+
+    def measure() -> Figures:
+        nonlocal written, read
+        _write(nodes.bootstrap, topic, read + backlog - written, first_ms=written + 1)
+        written = read + backlog
+        samples = [*_samples(nodes.bootstrap, topic, pid, written)]
+        if len(samples) < 3:
+            raise RuntimeError(f"it committed only {len(samples)} times")
+        _, first, *_, last = samples  # the first commit may be long ago
+        read = last.offset
+        records = last.offset - first.offset
+        return {
+            CPU_PER_RECORD: (last.cpu_s - first.cpu_s) / records * 1e6,
+            RECORDS: records / (last.time_s - first.time_s),
+        }
+
+    with nodes.topic(configs=_KEPT) as topic, TemporaryDirectory() as directory:
         nodes.create([f"{topic}-out", f"{topic}-table"], configs=_KEPT)
         _write(nodes.bootstrap, f"{topic}-table", _KEYS)
-        _write(nodes.bootstrap, topic, count)
-        with (
-            TemporaryDirectory() as directory,
-            _running(library, step, nodes.bootstrap, topic, directory) as pid,
-        ):
-            samples = _samples(nodes.bootstrap, topic, pid, count)
-            first = _read_until(samples, warm_up_s, offset=count // 2)
-            measure = partial(_read_until, samples, _MEASURED_S, offset=count)
-            last = when_warm(measure, lambda: [pid], scale=0)  # the records are enough for one pass
-    records = last.offset - first.offset
-    return {
-        CPU_PER_RECORD: (last.cpu_s - first.cpu_s) / records * 1e6,
-        RECORDS: records / (last.time_s - first.time_s),
-    }
+        with _running(library, step, nodes.bootstrap, topic, directory) as pid:
+            return when_warm(measure, lambda: [pid], contender.scale)
 
 
-def _write(bootstrap: str, topic: str, count: int, *, keys: int = _KEYS, value: bytes = b"72") -> None:
+def _write(
+    bootstrap: str, topic: str, count: int, *, keys: int = _KEYS, value: bytes = b"72", first_ms: int = 1
+) -> None:
     """Write records whose timestamps are 1 ms apart."""
     names = cycle(b"patient-%d" % number for number in range(keys))
-    records = zip(repeat(topic), repeat(0), names, repeat(value), range(1, count + 1), repeat(()))
+    records = zip(
+        repeat(topic), repeat(0), names, repeat(value), range(first_ms, first_ms + count), repeat(())
+    )
 
     async def write() -> None:
         async with client.Producer(bootstrap_servers=bootstrap, batch_size=_BATCH_BYTES) as producer:
@@ -125,25 +129,19 @@ def _running(library: str, step: str, bootstrap: str, topic: str, directory: str
 
 
 def _samples(bootstrap: str, topic: str, pid: int, count: int) -> Iterator[_Sample]:
-    """Yield a sample after each commit, until all records are processed or the commits stop."""
-    with closing(Consumer({"bootstrap.servers": bootstrap, "group.id": topic, "log_level": 0})) as consumer:
-        last = _Sample(time.monotonic(), 0, 0)
-        while time.monotonic() < last.time_s + _START_S and last.offset < count:
-            offset = consumer.committed([TopicPartition(topic, 0)], 10)[0].offset
-            if offset > last.offset:
-                last = _Sample(time.monotonic(), time.clock_gettime(~pid << 3 | 2), offset)
-                yield last
-            time.sleep(0.01)
-
-
-def _read_until(samples: Iterator[_Sample], duration_s: float, offset: int) -> _Sample:
-    """Return the first sample that has reached `offset`, or is `duration_s` later than the next one."""
-    ends_s = math.inf
-    for sample in samples:
-        ends_s = min(ends_s, sample.time_s + duration_s)
-        if sample.offset >= offset or sample.time_s > ends_s:
-            return sample
-    raise RuntimeError("the application has stopped committing")
+    """Yield a sample after each commit, until all records are processed or the time is over."""
+    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": topic, "log_level": 0})
+    ends_s = time.monotonic() + _START_S
+    last = 0
+    while time.monotonic() < ends_s and last < count:
+        offset = consumer.committed([TopicPartition(topic, 0)], 10)[0].offset
+        if offset > last:
+            if not last:
+                ends_s = time.monotonic() + _MEASURED_S
+            last = offset
+            yield _Sample(time.monotonic(), time.clock_gettime(~pid << 3 | 2), offset)
+        time.sleep(0.01)
+    consumer.close()
 
 
 def _latency(contender: Contender, library: str) -> Figures:
