@@ -52,9 +52,12 @@ class Proxies:
             gate.set()
 
     async def _close_all(self) -> None:
+        # asyncio leaks a socket if its server closes just after the accept, or if a connect is cancelled.
+        for server in self._servers:
+            self._loop.remove_reader(server.sockets[0])
+        await asyncio.sleep(_OPENING_S)
         for server in self._servers:
             server.close()
-        await asyncio.sleep(_OPENING_S)  # a task that is cancelled while it connects leaves its socket open
         tasks = asyncio.all_tasks() - {asyncio.current_task()}  # includes connections that are being opened
         for task in tasks:
             task.cancel()
