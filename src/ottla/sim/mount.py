@@ -1,7 +1,7 @@
 """The `Disk` port of one node process. After the process is killed, it can no longer change the disk."""
 
 import traceback
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import count
 from typing import Final
@@ -34,10 +34,10 @@ class Mount:
         self.cache_only = CacheOnly()
         self._disk = disk
         self._life = disk.life
-        self._numbers = count(3)
         self.open_files: dict[int, str] = {}
         """Paths by file descriptor."""
-        self.descriptors = Descriptors(OPEN_FILES_MAX, self._open_file, self.open_files.__delitem__)
+        open_file = partial(_open_file, self.open_files, count(3))  # a method would be a reference cycle
+        self.descriptors = Descriptors(OPEN_FILES_MAX, open_file, self.open_files.__delitem__)
 
     @property
     def alive(self) -> SimDisk:
@@ -45,11 +45,6 @@ class Mount:
         if self._disk.life != self._life:
             raise ProcessKilled
         return self._disk
-
-    def _open_file(self, path: str) -> int:
-        number = next(self._numbers)
-        self.open_files[number] = path
-        return number
 
     def blocks(self, verb: str, path: str) -> None:
         """Report a call that waits for the disk, if a serving node makes it."""
@@ -133,6 +128,12 @@ class Mount:
     def _forget(self, path: str) -> None:
         self.descriptors.close(path)
         self.descriptors.close_below(path)
+
+
+def _open_file(open_files: dict[int, str], numbers: Iterator[int], path: str) -> int:
+    number = next(numbers)
+    open_files[number] = path
+    return number
 
 
 class MountedFile:
