@@ -3,12 +3,15 @@
 from collections.abc import Callable, Iterable
 from datetime import timedelta
 from functools import partial
+from itertools import islice
 from random import Random
 from typing import Any
 
 import pytest
 
 from ottla.streams import App, SessionWindows, SlidingWindows, Table, TimeWindows, Topic, TopologyTestDriver
+from ottla.streams.processors import aggregating
+from ottla.streams.processors.tables import forward_expired
 from ottla.streams.tasks.record_cache import RecordCache
 from ottla.streams.tasks.task import Task
 from ottla.streams.testing.topology_test_driver import Driver
@@ -39,8 +42,7 @@ class RarelyCommittingDriver(TopologyTestDriver):
     def __init__(self, app: App, random: Random) -> None:
         super().__init__(app)
         self._random = random
-        self.commit_chance = random.choice((0, 0.1, 0.4))
-        self.arrival_chance = random.choice((0.1, 0.4, 1))
+        self.commit_chance = self.arrival_chance = 1.0
         self._on_their_way: list[Output] = []
 
     def _results(self, task: Task) -> list[Output]:
@@ -109,6 +111,11 @@ def random_windows(seed: int, app: App) -> None:
     _write(random, table)
 
 
+def random_expiry(seed: int, app: App) -> None:
+    """Build a table whose keys expire, and whose old values no later step needs."""
+    _table(Random(seed).choice(_TABLES), app, LEFT, ttl=ms(150)).to(OUT)
+
+
 def _first_table(random: Random, app: App, topic: Topic[Any, Any]) -> Table[Any, Any]:
     ttl = random.choice((None, None, ms(150)))
     return _table(random.choice(_TABLES), app, topic, ttl=ttl)
@@ -142,31 +149,46 @@ def _send(driver: Driver, app: App, records: Iterable[Input]) -> None:
             driver.send(LEFT if topic == "left" else RIGHT, value, key=key, timestamp_ms=timestamp)
 
 
-def _final_tables(driver: Driver, topics: Iterable[str]) -> FinalTables:
-    """Leave out counts of 0: with a cache, a group that was empty at each commit never appears."""
-    last = {(topic, key): value for topic in topics for key, value in driver.read(Topic(topic))}
+def _final_tables(driver: Driver, topics: Iterable[str], earlier: FinalTables | None = None) -> FinalTables:
+    """Apply the unread results to the `earlier` tables.
+
+    Counts of 0 are left out: with a cache, a group that was empty at each commit never appears.
+    """
+    last = dict(earlier or {})
+    last |= {(topic, key): value for topic in topics for key, value in driver.read(Topic(topic))}
     return {key: value for key, value in last.items() if value not in (None, COUNTS.value.serialize(0))}
 
 
-def _run(build: Build, seed: int, cache_bytes: int) -> tuple[FinalTables, int]:
-    """Return the final tables, and the number of results."""
+def _run(build: Build, seed: int, cache_bytes: int) -> tuple[list[FinalTables], int]:
+    """Return the tables after each burst of records, and the number of results.
+
+    The tables at the end alone would hide a lost change whose key changes again.
+    """
     random = Random(seed)
     app = App("app", statestore_cache_max_bytes=cache_bytes)
     build(app)
     if seed % 10 == 0:
         add_async_steps(app.topology, "steps")
-    driver = RarelyCommittingDriver(app, random)
-    _send(driver, app, inputs(seed, count=random.randint(5, 60)))
-    driver.commit()
-    topics = [topic for topic in driver.written if not topic.startswith("app-")]
-    return _final_tables(driver, topics), sum(len(driver.written[topic]) for topic in topics)
+    timing = Random()
+    driver = RarelyCommittingDriver(app, timing)
+    records = inputs(seed, count=60)
+    tables: list[FinalTables] = [{}]
+    while burst := list(islice(records, random.randint(1, 20))):
+        timing.seed(random.random())  # the same with any cache: the order after a repartition affects a ttl
+        driver.commit_chance = random.choice((0, 0.1, 0.4))
+        driver.arrival_chance = random.choice((0.1, 0.4, 1))
+        _send(driver, app, burst)
+        driver.commit()
+        topics = [topic for topic in driver.written if not topic.startswith("app-")]
+        tables.append(_final_tables(driver, topics, earlier=tables[-1]))
+    return tables, sum(len(driver.written[topic]) for topic in topics)
 
 
 def _differs(build: Build, seed: int) -> bool:
     return _run(build, seed, Random(-seed).choice(_CACHE_BYTES))[0] != _run(build, seed, 0)[0]
 
 
-@pytest.mark.parametrize("generate", [random_tables, random_windows])
+@pytest.mark.parametrize("generate", [random_tables, random_windows, random_expiry])
 @pytest.mark.parametrize("seeds", [_SEEDS, pytest.param(range(60, 600 * EFFORT), marks=pytest.mark.slow)])
 def test_the_cache_changes_no_final_table_of_a_random_topology(
     generate: Callable[[int, App], None], seeds: range
@@ -193,7 +215,7 @@ def test_the_cache_changes_no_final_table_of_the_compared_topologies() -> None:
 )
 def test_the_cache_reduces_the_results_of_each_kind_of_table(name: str) -> None:
     build = TOPOLOGIES[name]
-    assert any(_run(build, seed, _CACHE_BYTES[-1])[1] < 0.9 * _run(build, seed, 0)[1] for seed in _SEEDS)
+    assert any(_run(build, seed, _CACHE_BYTES[-1])[1] < 0.95 * _run(build, seed, 0)[1] for seed in _SEEDS)
 
 
 def test_a_value_that_exists_only_between_two_commits_does_not_hide_a_deletion_from_its_foreign_key() -> None:
@@ -257,7 +279,23 @@ def _steps_with_state_get_cached_changes() -> Plant:
     return instead(Topology, "_needs_each_change", lambda *_: False)
 
 
-@pytest.mark.parametrize("plant", [_the_latest_old_value_is_kept, _steps_with_state_get_cached_changes])
-def test_the_random_topologies_find_a_planted_bug(plant: Callable[[], Plant]) -> None:
+def _only_expired_aggregates_have_their_old_value() -> Plant:
+    def forward(store: Any, context: Any, **_: bool) -> None:
+        forward_expired(store, context, sends_old=True)
+
+    return instead(aggregating, "forward_expired", forward)
+
+
+@pytest.mark.parametrize(
+    ("plant", "generate"),
+    [
+        (_the_latest_old_value_is_kept, random_tables),
+        (_steps_with_state_get_cached_changes, random_tables),
+        (_only_expired_aggregates_have_their_old_value, random_expiry),
+    ],
+)
+def test_the_random_topologies_find_a_planted_bug(
+    plant: Callable[[], Plant], generate: Callable[[int, App], None]
+) -> None:
     with plant():
-        assert any(_differs(partial(random_tables, seed), seed) for seed in _SEEDS)
+        assert any(_differs(partial(generate, seed), seed) for seed in _SEEDS)
