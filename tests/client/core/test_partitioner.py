@@ -1,5 +1,6 @@
 """Partitions by key, and sticky partitions for records without a key."""
 
+import sys
 from collections.abc import Iterable
 
 import pytest
@@ -30,6 +31,14 @@ def test_a_key_always_has_the_same_partition(key: bytes, partitions: int) -> Non
     assert 0 <= partition_for_key(key, partitions) < partitions
     partitioner = a_partitioner(partitions, batch_bytes=100)
     assert partitioner.partition(key, 10) == partition_for_key(key, partitions)
+
+
+def test_a_partitioner_keeps_no_key() -> None:
+    partitioner = a_partitioner(3, batch_bytes=100)
+    key = bytes(1_000)
+    references = sys.getrefcount(key)
+    partitioner.partition(key, 1_000)
+    assert sys.getrefcount(key) == references
 
 
 def a_partitioner(partitions: int, batch_bytes: int, choices: Iterable[int] = ()) -> Partitioner[int]:

@@ -1,8 +1,8 @@
 """Encodes the results of a task, and chooses their topics and partitions."""
 
 from collections.abc import Callable, Sequence
-from functools import lru_cache, partial
-from typing import Any, Final, Protocol
+from functools import partial
+from typing import Any, Protocol
 
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.core.producer.murmur2 import key_hash
@@ -14,9 +14,6 @@ from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.topology.failures import InvalidResult
 from ottla.streams.topology.graph import ChoosingSink, Partitioner, RecordHandler, Sink, Topology
 from ottla.streams.topology.types import check_is_topic
-
-_HASHED_KEYS_MAX: Final = 10_000
-"""Number of keys whose hashes a sink remembers, because hashing a key takes microseconds."""
 
 
 class _CurrentRecord(Protocol):
@@ -89,8 +86,7 @@ def _partitioner(sink: Sink, *, is_output: bool) -> Partitioner | None:
     # In output topics, all windows of a key have the same partition. Repartition topics use the full key.
     if is_output and isinstance(sink.key, WindowSerde | SessionSerde):
         serialize = sink.key.key.serialize
-        cached_hash = lru_cache(_HASHED_KEYS_MAX)(key_hash)
-        return lambda window, _: cached_hash(serialize(window.key) or b"")
+        return lambda window, _: key_hash(serialize(window.key) or b"")
     return None
 
 

@@ -1,13 +1,11 @@
 """Chooses partitions: by key, or a sticky one for records without a key (KIP-794)."""
 
 from collections.abc import Callable, Sequence
-from typing import Final, Generic, TypeVar
+from typing import Generic, TypeVar
 
 from ottla.client.core.producer.murmur2 import partition_for_key
 
 Partition = TypeVar("Partition")
-_KEYS_MAX: Final = 100_000
-"""Number of keys whose partitions are remembered, because hashing a key takes microseconds."""
 
 
 class Partitioner(Generic[Partition]):
@@ -27,8 +25,6 @@ class Partitioner(Generic[Partition]):
         self.partitions = partitions
         self._choose = choose
         self._batch_bytes = max(batch_bytes, 1)
-        self._by_key: dict[bytes | None, Partition] = {}
-        """The partitions of recent keys."""
         self._sticky = partitions[0]
         self._sticky_bytes = 0
         """Bytes to add to the sticky partition before another one is chosen."""
@@ -36,15 +32,9 @@ class Partitioner(Generic[Partition]):
     def partition(self, key: bytes | None, size: int) -> Partition:
         """Choose the partition for a record of `size` bytes."""
         if key is not None:
-            return self._by_key.get(key) or self._partition_for_key(key)
+            return self.partitions[partition_for_key(key, len(self.partitions))]
         if self._sticky_bytes <= 0:
             self._sticky = self._choose(self.partitions)
             self._sticky_bytes = self._batch_bytes
         self._sticky_bytes -= size
         return self._sticky
-
-    def _partition_for_key(self, key: bytes) -> Partition:
-        if len(self._by_key) >= _KEYS_MAX:
-            self._by_key.clear()
-        chosen = self._by_key[key] = self.partitions[partition_for_key(key, len(self.partitions))]
-        return chosen
