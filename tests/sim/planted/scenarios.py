@@ -9,6 +9,7 @@ from ottla.sim.cluster.roles import Role
 from ottla.sim.faults import NodeFaults
 from ottla.sim.programs import scenario as program_scenario
 from ottla.sim.programs.program import Program
+from ottla.sim.streams import surroundings
 from tests.sim.planted.planting import Plant, instead
 
 
@@ -45,6 +46,11 @@ class Repeated:
             return tuple(fault._replace(at_s=start + fault.at_s) for start in starts for fault in self.faults)
 
         return instead(cluster_scenario, "draw_plan", plan)
+
+
+def full_disks() -> Plant:
+    """The only fault of an application's processes is a full disk."""
+    return instead(surroundings, "_FAULT_KINDS", ("full",))
 
 
 POWER_CUTS = NodeFault("power")

@@ -11,6 +11,7 @@ from ottla.streams.state.disk import DiskState, DiskStorage
 from ottla.streams.state.task_state import StateFailed
 from ottla.streams.topology.graph import Store
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.planted.scenarios import full_disks
 
 
 def _tables_are_restored_from_their_topics() -> Plant:
@@ -36,10 +37,18 @@ def _changes_are_dropped_if_the_disk_is_full() -> Plant:
     return instead(DiskState, "commit", commit_or_drop)
 
 
-BUGS = tuple(
-    PlantedBug(plant.__name__.strip("_").replace("_", " "), [Invariant.EXACTLY_ONCE], plant, SURROUNDINGS)
-    for plant in (
+BUGS = (
+    PlantedBug(
+        "tables are restored from their topics",
+        [Invariant.EXACTLY_ONCE],
         _tables_are_restored_from_their_topics,
+        SURROUNDINGS,
+    ),
+    PlantedBug(
+        "changes are dropped if the disk is full",
+        [Invariant.EXACTLY_ONCE],
         _changes_are_dropped_if_the_disk_is_full,
-    )
+        SURROUNDINGS,
+        scenario=full_disks,
+    ),
 )

@@ -42,6 +42,7 @@ _SETTINGS: Final = BROKER_SETTINGS | {
     "offsets.topic.num.partitions": "1",
     "transaction.state.log.num.partitions": "1",
 }
+_FAULT_KINDS = ("process", "clone", "damage", "full")
 _MEAN_PAUSE_S = 0.08
 _MEAN_TIME_BETWEEN_FAULTS_S = 2.5
 _FINISH_WITHIN_S = 90.0
@@ -196,7 +197,7 @@ class SurroundingsRun:
             "full": self._fill_disk,
         }
         while await self._is_time_for_fault():
-            kind = self._random.choice(list(faults))
+            kind = self._random.choice(_FAULT_KINDS)
             self._injected[kind] += 1
             await faults[kind](process, self._random.expovariate(1 / SESSION_S))
             if process.failure.done():
