@@ -178,14 +178,14 @@ class Cluster:
         """Return an open channel to `to`. Raises Disconnected, and ApiError if there is no such node."""
         self.check_open()
         self._responsiveness.loop = asyncio.get_running_loop()
+        if isinstance(to, Anyone) and not self.uses_controllers:
+            return await self._any_channel(connection_name)
+        if not self.view.nodes:
+            await self._refresh_nodes()
         match to:
-            case Anyone() if not self.uses_controllers:
-                return await self._any_channel(connection_name)
             case Controller() | Anyone():
-                await self._ensure_nodes()
                 return await self._open(self._node(self.view.controller_id), connection_name)
             case Node(id):
-                await self._ensure_nodes()
                 return await self._open(self._node(id), connection_name)
             case Coordinator():
                 return await self._open(await self._coordinator(to), connection_name or "coordinator")
@@ -248,10 +248,6 @@ class Cluster:
         if isinstance(to, Coordinator):
             self.forget_coordinator(to)
         else:
-            await self._refresh_nodes()
-
-    async def _ensure_nodes(self) -> None:
-        if not self.view.nodes:
             await self._refresh_nodes()
 
     async def _refresh_nodes(self) -> None:
