@@ -1,29 +1,68 @@
 """A producer that outlives the topics that it has written to. The time is simulated."""
 
 import asyncio
+import gc
+from collections.abc import Awaitable, Callable
+from typing import Any
 
 from ottla.client import Admin, Producer
+from ottla.client.core.producer.partition_queue import PartitionQueue
 from ottla.sim.cluster.members import create_cluster
 from ottla.sim.world import SimWorld
 
 
-def test_only_a_record_creates_a_deleted_topic_again() -> None:
+def simulate(work: Callable[[Admin, Producer], Awaitable[None]], **settings: Any) -> None:
     world = SimWorld(seed=1)
     members = create_cluster(world, controllers=1, brokers=1, settings={})
 
-    async def work() -> None:
+    async def run() -> None:
         await asyncio.gather(*(machine.start() for machine in members.machines))
         async with (
             Admin(**members.settings("admin")) as admin,
-            Producer(**members.settings("producer"), metadata_max_age_ms=1_000) as producer,
+            Producer(**members.settings("producer"), metadata_max_age_ms=1_000, **settings) as producer,
         ):
-            await producer.send("monday", b"x")
-            await admin.delete_topics(["monday"])
-            for _ in range(3):
-                await asyncio.sleep(1)
-                await producer.send("tuesday", b"x")
-            assert [topic.name for topic in await admin.list_topics()] == ["tuesday"]
-            assert "monday" not in producer.cluster.view.topics, "Connect would create it, or fail its task"
-            await producer.send("monday", b"x")
+            await work(admin, producer)
 
-    world.run(work())
+    world.run(run())
+
+
+async def write_to_another_topic(producer: Producer) -> None:
+    for _ in range(3):
+        await asyncio.sleep(1)
+        await producer.send("tuesday", b"x")
+
+
+def test_only_a_record_creates_a_deleted_topic_again() -> None:
+    async def work(admin: Admin, producer: Producer) -> None:
+        await producer.send("monday", b"x")
+        await admin.delete_topics(["monday"])
+        await write_to_another_topic(producer)
+        assert [topic.name for topic in await admin.list_topics()] == ["tuesday"]
+        assert "monday" not in producer.cluster.view.topics, "Connect would create it, or fail its task"
+        await producer.send("monday", b"x")
+
+    simulate(work)
+
+
+def test_a_producer_keeps_no_queue_of_a_deleted_topic() -> None:
+    async def work(admin: Admin, producer: Producer) -> None:
+        await producer.send("monday", b"x")
+        await admin.delete_topics(["monday"])
+        await write_to_another_topic(producer)
+        queues = [found for found in gc.get_objects() if type(found) is PartitionQueue]
+        assert "monday" not in {queue.partition.topic for queue in queues}
+
+    gc.collect()
+    simulate(work)
+
+
+def test_a_record_that_waits_for_memory_while_its_topic_is_deleted_is_written() -> None:
+    async def work(admin: Admin, producer: Producer) -> None:
+        await producer.send("monday", b"x")
+        await producer.enqueue("tuesday", bytes(900))
+        waiting = asyncio.create_task(producer.enqueue("monday", bytes(900)))
+        await admin.delete_topics(["monday"])
+        await waiting
+        assert (await producer.send("monday", b"x")).offset == 1
+
+    simulate(work, buffer_memory=1_200, linger_ms=3_000)

@@ -80,11 +80,14 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
     async def refresh_existing(self) -> None:
         """Look for new partitions, and forget deleted topics until their next record. Raises CallTimedOut."""
         view = self._cluster.view
-        topics = list(filter(view.partitions_of, self))
-        await self.refresh(topics, create=False)
-        for topic in topics:
-            if not view.partitions_of(topic):
-                view.topics.pop(topic, None)
+        await self.refresh(list(filter(view.partitions_of, self)), create=False)
+        for topic in [topic for topic in self if not (view.partitions_of(topic) or self._is_in_use(topic))]:
+            self._core.forget(self.pop(topic).partitions)
+            del self._finding[topic]
+            view.topics.pop(topic, None)
+
+    def _is_in_use(self, topic: str) -> bool:
+        return self._finding[topic].locked() or any(queue.batches for queue in self[topic].partitions)
 
     def _update(self, topic: str) -> None:
         """Update a topic's partitioner from the metadata.

@@ -5,7 +5,7 @@ the next batch grows: the more there is to write, and the slower the connection,
 Batches of an idempotent producer keep their sequence numbers in all attempts (KIP-98).
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
@@ -130,7 +130,7 @@ class ProducerCore:
         return {partition for partition in self._queues if not self._transactions.may_send(partition)}
 
     def queue(self, partition: TopicPartition) -> PartitionQueue:
-        """Return the queue of a partition, which is the same object in all calls.
+        """Return the queue of a partition, which is the same object until `forget` is called.
 
         Append records to its open batch. If that has no room, call `add_batch` first.
         """
@@ -139,8 +139,20 @@ class ProducerCore:
             queue = self._all_queues[partition] = PartitionQueue(partition)
         return queue
 
+    def forget(self, queues: Sequence[PartitionQueue]) -> None:
+        """Release the empty queues of a deleted topic.
+
+        Their sequence numbers stay, as in Java: if a broker was only late to learn of the topic, its leader
+        would take a batch with a reused number for a duplicate.
+        """
+        for queue in queues:
+            assert not queue.batches, "only empty queues are released"
+            del self._all_queues[queue.partition]
+            self._batch_size_max.pop(queue.partition.topic, None)
+
     def add_batch(self, queue: PartitionQueue, now_ms: int) -> Batch:
         """Add an open batch. It may grow beyond `batch.size` only if the queue has a batch in flight."""
+        queue = self._all_queues.setdefault(queue.partition, queue)  # a waiting record can outlast `forget`
         size_max = self._settings.batch_size
         if queue.in_flight:
             size_max = self._batch_size_max.get(queue.partition.topic, self._settings.max_request_size)
@@ -256,8 +268,7 @@ class ProducerCore:
 
     def without_expired(self, send: Send) -> Send:
         """Return `send` without the batches that expired in flight. Call it before handling the result."""
-        queues = self._all_queues
-        batches = tuple(batch for batch in send.batches if batch in queues[batch.partition].batches)
+        batches = tuple(batch for batch in send.batches if batch in self.queue(batch.partition).batches)
         return replace(send, batches=batches)
 
     def fail_all(self, error: ApiError) -> list[Outcome]:
