@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from ottla.client import Admin, Producer
+from ottla.client.core.producer.murmur2 import partition_for_key
 from ottla.client.core.producer.partition_queue import PartitionQueue
 from ottla.sim.cluster.members import create_cluster
 from ottla.sim.world import SimWorld
@@ -64,5 +65,20 @@ def test_a_record_that_waits_for_memory_while_its_topic_is_deleted_is_written() 
         await admin.delete_topics(["monday"])
         await waiting
         assert (await producer.send("monday", b"x")).offset == 1
+
+    simulate(work, buffer_memory=1_200, linger_ms=3_000)
+
+
+def test_a_record_that_waits_for_memory_gets_a_partition_of_the_topic_that_exists_after_the_wait() -> None:
+    async def work(admin: Admin, producer: Producer) -> None:
+        await admin.create_topic("monday", 1, 1)
+        await producer.send("monday", b"x")
+        await producer.enqueue("tuesday", bytes(900))
+        waiting = asyncio.create_task(producer.send("monday", bytes(900), key=b"ana"))
+        await admin.delete_topics(["monday"])
+        await admin.create_topic("monday", 7, 1)
+        await producer.cluster.refresh(["monday"])
+        assert len(await producer.partitions_for("monday")) == 7
+        assert (await waiting).partition == partition_for_key(b"ana", 7) != 0
 
     simulate(work, buffer_memory=1_200, linger_ms=3_000)

@@ -175,12 +175,12 @@ class Cluster:
         )
 
     async def channel(self, to: Target, connection_name: str = "") -> Channel:
-        """Return an open channel to `to`. Raises Disconnected, and ApiError if there is no such node."""
+        """Return an open channel to `to`. Raises Disconnected, RetriableError and ApiError."""
         self.check_open()
         self._responsiveness.loop = asyncio.get_running_loop()
         if isinstance(to, Anyone) and not self.uses_controllers:
             return await self._any_channel(connection_name)
-        if not self.view.nodes:
+        if not self.view.nodes:  # also for a coordinator: a failover needs the nodes, and a restore the id
             await self._refresh_nodes()
         match to:
             case Controller() | Anyone():

@@ -211,3 +211,12 @@ def test_a_response_counts_although_the_metadata_has_lost_the_id_of_its_topic() 
     outdated.topics[0].topic_id = bytes(16)
     producer.view.update(outdated)
     assert producer.respond(send) == [Delivered(ticket, T0, 0)]
+
+
+def test_a_record_with_a_forgotten_queue_follows_those_of_the_new_queue() -> None:
+    producer = AProducer()
+    forgotten = producer.core.queue(T0)
+    producer.core.forget([forgotten])
+    producer.append(T0)
+    batch = producer.core.add_batch(forgotten, producer.now_ms)
+    assert list(producer.core.queue(T0).batches)[1:] == [batch]

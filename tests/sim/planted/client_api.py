@@ -99,11 +99,11 @@ def _an_error_of_a_listener_commits_fetched_records() -> Plant:
 
 
 def _waiting_sends_are_overtaken() -> Plant:
-    async def wait(self: RecordBuffer, topic: str, partition: int | None, size: int) -> tuple[Any, int]:
+    async def wait(self: RecordBuffer, topic: str, partition: int | None, size: int) -> int:
         await self._partitioners.find(topic, partition)
         while (free := self._settings.buffer_memory - self._core.buffered_bytes) < size:
             await self.deliveries.wait_for_next()
-        return self._partitioners[topic], free
+        return free
 
     return instead(RecordBuffer, "_wait_in_order", wait)
 

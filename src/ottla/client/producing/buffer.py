@@ -1,7 +1,6 @@
 """The records that a producer has not written yet, up to `buffer.memory`."""
 
 import asyncio
-from collections import Counter
 from collections.abc import Hashable, Iterable, Sequence
 
 from ottla.client.core.producer.appender import (
@@ -77,8 +76,7 @@ class RecordBuffer:
 
         None before the first record of an event-loop iteration.
         """
-        self._waiting = Counter[str]()
-        """Number of calls in `wait_and_append`, by topic. Topics without any are left out."""
+        self._waiting = partitioners.waiting_records
         self._in_order: dict[str, asyncio.Lock] = {}
         """FIFO locks for the calls in `wait_and_append`, by topic."""
         self._now_ms = 0
@@ -132,13 +130,15 @@ class RecordBuffer:
         size = buffered_size(key, value, headers)
         try:
             self._check_size(record_size(key, value, headers))
-            partitioner, free = await self._wait_in_order(topic, partition, size)
+            free = await self._wait_in_order(topic, partition, size)
         except ApiError as error:
             if self._transactions is not None and transaction is not None:
                 self._transactions.prevent_commit(transaction, error)
             raise
         self._check_still_open(transaction)
-        batch = self._append_all([(partitioner, partition, key, value, headers, timestamp_ms, size, ticket)])
+        batch = self._append_all(
+            [(self._partitioners[topic], partition, key, value, headers, timestamp_ms, size, ticket)]
+        )
         must_yield = not self._is_closed and self._renew_allowance(free, size)
         if must_yield:
             await asyncio.sleep(0)  # after appending, so that no later record overtakes this one
@@ -196,10 +196,8 @@ class RecordBuffer:
         self._sender.wake()
         return self._core.add_batch(queue, self._now_ms)
 
-    async def _wait_in_order(
-        self, topic: str, partition: int | None, size: int
-    ) -> tuple[Partitioner[PartitionQueue], int]:
-        """Wait for earlier calls, metadata and memory, up to `max_block_ms`. Also returns the free bytes."""
+    async def _wait_in_order(self, topic: str, partition: int | None, size: int) -> int:
+        """Wait for earlier calls, metadata and memory, up to `max_block_ms`. Returns the free bytes."""
         now_s = asyncio.get_running_loop().time
         deadline_s = now_s() + self._settings.max_block_ms / 1000
         if topic not in self._waiting:
@@ -209,11 +207,10 @@ class RecordBuffer:
             async with self._in_order[topic]:  # earlier calls have earlier deadlines
                 if not self._partitioners.knows(topic, partition):
                     await self._partitioners.find(topic, partition, deadline_s)
-                partitioner = self._partitioners[topic]
                 free = self._settings.buffer_memory - self._core.buffered_bytes
                 if size > free or self._allocating.locked():
                     free = await self._wait_for_memory(size, deadline_s)
-                return partitioner, free
+                return free
         finally:
             self._waiting[topic] -= 1
             if not self._waiting[topic]:

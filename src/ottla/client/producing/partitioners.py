@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 
 from ottla.client.cluster import Cluster
@@ -43,6 +43,8 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
         self._entropy = current_ports().entropy
         self._finding: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         """A lock for each topic, so that many waiting calls share one metadata request."""
+        self.waiting_records = Counter[str]()
+        """Number of records that wait for metadata or memory, by topic. Topics without any are left out."""
 
     def knows(self, topic: str, partition: int | None) -> bool:
         """Return whether the topic is known, and has `partition` if that is not None."""
@@ -78,7 +80,7 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
                 self._update(topic)
 
     async def refresh_existing(self) -> None:
-        """Look for new partitions, and forget deleted topics until their next record. Raises CallTimedOut."""
+        """Look for new partitions, and forget deleted topics without records. Raises CallTimedOut."""
         view = self._cluster.view
         await self.refresh(list(filter(view.partitions_of, self)), create=False)
         for topic in [topic for topic in self if not (view.partitions_of(topic) or self._is_in_use(topic))]:
@@ -87,7 +89,8 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
             view.topics.pop(topic, None)
 
     def _is_in_use(self, topic: str) -> bool:
-        return self._finding[topic].locked() or any(queue.batches for queue in self[topic].partitions)
+        has_batches = any(queue.batches for queue in self[topic].partitions)
+        return has_batches or topic in self.waiting_records or self._finding[topic].locked()
 
     def _update(self, topic: str) -> None:
         """Update a topic's partitioner from the metadata.

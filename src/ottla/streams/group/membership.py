@@ -9,6 +9,7 @@ from ottla.client.cluster import Cluster
 from ottla.client.core.admin.streams_groups import describe_streams_group, forget_topology
 from ottla.client.core.call import Coordinator, RetriableError, error_code
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
+from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.net.channel import Disconnected
 from ottla.ottla_command import tool_command
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -178,7 +179,7 @@ class Membership:
 
     async def _leave(self, *, returns: bool = False) -> None:
         """Leave the group. Other members get the tasks immediately, unless a static member `returns`."""
-        with suppress(Disconnected, RetriableError, TimeoutError, UnsupportedVersion):
+        with suppress(ClusterRestored, Disconnected, RetriableError, TimeoutError, UnsupportedVersion):
             async with asyncio.timeout(_LEAVE_TIMEOUT_S):
                 await self._cluster.request(self._coordinator, self._member.leave(returns=returns))
 

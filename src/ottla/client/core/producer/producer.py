@@ -152,7 +152,8 @@ class ProducerCore:
 
     def add_batch(self, queue: PartitionQueue, now_ms: int) -> Batch:
         """Add an open batch. It may grow beyond `batch.size` only if the queue has a batch in flight."""
-        queue = self._all_queues.setdefault(queue.partition, queue)  # a waiting record can outlast `forget`
+        # Another thread may have chosen `queue` before `forget`. A partition must not have two queues.
+        queue = self._all_queues.setdefault(queue.partition, queue)
         size_max = self._settings.batch_size
         if queue.in_flight:
             size_max = self._batch_size_max.get(queue.partition.topic, self._settings.max_request_size)
