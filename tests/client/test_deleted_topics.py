@@ -47,13 +47,12 @@ def test_only_a_record_creates_a_deleted_topic_again() -> None:
 
 def test_a_producer_keeps_no_queue_of_a_deleted_topic() -> None:
     async def work(admin: Admin, producer: Producer) -> None:
-        await producer.send("monday", b"x")
-        await admin.delete_topics(["monday"])
+        await producer.send("forgotten", b"x")
+        await admin.delete_topics(["forgotten"])
         await write_to_another_topic(producer)
         queues = [found for found in gc.get_objects() if type(found) is PartitionQueue]
-        assert "monday" not in {queue.partition.topic for queue in queues}
+        assert "forgotten" not in {queue.partition.topic for queue in queues}
 
-    gc.collect()
     simulate(work)
 
 
