@@ -11,7 +11,7 @@ from ottla.sim.cluster.members import CLIENT_PORT, create_cluster
 from ottla.sim.world import SimWorld
 
 
-def test_it_knows_the_cluster_id_and_all_brokers_for_the_time_after_a_failure() -> None:
+def test_a_client_that_only_calls_a_coordinator_knows_the_cluster_id_and_all_brokers() -> None:
     world = SimWorld(seed=1)
     members = create_cluster(world, controllers=1, brokers=3, settings={})
 

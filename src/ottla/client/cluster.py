@@ -180,7 +180,8 @@ class Cluster:
         self._responsiveness.loop = asyncio.get_running_loop()
         if isinstance(to, Anyone) and not self.uses_controllers:
             return await self._any_channel(connection_name)
-        if not self.view.nodes:  # also for a coordinator: a failover needs the nodes, and a restore the id
+        # A client that only calls a coordinator needs the metadata too, to fail over and to notice a restore.
+        if not self.view.nodes:
             await self._refresh_nodes()
         match to:
             case Controller() | Anyone():

@@ -80,7 +80,7 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
                 self._update(topic)
 
     async def refresh_existing(self) -> None:
-        """Look for new partitions, and forget deleted topics without records. Raises CallTimedOut."""
+        """Look for new partitions, and forget deleted topics that are not in use. Raises CallTimedOut."""
         view = self._cluster.view
         await self.refresh(list(filter(view.partitions_of, self)), create=False)
         for topic in [topic for topic in self if not (view.partitions_of(topic) or self._is_in_use(topic))]:

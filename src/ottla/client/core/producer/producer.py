@@ -142,8 +142,8 @@ class ProducerCore:
     def forget(self, queues: Sequence[PartitionQueue]) -> None:
         """Release the empty queues of a deleted topic.
 
-        Their sequence numbers stay, as in Java: if a broker was only late to learn of the topic, its leader
-        would take a batch with a reused number for a duplicate.
+        The sequence numbers stay. Stale metadata can report an existing topic as deleted, and the leader
+        would then drop a batch with a reused number as a duplicate.
         """
         for queue in queues:
             assert not queue.batches, "only empty queues are released"
