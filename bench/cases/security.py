@@ -19,10 +19,10 @@ from bench.figures import CPU_PER_LOGIN, LOGINS, Figures
 from bench.frames import fetch_frame, produce_frame
 from bench.load import load
 from bench.nodes import Nodes
+from ottla.client.connecting.security import security_of
 from ottla.client.core.admin.acls import create_acls
 from ottla.client.core.admin.scram import alter_credentials, salted_credential
 from ottla.client.core.settings import ClientSettings
-from ottla.client.security import security_of
 from ottla.host.entropy import SystemEntropy
 from ottla.net.channel import Channel
 from ottla.protocol.acls import ALL_OPERATIONS, Acl, PatternType, PermissionType

@@ -12,7 +12,7 @@ import pytest
 
 from ottla.backup.errors import BackupError
 from ottla.client import ClusterRestored, Consumer, Producer, Topic, TopicPartition
-from ottla.client.restored_offsets import Offsets
+from ottla.client.consuming.restored_offsets import Offsets
 from ottla.connect import ConnectError, Sink, SinkRecord
 from ottla.connect.herder.herder import Herder
 from ottla.connect.hosts.host import InlineHost

@@ -4,7 +4,7 @@ import pytest
 
 from ottla.cli.commands.doctor import check_client_properties
 from ottla.cli.main import run
-from ottla.client.security_properties import security_arguments
+from ottla.client.configuring.security_properties import security_arguments
 from ottla.config.config_exception import ConfigException
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required;"

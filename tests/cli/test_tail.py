@@ -13,7 +13,7 @@ import pytest
 
 from ottla.cli.main import run
 from ottla.client import Admin
-from ottla.client.groups import all_groups
+from ottla.client.administering.groups import all_groups
 from ottla.testing import Kafka, broker
 from tests.overview.records.topics import with_cluster, write
 

@@ -7,7 +7,7 @@ import pytest
 from pydantic import BaseModel
 
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer, Topic
-from ottla.client.serde import RawBytes
+from ottla.client.serdes.serde import RawBytes
 from ottla.protocol.errors import KafkaError
 from tests.client.running import run
 

@@ -3,7 +3,7 @@
 import asyncio
 from contextlib import suppress
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import describe_classic_group
 from ottla.client.core.settings import ClientSettings
 from ottla.protocol.errors import GroupNotFound

@@ -17,9 +17,9 @@ from msgspec import Struct, defstruct
 from pydantic import BaseModel, ConfigDict, Field, create_model
 
 from ottla.client import ConsumerRecord, Topic, UndecodableRecord
-from ottla.client.invalid_data import InvalidData
 from ottla.client.schemas import JsonSchema, SchemaRegistry
-from ottla.client.serde import Serde, exact_serializer, serde_for
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.serde import Serde, exact_serializer, serde_for
 
 SECRET = "Ana Ruiz"
 

@@ -11,9 +11,9 @@ import pytest
 from fastavro import schemaless_writer
 from pydantic import BaseModel, Field, HttpUrl, PlainSerializer, create_model
 
-from ottla.client.invalid_data import InvalidData
 from ottla.client.schemas import Avro, JsonSchema, OneOf, SchemaRegistry
-from ottla.client.serde import exact_serializer, nullable, serde_for
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.serde import exact_serializer, nullable, serde_for
 
 
 class Patient(BaseModel):

@@ -7,7 +7,7 @@ import pytest
 from msgspec import Struct
 from pydantic import BaseModel
 
-from ottla.client.serde import nullable, serde_for
+from ottla.client.serdes.serde import nullable, serde_for
 from ottla.client.topic import Topic
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.shared.client_properties import ClientProperties
-from ottla.client.properties import with_properties
+from ottla.client.configuring.properties import with_properties
 from ottla.config.config_exception import ConfigException
 from ottla.config.providers import resolve_variables
 from ottla.protocol.wire.messages.describe_configs_request import (

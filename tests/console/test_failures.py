@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from ottla.client.attempt import Attempt
+from ottla.client.connecting.attempt import Attempt
 from ottla.overview import transactions
 from ottla.protocol.errors import ErrorCode
 from tests.support.console import Visitor, console

@@ -8,10 +8,10 @@ from functools import partial
 
 import pytest
 
-from ottla.client.cluster import Cluster
-from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, id_prefix
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema
+from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, id_prefix
 from ottla.config.config_exception import ConfigException
 from ottla.console.config import ConsoleConfig
 from ottla.overview.records.cursor import Cursor, Range

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from ottla.client.security_properties import sasl_arguments
+from ottla.client.configuring.security_properties import sasl_arguments
 from ottla.config.config_exception import ConfigException
 from ottla.net.tls.contexts import server_context
 from ottla.net.tls.settings import TlsSettings

@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 from ottla.client import Admin
 from ottla.client.blocking import Producer
 from ottla.client.core.dead_letter import CONNECT, Obstacle, letter_headers
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.overview.dead_letters import DeadLetterTopic, OpenLetter, Requested
 
 

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from ottla.client.configs import alter_configs
-from ottla.client.groups import alter_offsets
-from ottla.client.offsets import delete_before
+from ottla.client.administering.configs import alter_configs
+from ottla.client.administering.groups import alter_offsets
+from ottla.client.administering.offsets import delete_before
 from ottla.client.producer import Producer
 from ottla.overview import lag_times
 from ottla.overview.groups import fetch_groups

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from ottla.client.groups import alter_offsets
+from ottla.client.administering.groups import alter_offsets
 from ottla.overview.findings import NotFound
 from ottla.overview.groups import fetch_groups
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.records import delete_records
 from ottla.client.core.admin.topics import create_topic
 from ottla.client.core.call import Call

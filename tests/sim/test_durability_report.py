@@ -2,7 +2,7 @@
 
 import asyncio
 
-from ottla.client.configs import alter_configs
+from ottla.client.administering.configs import alter_configs
 from ottla.overview.cluster.durability import fetch_durability
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.state import Durability

@@ -9,7 +9,7 @@ from itertools import count
 
 import pytest
 
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.protocol.errors import ApiError
 from ottla.server.core.log.checkpoints import read_partition_metadata
 from ottla.sim.checkers.logs import check_log

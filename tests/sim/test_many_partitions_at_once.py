@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.client.core.settings import ClientSettings
 from ottla.sim.checkers.whole_node import broker_of, partitions_of

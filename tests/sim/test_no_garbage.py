@@ -5,7 +5,7 @@ import gc
 
 import pytest
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.client.core.settings import ClientSettings
 from ottla.sim.single_node import HOST, PORT, single_node

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.client.core.settings import ClientSettings
 from ottla.client.producer import Producer

@@ -2,7 +2,7 @@
 
 from asyncio import sleep
 
-from ottla.client.ports import PORTS
+from ottla.client.runtime.ports import PORTS
 from ottla.sim.world import SimWorld
 
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import alter_configs
 from ottla.client.core.admin.topics import create_topic
 from ottla.client.core.settings import ClientSettings

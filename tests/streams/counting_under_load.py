@@ -12,7 +12,7 @@ from pathlib import Path
 from uuid import uuid4
 
 from ottla.client import Admin, Consumer, Producer
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.client.core.producer.murmur2 import partition_for_key
 from ottla.protocol.errors import ApiError

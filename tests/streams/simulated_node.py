@@ -5,8 +5,8 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from ottla.client import Admin, Consumer, Producer, Topic
+from ottla.client.administering.offsets import delete_before
 from ottla.client.core.admin.topics import create_topic, delete_topics
-from ottla.client.offsets import delete_before
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.streams.process import BROKER_SETTINGS, SimProcess

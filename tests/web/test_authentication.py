@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from ottla.client.blocking import Admin
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.scram import alter_credentials, salted_credential
 from ottla.client.core.settings import ClientSettings
 from ottla.config.config_exception import ConfigException

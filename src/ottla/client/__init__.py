@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from ottla.client.admin import Admin as Admin
-    from ottla.client.attempt import CallTimedOut as CallTimedOut
+    from ottla.client.configuring.properties import environment_properties as environment_properties
+    from ottla.client.connecting.attempt import CallTimedOut as CallTimedOut
     from ottla.client.consumer import Consumer as Consumer
     from ottla.client.consuming.rebalance_listener import RebalanceListener as RebalanceListener
     from ottla.client.core.admin.groups import NotAConsumerGroup as NotAConsumerGroup
@@ -25,12 +26,11 @@ if TYPE_CHECKING:
     from ottla.client.producer import Producer as Producer
     from ottla.client.producing.deliveries import EarlierRecordFailed as EarlierRecordFailed
     from ottla.client.producing.deliveries import RecordMetadata as RecordMetadata
-    from ottla.client.properties import environment_properties as environment_properties
-    from ottla.client.serde import Double as Double
-    from ottla.client.serde import Integer as Integer
-    from ottla.client.serde import RegistryError as RegistryError
-    from ottla.client.serde import Serde as Serde
-    from ottla.client.serde import nullable as nullable
+    from ottla.client.serdes.serde import Double as Double
+    from ottla.client.serdes.serde import Integer as Integer
+    from ottla.client.serdes.serde import RegistryError as RegistryError
+    from ottla.client.serdes.serde import Serde as Serde
+    from ottla.client.serdes.serde import nullable as nullable
     from ottla.client.share_consumer import ShareConsumer as ShareConsumer
     from ottla.client.supervisor import Supervisor as Supervisor
     from ottla.client.topic import Topic as Topic
@@ -67,7 +67,7 @@ _MODULES = {
     "ApiError": "ottla.protocol.errors",
     "AuthenticationFailed": "ottla.protocol.errors",
     "AuthorizationFailed": "ottla.protocol.errors",
-    "CallTimedOut": "ottla.client.attempt",
+    "CallTimedOut": "ottla.client.connecting.attempt",
     "ClusterRestored": "ottla.client.core.restored_cluster",
     "CommitFailed": "ottla.protocol.errors",
     "ConnectionFailed": "ottla.protocol.errors",
@@ -75,14 +75,14 @@ _MODULES = {
     "ConsumerGroupMetadata": "ottla.client.core.producer.transactions",
     "ConsumerRecord": "ottla.client.core.consumer.record",
     "Disconnected": "ottla.net.channel",
-    "Double": "ottla.client.serde",
+    "Double": "ottla.client.serdes.serde",
     "EarlierRecordFailed": "ottla.client.producing.deliveries",
     "ErrorCode": "ottla.protocol.errors",
     "FencedInstanceId": "ottla.protocol.errors",
     "GroupNotEmpty": "ottla.protocol.errors",
     "GroupNotFound": "ottla.protocol.errors",
     "Health": "ottla.client.core.health",
-    "Integer": "ottla.client.serde",
+    "Integer": "ottla.client.serdes.serde",
     "InvalidConfiguration": "ottla.protocol.errors",
     "InvalidTopic": "ottla.protocol.errors",
     "InvalidTransactionState": "ottla.protocol.errors",
@@ -99,9 +99,9 @@ _MODULES = {
     "RecordMetadata": "ottla.client.producing.deliveries",
     "RecordRefused": "ottla.protocol.errors",
     "RecordTooLarge": "ottla.protocol.errors",
-    "RegistryError": "ottla.client.serde",
+    "RegistryError": "ottla.client.serdes.serde",
     "RequestTimedOut": "ottla.protocol.errors",
-    "Serde": "ottla.client.serde",
+    "Serde": "ottla.client.serdes.serde",
     "ShareConsumer": "ottla.client.share_consumer",
     "Supervisor": "ottla.client.supervisor",
     "Topic": "ottla.client.topic",
@@ -112,9 +112,9 @@ _MODULES = {
     "UndecodableRecord": "ottla.client.topic",
     "UnknownTopicOrPartition": "ottla.protocol.errors",
     "UnsupportedVersion": "ottla.protocol.wire.primitives",
-    "environment_properties": "ottla.client.properties",
+    "environment_properties": "ottla.client.configuring.properties",
     "is_connection_error": "ottla.client.core.outages",
-    "nullable": "ottla.client.serde",
+    "nullable": "ottla.client.serdes.serde",
 }
 """Where each name is defined. Its module is imported when the name is first used."""
 

@@ -2,12 +2,11 @@
 
 from typing import Self
 
-from ottla.client import configs, groups, offsets, passwords, topics, transactions
-from ottla.client.admin_methods import from_call, from_function, with_named_methods
-from ottla.client.closing import closing
-from ottla.client.cluster import Cluster
-from ottla.client.configured_by import configured_by
-from ottla.client.connecting import connect
+from ottla.client.administering import configs, groups, offsets, passwords, topics, transactions
+from ottla.client.administering.methods import from_call, from_function, with_named_methods
+from ottla.client.configuring.configured_by import configured_by
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.leaders import PartitionResults
 from ottla.client.core.admin import (
     acls,
     cluster,
@@ -57,8 +56,9 @@ from ottla.client.core.admin.topics import DescribedPartition, DescribedTopic, T
 from ottla.client.core.admin.transactions import ActiveProducer, DescribedTransaction, TransactionListing
 from ottla.client.core.cluster_view import NodeAddress
 from ottla.client.core.settings import ClientSettings
-from ottla.client.leaders import PartitionResults
-from ottla.client.telemetry import Telemetry
+from ottla.client.diagnostics.first_connection import connect
+from ottla.client.diagnostics.telemetry import Telemetry
+from ottla.client.runtime.closing import closing
 from ottla.metrics.sensors import MetricName
 from ottla.protocol.acls import ALL_OPERATIONS, Acl, AclFilter, PatternType, PermissionType
 from ottla.protocol.authorization import Operation, Principal, ResourceType

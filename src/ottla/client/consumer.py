@@ -7,12 +7,9 @@ from contextlib import AbstractContextManager, suppress
 from functools import partial
 from typing import Generic, Self
 
-from ottla.client.arguments import check_offsets, check_ranges, checked
-from ottla.client.background import Background
-from ottla.client.closing import closing
-from ottla.client.cluster import Cluster
-from ottla.client.configured_by import reading_configured_by
-from ottla.client.connecting import connect
+from ottla.client.configuring.arguments import check_offsets, check_ranges, checked
+from ottla.client.configuring.configured_by import reading_configured_by
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.assigned_partitions import AssignedPartitions
 from ottla.client.consuming.dead_letters import DeadLetters, dead_letters_to
 from ottla.client.consuming.fetch_sender import FetchSender
@@ -47,8 +44,11 @@ from ottla.client.core.failure_policy import (
 from ottla.client.core.health import Health
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.client.core.restored_cluster import ClusterRestored
+from ottla.client.diagnostics.first_connection import connect
+from ottla.client.diagnostics.telemetry import Telemetry
 from ottla.client.producer import Producer
-from ottla.client.telemetry import Telemetry
+from ottla.client.runtime.background import Background
+from ottla.client.runtime.closing import closing
 from ottla.client.topic import Key, Topic, Value
 from ottla.metrics.sensors import MetricName
 from ottla.protocol.ids import TopicPartition

@@ -7,19 +7,17 @@ from contextlib import AbstractContextManager
 from functools import partial
 from typing import Any, Self, overload
 
-from ottla.client.arguments import checked
-from ottla.client.background import ignore_outcome
-from ottla.client.closing import closing
-from ottla.client.cluster import Cluster
-from ottla.client.configured_by import configured_by
-from ottla.client.connecting import connect
+from ottla.client.configuring.arguments import checked
+from ottla.client.configuring.configured_by import configured_by
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.health import Health
 from ottla.client.core.producer.appender import Headers, as_headers
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import Transactions, TransactionState
-from ottla.client.ports import current_ports
+from ottla.client.diagnostics.first_connection import connect
+from ottla.client.diagnostics.telemetry import Telemetry
 from ottla.client.producing.buffer import RecordBuffer
 from ottla.client.producing.deliveries import (
     Deliveries,
@@ -32,8 +30,10 @@ from ottla.client.producing.partitioners import Partitioners
 from ottla.client.producing.sender import Sender
 from ottla.client.producing.transaction_methods import TransactionMethods
 from ottla.client.producing.transactions import TransactionCalls
-from ottla.client.serde import RawBytes
-from ottla.client.telemetry import Telemetry
+from ottla.client.runtime.background import ignore_outcome
+from ottla.client.runtime.closing import closing
+from ottla.client.runtime.ports import current_ports
+from ottla.client.serdes.serde import RawBytes
 from ottla.client.topic import Key, Topic, Value, name_of
 from ottla.metrics.sensors import MetricName
 

@@ -6,12 +6,9 @@ from contextlib import AbstractContextManager
 from threading import Thread, current_thread
 from typing import Any, Generic, Self
 
-from ottla.client.arguments import checked
-from ottla.client.background import Background
-from ottla.client.closing import closing
-from ottla.client.cluster import Cluster
-from ottla.client.configured_by import reading_configured_by
-from ottla.client.connecting import connect
+from ottla.client.configuring.arguments import checked
+from ottla.client.configuring.configured_by import reading_configured_by
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.dead_letters import dead_letters_to
 from ottla.client.consuming.processing_state import HANDLED_RECORD, ProcessingState
 from ottla.client.consuming.record_processor import (
@@ -38,7 +35,10 @@ from ottla.client.core.failure_policy import (
     OutageErrors,
 )
 from ottla.client.core.health import Health
-from ottla.client.telemetry import Telemetry
+from ottla.client.diagnostics.first_connection import connect
+from ottla.client.diagnostics.telemetry import Telemetry
+from ottla.client.runtime.background import Background
+from ottla.client.runtime.closing import closing
 from ottla.client.topic import Key, Topic, Value
 from ottla.metrics.sensors import MetricName
 from ottla.protocol.ids import TopicPartition

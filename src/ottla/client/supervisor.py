@@ -6,7 +6,7 @@ import signal
 from collections.abc import Awaitable, Callable
 from typing import Any, Self
 
-from ottla.client.arguments import check_ranges
+from ottla.client.configuring.arguments import check_ranges
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.dead_letters import loggable
 from ottla.client.consuming.stop_signals import stopped_by_signals

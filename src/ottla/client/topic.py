@@ -3,11 +3,11 @@
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from ottla.client.arguments import check_argument
+from ottla.client.configuring.arguments import check_argument
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.invalid_data import describe_error
-from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers
-from ottla.client.serde import (
+from ottla.client.serdes.invalid_data import describe_error
+from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers
+from ottla.client.serdes.serde import (
     RawBytes,
     RegistryError,
     Serde,

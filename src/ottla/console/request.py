@@ -7,8 +7,8 @@ from http import HTTPStatus
 from typing import NamedTuple
 from urllib.parse import parse_qsl, urlencode
 
-from ottla.client.cluster import Cluster
-from ottla.client.ports import wall_ms
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.runtime.ports import wall_ms
 from ottla.console.access.audit import AuditTrail, user_name
 from ottla.console.access.cookies import read_cookie, set_cookie
 from ottla.console.access.tickets import Tickets

@@ -4,8 +4,8 @@ import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple, TypeVar
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import list_offsets
 from ottla.client.core.call import ANYONE, Call, Node, RetriableError, Target
 from ottla.client.core.cluster_view import NodeAddress, metadata_request

@@ -10,7 +10,7 @@ from heapq import merge
 from itertools import chain
 from typing import Final, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.dead_letter import DeadLetter, LetterId, Obstacle
 from ottla.client.dead_letters.fetching import fetch, fetch_letters
 from ottla.client.dead_letters.id_set import IdSet

@@ -5,9 +5,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.log_dirs import describe_log_dirs
-from ottla.client.topic_descriptions import described_topics
 from ottla.overview.brokers import FAILURES, call_once
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.text import Text

@@ -4,10 +4,10 @@ import asyncio
 from collections.abc import Collection, Iterable
 from typing import Final, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.client.core.admin.transactions import describe_producers, list_transactions
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.overview.brokers import FAILURES, call_once
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition

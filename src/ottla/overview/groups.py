@@ -5,12 +5,12 @@ from collections.abc import Iterable, Mapping
 from math import inf
 from typing import Final, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupListing, GroupType
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.single_record import record_at
 from ottla.client.core.cluster_view import ClusterView
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.overview.brokers import FAILURES, Brokers, call_once, known_offsets, probe_brokers
 from ottla.overview.findings import NotFound, Suggestion
 from ottla.overview.group_coordinator import CoordinatedGroup, Member, Position, groups_of

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from itertools import zip_longest
 from typing import Final, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.overview.groups import GroupProgress, GroupsState, Progress, time_of_record
 from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition

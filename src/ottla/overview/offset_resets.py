@@ -3,12 +3,12 @@
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.administering.groups import alter_offsets
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupType
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.share_groups import alter_share_offsets
 from ottla.client.core.admin.streams_groups import describe_streams_group
-from ottla.client.groups import alter_offsets
 from ottla.overview.brokers import Brokers, call_or_none, known_offsets
 from ottla.overview.groups import GroupProgress, fetch_groups
 from ottla.overview.text import Text

@@ -5,10 +5,10 @@ import difflib
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.topics import DescribedPartition, list_topics
-from ottla.client.topic_descriptions import described_topics
 from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
 from ottla.overview.disks import Disk, fetch_disks
 from ottla.overview.findings import NotFound, Suggestion

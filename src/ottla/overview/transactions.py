@@ -2,10 +2,10 @@
 
 from typing import Any, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST
 from ottla.client.core.admin.transactions import describe_producers, describe_transaction, list_transactions
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.text import Text

@@ -7,10 +7,10 @@ from contextlib import asynccontextmanager, suppress
 from typing import Final
 
 from ottla.client import Admin
-from ottla.client.compacted_topic import CompactedTopic
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.restored_cluster import ClusterRestored, is_restored
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
+from ottla.client.state.compacted_topic import CompactedTopic
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import KafkaError
 from ottla.registry.config import RegistryConfig

@@ -5,7 +5,7 @@ from collections.abc import Coroutine
 from random import Random
 from typing import Any
 
-from ottla.client.ports import PORTS, Ports
+from ottla.client.runtime.ports import PORTS, Ports
 from ottla.server.node.config import NodeConfig
 from ottla.sim.entropy import SimEntropy
 from ottla.sim.invariants import Invariant, Violation

@@ -10,7 +10,7 @@ from multiprocessing import parent_process
 from threading import get_ident
 from typing import Final, Self, Unpack
 
-from ottla.client.configured_by import reading_configured_by
+from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.health import Health

@@ -6,13 +6,13 @@ from contextlib import contextmanager, suppress
 from typing import Any, overload
 from uuid import uuid4  # noqa: TID251  # a name that no other test has
 
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import find_offsets
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.topics import create_topic
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.settings import ClientSettings
-from ottla.client.offsets import find_offsets
 from ottla.client.producer import Producer
 from ottla.client.topic import Key, Topic, UndecodableRecord, Value, name_of
 from ottla.protocol.ids import TopicPartition

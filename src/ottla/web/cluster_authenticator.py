@@ -5,7 +5,7 @@ from dataclasses import fields, replace
 from http import HTTPStatus
 from typing import Any, Final
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.permissions import cluster_permissions, permissions_by_topic
 from ottla.client.core.settings import ClientSettings, SaslMechanism
 from ottla.protocol.authorization import Operation

@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import Any, ClassVar, Final, Self
 
 from ottla.client import Admin
+from ottla.client.configuring.properties import CLIENT_RULES, client_properties
 from ottla.client.core.settings import ClientSettings
-from ottla.client.properties import CLIENT_RULES, client_properties
 from ottla.config.config_exception import ConfigException
 from ottla.config.key_rules import KeyRules, applied, check_keys, prefixed
 from ottla.config.providers import PROVIDERS, resolve_variables

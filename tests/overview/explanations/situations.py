@@ -5,8 +5,8 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import Any
 
+from ottla.client.administering.groups import alter_offsets
 from ottla.client.consumer import Consumer
-from ottla.client.groups import alter_offsets
 from ottla.client.producer import Producer
 from ottla.overview.explanations.explanation import Explanation
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster

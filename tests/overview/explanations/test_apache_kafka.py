@@ -7,7 +7,7 @@ import pytest
 
 from ottla.cli.main import run
 from ottla.client.blocking import Admin, Consumer, Producer
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.ids import TopicPartition
 from tests.support.oracle.apache_cluster import apache_cluster
 from tests.support.waiting import wait_until

@@ -5,12 +5,12 @@ from contextlib import AsyncExitStack
 
 import pytest
 
+from ottla.client.administering.groups import alter_offsets
+from ottla.client.administering.offsets import delete_before
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.topics import create_partitions, create_topic
-from ottla.client.groups import alter_offsets
-from ottla.client.offsets import delete_before
-from ottla.client.ports import wall_ms
 from ottla.client.producer import Producer
+from ottla.client.runtime.ports import wall_ms
 from ottla.overview.explanations.explanation import Explanation
 from ottla.overview.explanations.questions import explain_cluster, explain_group, explain_topic
 from ottla.overview.findings import Severity

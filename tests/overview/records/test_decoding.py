@@ -11,10 +11,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.schema_ids import VALUE_HEADER, id_prefix
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import ResolvedSchema
+from ottla.client.serdes.schema_ids import VALUE_HEADER, id_prefix
 from ottla.overview.records.cursor import Refused
 from ottla.overview.records.decoding import Decoder
 from ottla.overview.records.display import in_full, one_line

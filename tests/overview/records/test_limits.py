@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.overview.records.decoding import Decoder

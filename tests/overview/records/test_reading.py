@@ -10,10 +10,10 @@ from random import Random
 import pytest
 
 from ottla.client import Producer
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import delete_before
+from ottla.client.administering.topics import create_partitions
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.producer.murmur2 import partition_for_key
-from ottla.client.offsets import delete_before
-from ottla.client.topics import create_partitions
 from ottla.overview.findings import NotFound
 from ottla.overview.groups import time_of_record
 from ottla.overview.records.chunks import Sieve, backwards_offset, sift_backwards

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, TypeVar
 
 from ottla.client import Producer
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.settings import ClientSettings
 from ottla.overview.records.cursor import Cursor

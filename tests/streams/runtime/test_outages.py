@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from ottla.client.configs import alter_configs
-from ottla.client.serde import RegistryError
+from ottla.client.administering.configs import alter_configs
+from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, Topic
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node

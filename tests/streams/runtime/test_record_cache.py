@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from ottla.client import nullable
-from ottla.client.serde import serde_for
+from ottla.client.serdes.serde import serde_for
 from ottla.streams import App, SessionWindows, Topic, TopologyTestDriver, windowed
 from ottla.streams.tasks.record_cache import RecordCache
 from ottla.streams.topology.user_function import discard

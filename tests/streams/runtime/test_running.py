@@ -9,7 +9,7 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.net.channel import Disconnected
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType

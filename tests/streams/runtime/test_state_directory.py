@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from ottla.client import Admin, Producer, TopicPartition
-from ottla.client.offsets import delete_before
+from ottla.client.administering.offsets import delete_before
 from ottla.streams import App, RestoreProgress, Topic
 from ottla.streams.program.reset import reset
 from ottla.streams.runtime.state_directory import locked_state_directory

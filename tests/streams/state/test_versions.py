@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ottla.client import Admin, Producer, nullable
-from ottla.client.serde import serde_for
+from ottla.client.serdes.serde import serde_for
 from ottla.streams import App, Table, Topic, TopologyError, TopologyTestDriver, Version
 from ottla.streams.state.key_value import ChangelogWriter, log_nothing
 from ottla.streams.state.segments import TIME_MAX

@@ -6,7 +6,7 @@ from typing import Any, Literal
 
 import pytest
 
-from ottla.client.serde import Long
+from ottla.client.serdes.serde import Long
 from ottla.streams import (
     App,
     Context,

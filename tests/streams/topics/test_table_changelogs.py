@@ -1,7 +1,7 @@
 """A table does not depend on how long its topic keeps records."""
 
 from ottla.client import Producer, TopicPartition
-from ottla.client.offsets import delete_before
+from ottla.client.administering.offsets import delete_before
 from ottla.streams import App, Topic
 from tests.client.running import run
 from tests.streams.runtime.test_running import WordCount

@@ -9,7 +9,7 @@ from django.core.exceptions import SynchronousOnlyOperation
 from django.utils.asyncio import async_unsafe
 from fhir.resources.observation import Observation
 
-from ottla.client.serde import exact_serializer, serde_for
+from ottla.client.serdes.serde import exact_serializer, serde_for
 from ottla.streams import App, Topic, TopologyTestDriver
 from ottla.testing import broker
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.main import run
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import Selection, open_cursor
 from ottla.overview.records.reading import Step

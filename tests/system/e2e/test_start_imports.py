@@ -55,7 +55,7 @@ NOT_NEEDED = (
     "ottla.cli.commands.help",
     "ottla.cli.java.joptsimple",
     "ottla.cli.kafka.storage.main",
-    "ottla.client.cluster",
+    "ottla.client.connecting.cluster",
     "ottla.client.core.admin",
     "ottla.client.core.producer",
     "ottla.server.config.client_metrics_rules",

@@ -15,11 +15,11 @@ from ottla.backup.repository.expiry import expire
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import last_manifests
 from ottla.backup.repository.repository import Repository
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.client.core.settings import ClientSettings
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError
 

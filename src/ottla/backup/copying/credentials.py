@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Any, Final
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.quorum import describe_quorum
 from ottla.client.core.call import ANYONE, raise_error
 from ottla.client.core.settings import ClientSettings

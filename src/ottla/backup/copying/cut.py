@@ -8,7 +8,7 @@ from typing import NamedTuple
 from ottla.backup.copying.leaders import Leaders
 from ottla.backup.copying.recovery_line import Offsets, Sample
 from ottla.backup.repository.manifest import POSITION_TOPICS
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import TRANSACTION_STATE_TOPIC
 

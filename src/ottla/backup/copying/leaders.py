@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Iterable
 from typing import Any, TypeVar
 
 from ottla.backup.errors import UnstableCluster
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST, list_offsets
 from ottla.client.core.call import ANYONE, Node, Target
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView, metadata_request

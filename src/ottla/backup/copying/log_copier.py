@@ -16,7 +16,7 @@ from ottla.backup.repository.manifest import Gap, PartitionCopy, TopicCopy
 from ottla.client.core.admin.offsets import EARLIEST
 from ottla.client.core.call import error_code
 from ottla.client.core.consumer.protocol import by_topic
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import BatchHeader, batches, validate

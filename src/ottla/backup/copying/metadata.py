@@ -7,7 +7,7 @@ from typing import Final
 
 from ottla.backup.copying.credentials import Credentials
 from ottla.backup.errors import BackupError, UnstableCluster
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.acls import describe_acls
 from ottla.client.core.admin.configs import ConfigEntry, ConfigSource, describe_configs, list_config_resources
 from ottla.client.core.admin.features import describe_features

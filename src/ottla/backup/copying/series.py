@@ -16,7 +16,7 @@ from ottla.backup.errors import BackupError, UnstableCluster
 from ottla.backup.progress import Progress
 from ottla.backup.repository.manifest import Manifest, RestorePoint
 from ottla.backup.repository.repository import Repository
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.overview.cluster.backup_status import STATUS_PARTITION
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import is_internal

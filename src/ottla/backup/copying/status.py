@@ -7,8 +7,8 @@ from typing import Final
 
 from ottla.backup.repository.manifest import Manifest
 from ottla.client import Producer
-from ottla.client.ports import wall_ms
-from ottla.client.topics import create_topic
+from ottla.client.administering.topics import create_topic
+from ottla.client.runtime.ports import wall_ms
 from ottla.overview.cluster.backup_status import STATUS_PARTITION, BackupStatus
 from ottla.protocol.errors import KafkaError
 

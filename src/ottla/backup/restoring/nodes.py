@@ -12,7 +12,7 @@ from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.batches import restored_batches
 from ottla.backup.restoring.new_cluster import BROKER_EPOCH, NewCluster
 from ottla.backup.restoring.replica import RestoredReplica
-from ottla.client.ports import current_ports, wall_ms
+from ottla.client.runtime.ports import current_ports, wall_ms
 from ottla.host.ports import Disk
 from ottla.protocol.ids import TopicPartition
 from ottla.server.core.log.checkpoints import (

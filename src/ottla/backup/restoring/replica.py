@@ -3,7 +3,7 @@
 from typing import Final
 
 from ottla.backup.restoring.new_cluster import NewCluster, topic_configs
-from ottla.client.ports import current_ports, wall_ms
+from ottla.client.runtime.ports import current_ports, wall_ms
 from ottla.host.ports import Disk
 from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
 from ottla.protocol.records.batch import read_any_header, read_header, set_base_offset, set_leader_epoch

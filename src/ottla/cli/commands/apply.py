@@ -18,7 +18,7 @@ from ottla.cli.toolkit.http_access import Services, service_url_options
 from ottla.cli.toolkit.move_command import DEFAULT_BYTES_PER_S, reach_goal
 from ottla.cli.toolkit.options import confirm, json_option, yes_option
 from ottla.cli.toolkit.output import printable, progress
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.operations.apply.acls import plan_acls
 from ottla.operations.apply.change import Change, Refused, naming
 from ottla.operations.apply.configs import plan_groups

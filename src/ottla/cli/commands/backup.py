@@ -33,8 +33,8 @@ from ottla.cli.toolkit.cluster_access import Target, cluster_options, run_connec
 from ottla.cli.toolkit.options import FILE, json_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, progress_bar, render, size_text, styled, table
 from ottla.client import Producer
-from ottla.client.cluster import Cluster
-from ottla.client.properties import client_properties
+from ottla.client.configuring.properties import client_properties
+from ottla.client.connecting.cluster import Cluster
 from ottla.host.health_socket import reporting_health
 from ottla.ottla_command import ottla_command
 from ottla.overview.records.times import parse_duration

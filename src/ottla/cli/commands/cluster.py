@@ -8,7 +8,7 @@ import click
 from ottla.cli.toolkit.cluster_access import Target, cluster_options
 from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, number_text, styled, suggestion_text, table
 from ottla.cli.toolkit.overview import Overview, view_options
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.overview.cluster.durability import BROKER_SETTING, TOPIC_SETTING, fetch_durability
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.findings import findings

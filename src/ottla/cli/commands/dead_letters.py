@@ -14,7 +14,7 @@ from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.options import combined, confirm, yes_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, table
 from ottla.cli.toolkit.overview import Overview, view_options
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.dead_letter import LetterId
 from ottla.client.dead_letters.states import State
 from ottla.ottla_command import ottla_command

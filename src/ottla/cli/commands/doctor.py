@@ -12,7 +12,7 @@ from ottla.cli.shared.files import UnreadableFile
 from ottla.cli.toolkit.name_completion import complete_groups, complete_topics
 from ottla.cli.toolkit.options import config_option, json_option
 from ottla.client.core.settings import ClientSettings
-from ottla.client.diagnosis import StepResult, check_group, check_topic, examine
+from ottla.client.diagnostics.diagnosis import StepResult, check_group, check_topic, examine
 from ottla.config.config_exception import ConfigException
 from ottla.net.sasl.jaas import parse_jaas
 from ottla.ottla_command import with_runnable_commands

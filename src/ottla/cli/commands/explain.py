@@ -11,7 +11,7 @@ from ottla.cli.toolkit.default_group import DefaultGroup
 from ottla.cli.toolkit.name_completion import complete_groups, complete_partitions, complete_topics
 from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, styled, wrapped
 from ottla.cli.toolkit.overview import Overview, view_options
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.ottla_command import ottla_command
 from ottla.overview.explanations.explanation import Explanation
 from ottla.overview.explanations.questions import explain_cluster, explain_group, explain_topic

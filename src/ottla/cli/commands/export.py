@@ -11,8 +11,8 @@ from ottla.cli.commands.connect.rest_client import worker_client
 from ottla.cli.toolkit.cluster_access import Target, cluster_options, run_connected
 from ottla.cli.toolkit.http_access import Services, service_url_options
 from ottla.cli.toolkit.output import progress
-from ottla.client.cluster import Cluster
-from ottla.client.serde import RegistryError
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.serdes.serde import RegistryError
 from ottla.operations.apply.acls import export_acls
 from ottla.operations.apply.change import Refused
 from ottla.operations.apply.configs import export_groups

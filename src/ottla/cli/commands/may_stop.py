@@ -10,8 +10,8 @@ import click
 from ottla.cli.toolkit.cluster_access import Target, cluster_options, run_connected
 from ottla.cli.toolkit.options import json_option, node_id_of
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, render, styled, suggestion_text
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.overview.cluster.stop_check import check_stop
 from ottla.overview.cluster.stopping import Obstacle
 

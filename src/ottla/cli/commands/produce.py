@@ -14,8 +14,8 @@ from ottla.cli.toolkit.options import pairs_option
 from ottla.cli.toolkit.output import progress
 from ottla.cli.toolkit.record_schemas import DEFAULT_REGISTRY, record_schemas, registry_option
 from ottla.client.blocking import Producer
-from ottla.client.properties import client_properties
-from ottla.client.serde import RegistryError
+from ottla.client.configuring.properties import client_properties
+from ottla.client.serdes.serde import RegistryError
 from ottla.overview.records.cursor import Refused
 from ottla.overview.records.drafts import Draft, encode
 from ottla.overview.records.registered import Schemas

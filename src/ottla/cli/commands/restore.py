@@ -22,7 +22,7 @@ from ottla.cli.toolkit.cluster_access import Target, cluster_options
 from ottla.cli.toolkit.options import FILE, json_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, printable, progress_bar
 from ottla.client import Admin, Producer
-from ottla.client.properties import client_properties
+from ottla.client.configuring.properties import client_properties
 from ottla.host.open_files import raise_open_files_limit
 from ottla.ottla_command import ottla_command
 from ottla.server.node.config import NodeConfig, node_config

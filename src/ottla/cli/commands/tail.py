@@ -17,9 +17,9 @@ from ottla.cli.toolkit.cluster_access import Target, cluster_options, run_connec
 from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.output import EXIT_PROBLEMS
 from ottla.cli.toolkit.record_schemas import DEFAULT_REGISTRY, record_schemas, registry_option
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
-from ottla.client.ports import wall_ms
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.runtime.ports import wall_ms
 from ottla.overview.findings import NotFound
 from ottla.overview.records.cursor import Cursor, Refused
 from ottla.overview.records.decoding import Content, Decoder, Shown

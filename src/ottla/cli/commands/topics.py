@@ -10,7 +10,7 @@ from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.options import confirm, pairs_option, yes_option
 from ottla.cli.toolkit.output import Screen, number_text, size_text, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
-from ottla.client.topics import create_topic, delete_topics
+from ottla.client.administering.topics import create_topic, delete_topics
 from ottla.ottla_command import ottla_command
 from ottla.overview.topics import PartitionState, TopicsState, create_command, fetch_topics
 

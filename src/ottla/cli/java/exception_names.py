@@ -1,6 +1,6 @@
 """Names of the exceptions in Kafka's Java clients."""
 
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.consumer.fetcher import NoOffsetForPartition, OffsetOutOfRange
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError, ErrorCode

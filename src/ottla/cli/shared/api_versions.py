@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import Node
 from ottla.client.core.cluster_view import NodeAddress
 from ottla.net.channel import Disconnected

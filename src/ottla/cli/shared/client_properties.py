@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from ottla.cli.shared.files import read_bytes
+from ottla.client.configuring.security_properties import security_arguments
 from ottla.client.core.settings import ClientSettings
-from ottla.client.security_properties import security_arguments
 from ottla.config.providers import resolve_variables
 from ottla.server.config.definitions import ConfigKey
 

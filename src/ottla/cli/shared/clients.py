@@ -15,7 +15,7 @@ from ottla.cli.shared.consumer_properties import (
 )
 from ottla.cli.shared.producer_properties import is_idempotent, producer_arguments, producer_properties
 from ottla.client import RebalanceListener
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.producer import Producer
 from ottla.client.share_consumer import ShareConsumer

@@ -10,8 +10,8 @@ from typing import TypeVar
 from ottla.cli.java.exceptions import Failure
 from ottla.cli.shared.client_properties import ClientProperties
 from ottla.cli.shared.log_line import log
-from ottla.client.cluster import Address, Cluster
-from ottla.client.notices import Notice, TopicErrors, Unreachable
+from ottla.client.connecting.cluster import Address, Cluster
+from ottla.client.connecting.notices import Notice, TopicErrors, Unreachable
 from ottla.config.config_exception import ConfigException
 
 Result = TypeVar("Result")

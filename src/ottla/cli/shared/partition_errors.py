@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from ottla.cli.shared.log_line import log
-from ottla.client.leaders import PartitionResponse
+from ottla.client.connecting.leaders import PartitionResponse
 from ottla.java.hash_order import hash_order, partition_hash
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
 from ottla.cli.java.exceptions import Failure
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.schemas.parsed import Kind
 
 if TYPE_CHECKING:
@@ -46,8 +46,8 @@ class RegisteredJson:
 
     def prepare(self, kind: Kind, topic: str, part: str) -> None:
         """Find or register the schema for `key` or `value`."""
-        from ottla.client.schema_ids import id_prefix
         from ottla.client.schemas.schema import ResolvedSchema
+        from ottla.client.serdes.schema_ids import id_prefix
 
         keys = self._properties
         subject = f"{topic}-{part}"

@@ -15,7 +15,7 @@ from ottla.backup.repository.repository import Repository
 from ottla.backup.repository.urls import store_at
 from ottla.cli.toolkit.options import FILE
 from ottla.cli.toolkit.output import printable
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.ottla_command import ottla_command
 from ottla.overview.phrases import duration_text
 from ottla.overview.records.cursor import Refused

@@ -14,10 +14,10 @@ from ottla.cli.shared.cluster_connection import addresses_of
 from ottla.cli.shared.files import UnreadableFile
 from ottla.cli.toolkit.options import Callback, Decorator, bootstrap_option, config_option
 from ottla.cli.toolkit.output import suggestion_text
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.administering.groups import NodesUnknown
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import ANYONE
-from ottla.client.groups import NodesUnknown
 from ottla.config.config_exception import ConfigException
 from ottla.net.channel import Disconnected
 from ottla.ottla_command import ottla_command

@@ -14,8 +14,8 @@ from ottla.cli.toolkit.cluster_access import Target, run_connected
 from ottla.cli.toolkit.options import combined, confirm, json_option, yes_option
 from ottla.cli.toolkit.output import Screen, render
 from ottla.cli.toolkit.plan_display import ProgressDisplay, moves_screen, plan_json, plan_screen
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.operations.mover.fetching import fetch_layout
 from ottla.operations.mover.mover import Mover
 from ottla.operations.planner.layout import Goal, Impossible, Layout, Move

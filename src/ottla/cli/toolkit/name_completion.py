@@ -5,8 +5,8 @@ from collections.abc import Awaitable, Callable
 import click
 
 from ottla.cli.toolkit.cluster_access import Completer, reporting_failures, run_connected, target_of
-from ottla.client.cluster import Cluster
-from ottla.client.groups import all_groups
+from ottla.client.administering.groups import all_groups
+from ottla.client.connecting.cluster import Cluster
 
 _TIMEOUT_S = 1
 

@@ -71,7 +71,7 @@ def _unverified(context: ssl.SSLContext | None = None) -> ssl.SSLContext:
 
 def _client_security(path: str) -> Security:
     from ottla.cli.shared.client_properties import ClientProperties, read_properties
-    from ottla.client.security import security_of
+    from ottla.client.connecting.security import security_of
     from ottla.host.entropy import SystemEntropy
 
     return security_of(ClientProperties(read_properties(path)).settings("health"), SystemEntropy())

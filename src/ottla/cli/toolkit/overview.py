@@ -11,7 +11,7 @@ import click
 from ottla.cli.toolkit.cluster_access import Target, run_connected
 from ottla.cli.toolkit.options import combined, json_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, render
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 
 State = TypeVar("State")
 view_options = combined(

@@ -13,7 +13,7 @@ from typing import Any, ParamSpec, Self, TypeVar, overload
 from ottla.client import producer
 from ottla.client.blocking.calling import BlockingClient, background_loop, plain, waiting
 from ottla.client.blocking.delivery_thread import DeliveryThread
-from ottla.client.configured_by import configured_by
+from ottla.client.configuring.configured_by import configured_by
 from ottla.client.core.health import Health
 from ottla.client.core.producer.appender import Headers
 from ottla.client.core.producer.settings import ProducerSettings

@@ -2,15 +2,15 @@
 
 from collections.abc import Iterable, Mapping
 
-from ottla.client.arguments import checked
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import find_offsets
+from ottla.client.configuring.arguments import checked
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.consuming.subscription import Subscription
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.consumer.settings import EARLIEST, LATEST, ConsumerSettings
-from ottla.client.offsets import find_offsets
 from ottla.protocol.ids import TopicPartition
 
 

@@ -6,15 +6,15 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import fields
 from typing import Any
 
+from ottla.client.administering.topics import create_topic
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.dead_letter import CONNECT, earlier_attempts, letter_headers, origin_of
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import find_topic
-from ottla.client.invalid_data import describe_error, text_of
-from ottla.client.ports import wall_ms
 from ottla.client.producer import Producer
-from ottla.client.serde import RegistryError
-from ottla.client.topics import create_topic
+from ottla.client.runtime.ports import wall_ms
+from ottla.client.serdes.invalid_data import describe_error, text_of
+from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.records.records import Header
 

@@ -5,8 +5,7 @@ import logging
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 
-from ottla.client.background import Background, ignore_outcome
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.consuming.record_queue import Positions
 from ottla.client.consuming.record_stream import RecordStream
@@ -17,7 +16,8 @@ from ottla.client.core.call import Node, RetriableError
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.core.consumer.fetcher import Fetch, Fetcher
 from ottla.client.core.consumer.settings import LATEST, ConsumerSettings
-from ottla.client.ports import current_ports
+from ottla.client.runtime.background import Background, ignore_outcome
+from ottla.client.runtime.ports import current_ports
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition

@@ -2,8 +2,8 @@
 
 from collections.abc import Sequence
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.record_queue import Positions
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.protocol.errors import ApiError, ErrorCode

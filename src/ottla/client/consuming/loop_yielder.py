@@ -3,7 +3,7 @@
 import asyncio
 from typing import Final
 
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 
 _INTERVAL_S: Final = 0.05
 _ITERATIONS: Final = 16

@@ -5,8 +5,8 @@ import logging
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.consuming.record_queue import Positions
@@ -25,7 +25,7 @@ from ottla.client.core.consumer.membership_events import (
 )
 from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.dead_letters import loggable
 from ottla.client.consuming.record_reader import TypedTopics, decode
 from ottla.client.consuming.user_code import call_handler, call_in_loop, raising_exits
@@ -16,7 +16,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import Action, Decision
 from ottla.client.core.health import Health
 from ottla.client.core.outages import is_kafka_outage
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 
 HANDLED_RECORD: ContextVar[RawRecord | None] = ContextVar("HANDLED_RECORD", default=None)

@@ -4,11 +4,11 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping
 from typing import Any, Generic
 
-from ottla.client.background import ignore_outcome
 from ottla.client.consuming.raw_iterator import RawIterator
 from ottla.client.consuming.record_queue import Deserializer
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.runtime.background import ignore_outcome
 from ottla.client.topic import Key, SchemaMissing, Topic, Value
 
 TypedTopics = Mapping[str, Topic[Any, Any] | None]

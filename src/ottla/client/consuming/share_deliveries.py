@@ -7,9 +7,8 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import Any, NamedTuple
 
-from ottla.client.arguments import check_ranges
-from ottla.client.background import Background
-from ottla.client.cluster import Cluster
+from ottla.client.configuring.arguments import check_ranges
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.loop_yielder import LoopYielder
 from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.share_membership import ShareMembership
@@ -18,6 +17,7 @@ from ottla.client.core.call import Node, RetriableError, error_code
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement, ShareSession
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
+from ottla.client.runtime.background import Background
 from ottla.client.topic import UndecodableRecord
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode

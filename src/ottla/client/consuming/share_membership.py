@@ -5,15 +5,15 @@ import logging
 from collections.abc import Sequence
 from contextlib import suppress
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.background import Background
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.subscription import check_access
 from ottla.client.core.call import Coordinator, RetriableError
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.core.consumer.share_member import ShareMember
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
-from ottla.client.ports import current_ports
+from ottla.client.runtime.background import Background
+from ottla.client.runtime.ports import current_ports
 from ottla.net.channel import Disconnected
 from ottla.ottla_command import tool_command
 from ottla.protocol.errors import ApiError, ErrorCode

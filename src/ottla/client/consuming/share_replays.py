@@ -5,10 +5,8 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
-from ottla.client.background import Background
-from ottla.client.closing import closing
-from ottla.client.cluster import Cluster
-from ottla.client.configs import describe_configs
+from ottla.client.administering.configs import describe_configs
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.share_deliveries import ShareDeliveries
 from ottla.client.consuming.share_membership import ShareMembership
 from ottla.client.core.admin.share_groups import describe_share_group
@@ -18,6 +16,8 @@ from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.replays import Replay, ReplayTarget, follow_replays
 from ottla.client.dead_letters.states import write_states
+from ottla.client.runtime.background import Background
+from ottla.client.runtime.closing import closing
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition

@@ -5,16 +5,16 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
-from ottla.client.arguments import check_argument, check_offsets
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.configuring.arguments import check_argument, check_offsets
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.processing_state import ProcessingState
 from ottla.client.consuming.record_queue import Positions
+from ottla.client.consuming.restored_offsets import Offsets, check_not_ahead, stored_offsets_of
 from ottla.client.consuming.user_code import call_handler
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.fetcher import Fetcher
 from ottla.client.core.failure_policy import NOT_FAILED, Action, FailurePolicy
-from ottla.client.restored_offsets import Offsets, check_not_ahead, stored_offsets_of
 from ottla.protocol.ids import TopicPartition
 
 OffsetLoader = Callable[[Sequence[TopicPartition]], Offsets | Awaitable[Offsets]]

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.membership import Membership
 from ottla.client.core.cluster_view import ClusterView

@@ -30,7 +30,7 @@ from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import TransactionState
 from ottla.client.dead_letters.replays import Replay
 from ottla.client.producer import Producer
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import Key, UndecodableRecord, Value
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition

@@ -1,6 +1,6 @@
 """A request to a cluster: the message, the node that must handle it, and how to read the response.
 
-`client/cluster.py` makes the calls: it finds the node, waits for the response and retries.
+`client/connecting/cluster.py` makes the calls: it finds the node, waits for the response and retries.
 """
 
 from collections.abc import Callable, Iterable

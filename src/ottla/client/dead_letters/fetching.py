@@ -3,14 +3,14 @@
 from collections.abc import AsyncIterator, Iterable
 from typing import Final, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import find_offsets
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import EARLIEST
 from ottla.client.core.call import Node, error_code, raise_error
 from ottla.client.core.cluster_view import TopicView
 from ottla.client.core.consumer.fetched import FetchedPartition
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, LetterId
-from ottla.client.offsets import find_offsets
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition

@@ -5,7 +5,7 @@ import logging
 from collections.abc import Container, Sequence
 from typing import Final, NamedTuple, Protocol
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, LetterId, Obstacle
 from ottla.client.core.outages import is_kafka_outage

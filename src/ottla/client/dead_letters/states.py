@@ -15,17 +15,17 @@ from enum import StrEnum
 from functools import cache
 from typing import Any, Final, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.administering.topics import create_topic
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import LetterId, Obstacle
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import fetch, find_topic
 from ottla.client.dead_letters.id_set import IdSet
-from ottla.client.invalid_data import InvalidData
-from ottla.client.json_serdes import Json
 from ottla.client.producer import Producer
-from ottla.client.topics import create_topic
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.json_serdes import Json
 from ottla.protocol.ids import TopicPartition
 
 SUFFIX: Final = ".replay-state"

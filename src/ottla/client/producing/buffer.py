@@ -16,11 +16,11 @@ from ottla.client.core.producer.partitioner import Partitioner
 from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import Transactions
-from ottla.client.ports import current_ports
 from ottla.client.producing.deliveries import Deliveries
 from ottla.client.producing.inbox import Inbox
 from ottla.client.producing.partitioners import Partitioners
 from ottla.client.producing.sender import Sender
+from ottla.client.runtime.ports import current_ports
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.protocol.records.records import Header

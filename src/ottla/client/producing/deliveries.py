@@ -7,7 +7,7 @@ from inspect import iscoroutinefunction
 from typing import Any, NamedTuple
 
 from ottla.client.core.producer.producer import Failed, Outcome
-from ottla.client.invalid_data import describe_error
+from ottla.client.serdes.invalid_data import describe_error
 from ottla.protocol.errors import ApiError
 
 _log = logging.getLogger("ottla.client")

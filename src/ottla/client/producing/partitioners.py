@@ -5,13 +5,13 @@ import logging
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.core.producer.partition_queue import PartitionQueue
 from ottla.client.core.producer.partitioner import Partitioner
 from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.settings import ProducerSettings
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 

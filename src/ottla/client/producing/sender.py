@@ -5,8 +5,8 @@ import logging
 from contextlib import suppress
 from functools import partial
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import ANYONE, Call, Node, RetriableError, raise_error
 from ottla.client.core.producer.producer import ProducerCore, Send
 from ottla.client.core.producer.settings import ProducerSettings

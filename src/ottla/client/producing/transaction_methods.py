@@ -4,9 +4,9 @@ from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, suppress
 
-from ottla.client.arguments import check_offsets, checked
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.configuring.arguments import check_offsets, checked
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions, TransactionState

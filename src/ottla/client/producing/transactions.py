@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Iterable, Mapping
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.call import ANYONE
 from ottla.client.core.producer.producer import ProducerCore

@@ -6,7 +6,7 @@ Install their packages with `pip install "path/to/ottla[schemas]"`.
 from ottla.client.schemas.json_schema import JsonSchema
 from ottla.client.schemas.one_of import OneOf
 from ottla.client.schemas.registry import SchemaRegistry
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.ottla_command import install_command
 
 try:

@@ -21,11 +21,11 @@ from referencing import Registry, Resource
 from referencing.exceptions import Unresolvable
 from referencing.jsonschema import DRAFT7
 
-from ottla.client.invalid_data import InvalidData
 from ottla.client.schemas.avro_decimals import decimal_bytes, is_decimal
 from ottla.client.schemas.avro_plain import label_of, plain_avro
 from ottla.client.schemas.message_indexes import message_at, possible_messages, read_indexes
 from ottla.client.schemas.schema import ResolvedSchema, parsed
+from ottla.client.serdes.invalid_data import InvalidData
 from ottla.schemas.avro.types import Type
 from ottla.schemas.avro.values import is_scalar_of
 

@@ -10,9 +10,6 @@ from fastavro import parse_schema, schemaless_reader, schemaless_writer
 from fastavro.validation import ValidationError, validate
 from msgspec import convert, to_builtins
 
-from ottla.client.invalid_data import InvalidData
-from ottla.client.json_serdes import PydanticJson, check_class, has_pydantic_model
-from ottla.client.round_trip import check_reads_back, from_msgspec, is_equal
 from ottla.client.schemas.avro_defaults import convert_defaults
 from ottla.client.schemas.avro_models import dump_models, load_models
 from ottla.client.schemas.avro_objects import from_datum, to_datum, without_names
@@ -21,6 +18,9 @@ from ottla.client.schemas.avro_references import standing_alone, with_references
 from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, parsed
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.json_serdes import PydanticJson, check_class, has_pydantic_model
+from ottla.client.serdes.round_trip import check_reads_back, from_msgspec, is_equal
 
 T = TypeVar("T")
 _FLOAT_PRECISION: Final = 2**-23

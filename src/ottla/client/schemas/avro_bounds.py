@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from io import BytesIO
 from typing import Final
 
-from ottla.client.invalid_data import InvalidData
+from ottla.client.serdes.invalid_data import InvalidData
 from ottla.schemas.avro.types import Type
 
 _DEPTH_MAX: Final = 1_000

@@ -3,8 +3,8 @@
 from decimal import Context, Decimal, DecimalException, Inexact, InvalidOperation
 from typing import Any, Final
 
-from ottla.client.invalid_data import InvalidData
 from ottla.client.schemas.avro_plain import label_of
+from ottla.client.serdes.invalid_data import InvalidData
 from ottla.schemas.avro.types import Type
 
 _DIGITS_MAX: Final = 1_000

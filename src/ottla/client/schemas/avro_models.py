@@ -7,7 +7,7 @@ from enum import Enum
 from typing import Any
 from uuid import UUID
 
-from ottla.client.json_serdes import PydanticJson, has_pydantic_model, model_serde
+from ottla.client.serdes.json_serdes import PydanticJson, has_pydantic_model, model_serde
 
 
 class ModelOutput(dict[str, Any]):

@@ -11,9 +11,9 @@ from uuid import UUID
 
 from msgspec import Struct, convert, structs, to_builtins
 
-from ottla.client.invalid_data import InvalidData
-from ottla.client.round_trip import field_names
 from ottla.client.schemas.avro_models import ModelOutput
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.round_trip import field_names
 
 _LOGICAL_TYPES: Final = (datetime, date, time, Decimal, UUID)
 _SCALARS: Final = frozenset({NoneType, bool, int, float, str, bytes})

@@ -8,9 +8,9 @@ from typing import Any
 
 from fastavro import parse_schema, schemaless_reader, schemaless_writer
 
-from ottla.client.invalid_data import InvalidData
 from ottla.client.schemas.avro_bounds import check_bounds, needs_check
 from ottla.client.schemas.schema import ResolvedSchema, parsed
+from ottla.client.serdes.invalid_data import InvalidData
 from ottla.schemas.avro.types import Type
 
 

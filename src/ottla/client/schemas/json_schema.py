@@ -4,11 +4,11 @@ from typing import Any, Final, TypeVar, get_origin
 
 from msgspec.json import encode, schema
 
-from ottla.client.json_serdes import Json, PydanticJson, has_pydantic_model, model_serde
-from ottla.client.round_trip import check_reads_back
 from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, parsed
+from ottla.client.serdes.json_serdes import Json, PydanticJson, has_pydantic_model, model_serde
+from ottla.client.serdes.round_trip import check_reads_back
 
 T = TypeVar("T")
 _DRAFT: Final = "https://json-schema.org/draft/2020-12/schema"

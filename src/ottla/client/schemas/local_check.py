@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from ottla.client.schemas.references import with_references
 from ottla.client.schemas.rest_client import RestClient, subject_path
 from ottla.client.schemas.schema import ResolvedSchema, parsed
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.schemas.conflicts import Budget
 from ottla.schemas.errors import Code
 from ottla.schemas.subjects.compatibility import conflicts_with

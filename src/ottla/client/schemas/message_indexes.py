@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from ottla.client.invalid_data import InvalidData
+from ottla.client.serdes.invalid_data import InvalidData
 from ottla.protocol.wire.primitives import put_varint
 
 _DEPTH_MAX = 32

@@ -5,7 +5,7 @@ from threading import Lock
 from typing import ClassVar
 
 from ottla.client.schemas.rest_client import Found
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.schemas.errors import Refusal
 from ottla.schemas.schema import SchemaDefinition, Version
 from ottla.schemas.subjects.finding import find_id, find_version, subject_name

@@ -3,8 +3,8 @@
 from itertools import permutations
 from typing import Any, Generic, TypeVar, overload
 
-from ottla.client.invalid_data import InvalidData
 from ottla.client.schemas.registered import RegisteredSerde, written_with
+from ottla.client.serdes.invalid_data import InvalidData
 
 T = TypeVar("T")
 A = TypeVar("A")

@@ -7,13 +7,13 @@ from typing import Any, Final, TypeVar
 
 from google.protobuf.message import DecodeError, EncodeError, Message
 
-from ottla.client.invalid_data import InvalidData
-from ottla.client.schema_ids import split_id
 from ottla.client.schemas.message_indexes import message_at, path_of, read_indexes, write_indexes
 from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, parsed
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.schema_ids import split_id
+from ottla.client.serdes.serde import RegistryError
 
 M = TypeVar("M", bound=Message)
 _TOO_DEEP_SIZE_MIN: Final = 200

@@ -5,7 +5,7 @@ from typing import Final
 
 from ottla.client.schemas.rest_client import Found
 from ottla.client.schemas.schema import ResolvedSchema
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.schemas.schema import Reference
 
 _REFERENCES_MAX: Final = 500

@@ -3,11 +3,11 @@
 from abc import ABC, abstractmethod
 from typing import Any, Final, Generic, Literal, TypeVar, get_args
 
-from ottla.client.invalid_data import InvalidData
-from ottla.client.schema_ids import id_prefix, split_id
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, SchemaId
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.schema_ids import id_prefix, split_id
+from ottla.client.serdes.serde import RegistryError
 
 T = TypeVar("T")
 SubjectStrategy = Literal["topic", "record", "topic_record"]

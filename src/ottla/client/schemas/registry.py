@@ -4,13 +4,13 @@ import asyncio
 from collections.abc import Callable, Mapping
 from typing import Any, Self
 
-from ottla.client.invalid_data import InvalidData
 from ottla.client.schemas.mock_client import MockClient
 from ottla.client.schemas.references import with_references
 from ottla.client.schemas.rest_client import Found, Login, RestClient
 from ottla.client.schemas.schema import ResolvedSchema, SchemaId
 from ottla.client.schemas.tokens import configured_token
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.serde import RegistryError
 from ottla.net.tls.settings import CLIENT_KEYS, TlsSettings
 from ottla.schemas.errors import Code
 from ottla.schemas.schema import LATEST, Reference, SchemaDefinition

@@ -15,7 +15,7 @@ from urllib.request import OpenerDirector, Request
 
 from msgspec import MsgspecError, Struct, json
 
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.net.tls.settings import TlsSettings
 from ottla.net.url_opener import url_opener
 from ottla.schemas.parsed import Kind

@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Final, NamedTuple
 
-from ottla.client.invalid_data import InvalidData
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.serde import RegistryError
 from ottla.schemas.errors import InvalidSchema, Refusal
 from ottla.schemas.formats import parse
 from ottla.schemas.parsed import Kind, Parsed

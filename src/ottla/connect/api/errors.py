@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from ottla.client.invalid_data import describe_error
+from ottla.client.serdes.invalid_data import describe_error
 from ottla.config.config_exception import ConfigException
 from ottla.net.tls.settings import TlsError
 from ottla.protocol.errors import KafkaError

@@ -6,7 +6,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Literal
 
-from ottla.client.properties import CLIENT_RULES
+from ottla.client.configuring.properties import CLIENT_RULES
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.key_rules import applied, prefixed
 from ottla.config.providers import PROVIDERS, resolve_variables

@@ -7,7 +7,7 @@ from random import Random  # noqa: TID251  # the values depend only on the seed 
 from typing import Any, Final
 
 from ottla import __version__
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.config.config_exception import invalid
 from ottla.config.settings import not_empty, setting
 from ottla.connect.api.connector import Source

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import msgspec
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import COORDINATOR_RETRIABLE, Coordinator, RetriableError, raise_error
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.config.worker_config import DistributedConfig

@@ -13,8 +13,8 @@ from functools import partial
 from typing import Final
 
 from ottla.client import Admin
-from ottla.client.background import Background
 from ottla.client.core.restored_cluster import ClusterRestored
+from ottla.client.runtime.background import Background
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.core import config_state
 from ottla.connect.core.assignment import Plan

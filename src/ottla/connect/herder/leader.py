@@ -4,7 +4,7 @@ import asyncio
 import logging
 
 from ottla.client import Admin
-from ottla.client.background import Background
+from ottla.client.runtime.background import Background
 from ottla.connect.api.errors import ConnectError, as_connect_error, explain
 from ottla.connect.config.worker_config import DistributedConfig
 from ottla.connect.core.config_state import Fencing, Properties, Target, fencing_entry, task_entries

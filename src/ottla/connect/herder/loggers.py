@@ -3,7 +3,7 @@
 import logging
 from typing import Final, NamedTuple
 
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.connect.hosts.host import Host
 
 ROOT: Final = "root"

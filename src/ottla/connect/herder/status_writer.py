@@ -8,7 +8,7 @@ writes the correct status again.
 import asyncio
 import logging
 
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.connect.core.entries import Entry
 from ottla.connect.core.status_state import (
     State,

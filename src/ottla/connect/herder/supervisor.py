@@ -5,7 +5,7 @@ import logging
 from collections.abc import Callable, Mapping
 from functools import partial
 
-from ottla.client.background import Background
+from ottla.client.runtime.background import Background
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.core.config_state import Target
 from ottla.connect.core.status_state import State, Status

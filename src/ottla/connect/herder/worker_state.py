@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from urllib.parse import urlsplit
 
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.config.config_exception import ConfigException
 from ottla.connect.api.connector import Connector, Source
 from ottla.connect.config.outlines import plugin_names

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from typing import Any, Final, NamedTuple, Protocol, TypeVar
 
-from ottla.client.cluster import TRAFFIC
+from ottla.client.connecting.cluster import TRAFFIC
 from ottla.connect.api.errors import ConnectError, explain
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.task_spec import Progress, TaskSpec

@@ -10,7 +10,7 @@ from contextlib import asynccontextmanager, suppress
 from multiprocessing.process import BaseProcess
 from typing import Any, Final, NamedTuple
 
-from ottla.client.background import Background
+from ottla.client.runtime.background import Background
 from ottla.connect.api.errors import ConnectError, as_connect_error, explain
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.task_spec import TaskSpec

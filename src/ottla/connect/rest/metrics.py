@@ -3,7 +3,7 @@
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 
-from ottla.client.cluster import TRAFFIC
+from ottla.client.connecting.cluster import TRAFFIC
 from ottla.connect.core.status_state import State
 from ottla.connect.herder.supervisor import SupervisedTask
 from ottla.connect.rest.context import Context

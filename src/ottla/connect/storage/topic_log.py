@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from ottla.client import Admin, Producer
-from ottla.client.compacted_topic import CompactedTopic
 from ottla.client.core.consumer.record import RawRecord
+from ottla.client.state.compacted_topic import CompactedTopic
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.core.entries import Entry
 from ottla.connect.storage.log import Apply, apply_or_skip

@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Any, Final, TypeVar
 from urllib.parse import unquote, urlsplit
 
+from ottla.client.configuring.properties import client_properties
 from ottla.client.consumer import Consumer
 from ottla.client.producer import Producer
-from ottla.client.properties import client_properties
 from ottla.config.config_exception import ConfigException
 from ottla.config.providers import PROVIDERS, resolve_variables
 from ottla.config.settings import with_prefix

@@ -23,7 +23,7 @@ from ottla.client.core.dead_letter import (
     origin_of,
     reader_name,
 )
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import DataError, Refused, explain
 from ottla.connect.api.records import Header, Position, SourceRecord

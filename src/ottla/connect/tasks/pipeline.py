@@ -6,7 +6,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import FailurePolicy
-from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers
+from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.settings import Configurable, setting, with_prefix
 from ottla.connect.api.connector import Sink, Source

@@ -5,9 +5,9 @@ from typing import Any, Final
 
 from ottla.client.consumer import Consumer, reads_committed
 from ottla.client.consuming.group_offsets import start_positions
+from ottla.client.consuming.restored_offsets import StoredOffset, check_not_ahead
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.restored_cluster import is_restored
-from ottla.client.restored_offsets import StoredOffset, check_not_ahead
 from ottla.connect.api.records import SinkRecord
 from ottla.protocol.ids import TopicPartition
 

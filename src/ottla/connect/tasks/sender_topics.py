@@ -4,7 +4,7 @@ import asyncio
 from functools import partial
 from typing import Final
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.connect.api.errors import ConnectError, DataError
 from ottla.connect.tasks.steps import Steps
 from ottla.protocol.errors import ErrorCode

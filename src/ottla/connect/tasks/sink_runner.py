@@ -10,11 +10,11 @@ from typing import Any, Final
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import report_progress
 from ottla.client.consuming.rebalance_listener import RebalanceListener
+from ottla.client.consuming.restored_offsets import StoredOffset, stored_offsets_of
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, Obstacle
 from ottla.client.dead_letters.replays import Replay
 from ottla.client.producer import Producer
-from ottla.client.restored_offsets import StoredOffset, stored_offsets_of
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.connect.api.connector import Sink
 from ottla.connect.api.errors import ConnectError, DataError, Refused, RetriableDataError, explain

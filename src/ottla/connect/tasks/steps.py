@@ -8,7 +8,7 @@ from itertools import count
 from math import inf
 from typing import Final, TypeVar
 
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.connect.api.errors import RetriableDataError, Retry, explain
 from ottla.connect.config.connector_config import ConnectorConfig
 from ottla.connect.core.task_spec import Progress, TaskId

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from ottla.client.admin import Admin
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Configurable, setting, with_prefix
 from ottla.connect.api.errors import ConnectError

@@ -4,7 +4,7 @@ from dataclasses import replace
 from datetime import date, time
 from typing import Any, Final, Literal
 
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import setting
 from ottla.connect.api.records import Record

@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from typing import Final
 
 from ottla.client import Admin, Producer
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.config.config_exception import ConfigException
 from ottla.console.access.tokens import token_claims
 from ottla.console.config import ConsoleConfig

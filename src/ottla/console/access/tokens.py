@@ -5,7 +5,7 @@ from typing import Any
 
 import jwt
 
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.web.users import Credentials
 
 

@@ -5,7 +5,7 @@ from http import HTTPStatus
 from ipaddress import ip_network
 from typing import Final, TypeVar
 
-from ottla.client import passwords
+from ottla.client.administering import passwords
 from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
 from ottla.client.core.admin.scram import alter_credentials, describe_credentials
 from ottla.client.core.call import Call

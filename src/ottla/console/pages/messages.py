@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from msgspec import json
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.console.rendering import contents
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview.records.cursor import Cursor

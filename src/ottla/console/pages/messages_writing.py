@@ -5,7 +5,7 @@ from contextlib import suppress
 from http import HTTPStatus
 from typing import Final
 
-from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER
+from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER
 from ottla.console.pages.messages import audited_record, check_not_masked, mask_of, shown
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview.records.drafts import (

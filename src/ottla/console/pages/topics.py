@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from http import HTTPStatus
 from typing import Final, NamedTuple
 
-from ottla.client import configs, topics
+from ottla.client.administering import configs, topics
 from ottla.client.core.admin.configs import ConfigSource
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT
 from ottla.console.pages.topic_identity import check_identity, identity

@@ -1,6 +1,6 @@
 """Follows all groups from poll to poll: their lag in seconds, and whether they move."""
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.overview.explanations.movement import LONG_WATCH_MS, moved
 from ottla.overview.explanations.questions import Watched
 from ottla.overview.groups import GroupsState, fetch_groups

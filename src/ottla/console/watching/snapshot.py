@@ -4,8 +4,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
-from ottla.client.cluster import Cluster
-from ottla.client.ports import wall_ms
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.runtime.ports import wall_ms
 from ottla.console.watching.groups import GroupTracker
 from ottla.overview import disks
 from ottla.overview.cluster.fetching import fetch_cluster

@@ -8,7 +8,7 @@ from itertools import groupby, product
 from operator import attrgetter
 from typing import Any, Final
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
 from ottla.operations.apply.change import Change, Refused, naming
 from ottla.operations.apply.declarations import AclRule

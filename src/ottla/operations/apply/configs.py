@@ -7,8 +7,8 @@ from functools import partial
 from math import inf
 from typing import Final
 
-from ottla.client.cluster import Cluster
-from ottla.client.configs import describe_configs
+from ottla.client.administering.configs import describe_configs
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import ConfigEntry, ConfigSource, alter_configs, list_config_resources
 from ottla.operations.apply.change import Change, difference, naming, validate
 from ottla.operations.apply.declarations import GroupDeclaration

@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct, field
 
-from ottla.client.passwords import ScramMechanism
+from ottla.client.administering.passwords import ScramMechanism
 from ottla.schemas.subjects.config import Level
 
 Text = Annotated[str, Meta(min_length=1, max_length=10_000)]

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.quotas import Entity, alter_quotas, describe_quotas
 from ottla.operations.apply.change import Change, Refused, difference, naming, validate
 from ottla.operations.apply.declarations import QuotaDeclaration

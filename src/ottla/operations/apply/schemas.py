@@ -15,7 +15,7 @@ from ottla.client.schemas.local_check import local_problems
 from ottla.client.schemas.references import with_references
 from ottla.client.schemas.rest_client import Found, RestClient, subject_path
 from ottla.client.schemas.schema import KINDS_BY_SUFFIX, ResolvedSchema, parsed, readable_lines
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.operations.apply.change import Change, Refused, difference, naming
 from ottla.operations.apply.declarations import SchemaDeclaration
 from ottla.operations.apply.files import read_text

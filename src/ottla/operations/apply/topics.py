@@ -5,9 +5,9 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from functools import partial
 from typing import Final
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
-from ottla.client.configs import describe_configs
+from ottla.client.administering.configs import describe_configs
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import ConfigSource
 from ottla.client.core.admin.reassignments import Reassignment, list_reassignments
 from ottla.client.core.admin.topics import (

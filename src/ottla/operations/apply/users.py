@@ -5,11 +5,11 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, get_args
 
-from ottla.client.cluster import Cluster
+from ottla.client.administering.passwords import ScramMechanism, delete_password, set_password
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.admin.scram import describe_credentials
 from ottla.client.core.call import ANYONE
-from ottla.client.passwords import ScramMechanism, delete_password, set_password
 from ottla.operations.apply.acls import export_acls
 from ottla.operations.apply.change import Change, Refused
 from ottla.operations.apply.declarations import UserDeclaration

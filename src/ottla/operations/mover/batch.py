@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.elections import elect_leaders
 from ottla.client.core.admin.log_dirs import describe_log_dirs
 from ottla.client.core.admin.reassignments import Results, alter_reassignments

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import describe_cluster
 from ottla.client.core.admin.reassignments import list_reassignments
 from ottla.client.core.call import ANYONE, Call, raise_error

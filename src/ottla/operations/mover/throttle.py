@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import alter_configs, describe_configs
 from ottla.client.core.admin.reassignments import list_reassignments
 from ottla.client.core.admin.topics import list_topics

@@ -3,11 +3,11 @@
 import json
 from typing import Final, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST, list_offsets
 from ottla.client.core.admin.single_record import record_at
 from ottla.client.core.call import raise_error
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition
 

@@ -1,7 +1,7 @@
 """Finds out whether a power cut of all nodes can lose acknowledged records."""
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import ConfigSource, describe_configs
 from ottla.overview.cluster.state import ClusterState, Durability
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType

@@ -4,8 +4,9 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import DescribedCluster, describe_cluster
 from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.admin.offsets import LATEST, list_offsets
@@ -13,7 +14,6 @@ from ottla.client.core.admin.quorum import DescribedQuorum, describe_quorum
 from ottla.client.core.admin.reassignments import Reassignment, list_reassignments
 from ottla.client.core.admin.topics import DescribedPartition, DescribedTopic, list_topics
 from ottla.client.core.call import Call
-from ottla.client.topic_descriptions import described_topics
 from ottla.overview.cluster.backup_status import STATUS_PARTITION, fetch_backup_status
 from ottla.overview.cluster.lost_quorum import nodes_without_quorum
 from ottla.overview.cluster.state import SILENT_CONTROLLER_MS, ClusterState, NodeState

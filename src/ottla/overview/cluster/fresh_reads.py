@@ -5,8 +5,8 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final, TypeVar
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import describe_cluster
 from ottla.client.core.admin.quorum import describe_quorum
 from ottla.client.core.call import Call, Node

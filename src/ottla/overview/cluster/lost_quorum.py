@@ -3,8 +3,8 @@
 import asyncio
 from collections.abc import Iterable, Sequence
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import CONTROLLERS, describe_cluster
 from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.cluster_view import NodeAddress

@@ -4,7 +4,7 @@ import asyncio
 from dataclasses import replace
 from typing import Final
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.fresh_reads import fresh_broker
 from ottla.overview.cluster.state import SILENT_CONTROLLER_MS, ClusterState, NodeState

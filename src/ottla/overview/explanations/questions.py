@@ -4,9 +4,9 @@ import asyncio
 from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.cluster_view import ClusterView
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.java.hash_order import partition_for_key
 from ottla.overview.brokers import Brokers, probe_brokers
 from ottla.overview.explanations.explanation import Explanation, command, explain_command, worst_first

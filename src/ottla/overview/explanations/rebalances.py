@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState, GroupType, LastRebalance
 from ottla.client.core.call import Call, Node
 from ottla.overview.brokers import call_or_none

@@ -6,7 +6,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final
 
-from ottla.client.cluster import Cluster
+from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import describe_cluster
 from ottla.client.core.admin.log_dirs import describe_log_dirs
 from ottla.client.core.admin.offsets import LATEST, list_offsets
@@ -14,7 +15,6 @@ from ottla.client.core.admin.quorum import describe_quorum
 from ottla.client.core.admin.reassignments import Reassignment, list_reassignments
 from ottla.client.core.call import ANYONE, Call, Node
 from ottla.client.core.cluster_view import ClusterView, PartitionView
-from ottla.client.topic_descriptions import described_topics
 from ottla.overview.brokers import FAILURES, Brokers, call_once, call_or_none
 from ottla.protocol.config_resource import ConfigResourceType
 from ottla.protocol.errors import ApiError, AuthorizationFailed, ErrorCode

@@ -12,8 +12,8 @@ from typing import Any, Final, Literal, NamedTuple
 from msgspec import MsgspecError, Raw, json
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, split_id
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, split_id
+from ottla.client.serdes.serde import RegistryError
 from ottla.overview.records.mask_rules import MASK, Unmaskable, parsed
 from ottla.overview.records.masking import ORIGIN_HEADERS, Masks, can_quote_record
 from ottla.overview.records.registered import NoSchema, Schemas, tree_of, type_name

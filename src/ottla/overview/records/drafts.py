@@ -9,8 +9,8 @@ from urllib.parse import quote, unquote
 
 from msgspec import MsgspecError, Raw, json
 
-from ottla.client.schema_ids import id_prefix
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.schema_ids import id_prefix
+from ottla.client.serdes.serde import RegistryError
 from ottla.overview.records.cursor import Refused
 from ottla.overview.records.decoding import Content, Shown
 from ottla.overview.records.display import in_full, visible

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable, Collection, Mapping
 from typing import Any, Final, Self
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import FoundOffset, list_offsets
 from ottla.client.core.call import Node, error_code, raise_error
 from ottla.client.core.cluster_view import NO_LEADER, TopicView

@@ -4,7 +4,7 @@ import asyncio
 from typing import Final, NamedTuple
 
 from ottla.client.core.admin.offsets import EARLIEST, LATEST, MAX_TIMESTAMP
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.overview.records.cursor import Cursor, Range, Refused
 from ottla.overview.records.leaders import Leaders, unavailable_notices
 from ottla.overview.text import Text

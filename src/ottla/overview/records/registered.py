@@ -5,7 +5,7 @@ import time
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.overview.text import Text
 
 if TYPE_CHECKING:

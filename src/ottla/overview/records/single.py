@@ -10,7 +10,7 @@ from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.core.consumer.fetched import FetchedPartition
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.producer.murmur2 import partition_for_key
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.overview.findings import NotFound
 from ottla.overview.records.chunks import HEADERS_MAX
 from ottla.overview.records.cursor import Refused

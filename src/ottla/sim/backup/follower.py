@@ -7,7 +7,7 @@ from typing import Any
 from ottla.backup.copying.backup import Backup, BackupOptions
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.repository import Repository
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import Target
 from ottla.client.core.settings import ClientSettings
 from ottla.protocol.wire.message import Message

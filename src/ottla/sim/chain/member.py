@@ -6,9 +6,9 @@ from itertools import pairwise
 from typing import Any, Final
 
 from ottla.client import Consumer, Producer
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.ports import PORTS, current_ports
+from ottla.client.runtime.ports import PORTS, current_ports
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError
 from ottla.sim.chain.levels import LEVELS

@@ -6,7 +6,7 @@ It still returns old offsets, as Apache Kafka's does. Such responses are not che
 
 from collections.abc import Callable, Iterable
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import Coordinator, RetriableError
 from ottla.net.channel import Disconnected
 from ottla.protocol.ids import TopicPartition

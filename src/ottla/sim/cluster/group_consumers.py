@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Literal
 
 from ottla.client import RebalanceListener
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.consumer import Consumer
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition

@@ -5,7 +5,7 @@ from collections import Counter
 from contextlib import suppress
 from typing import Final
 
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.operations.mover.fetching import fetch_layout
 from ottla.operations.mover.mover import Mover
 from ottla.operations.planner.layout import BrokerDown, Goal

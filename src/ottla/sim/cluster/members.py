@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.settings import ClientSettings
 from ottla.protocol.uuid import uuid_text
 from ottla.server.node.config import NodeConfig, node_config

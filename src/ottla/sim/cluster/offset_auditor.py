@@ -3,8 +3,8 @@
 import asyncio
 from random import Random
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.sim.cluster.group_checker import GROUP, GroupChecker
 

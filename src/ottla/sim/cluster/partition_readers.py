@@ -4,9 +4,9 @@ import asyncio
 from collections.abc import Callable
 from typing import Any
 
+from ottla.client.administering.offsets import find_offsets
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.settings import LATEST
-from ottla.client.offsets import find_offsets
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.checkers.delivery import DeliveryChecker

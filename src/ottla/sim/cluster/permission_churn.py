@@ -5,8 +5,8 @@ from contextlib import suppress
 from random import Random
 from typing import Any, Final
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.acls import create_acls, delete_acls
 from ottla.client.core.call import Call
 from ottla.protocol.acls import ALL_OPERATIONS, Acl, AclFilter, PatternType, PermissionType

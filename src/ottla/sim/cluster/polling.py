@@ -2,10 +2,10 @@
 
 import asyncio
 
+from ottla.client.administering.offsets import find_offsets
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.consumer.settings import LATEST
-from ottla.client.offsets import find_offsets
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.checkers.delivery import DeliveryChecker

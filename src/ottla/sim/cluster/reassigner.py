@@ -3,8 +3,8 @@
 import asyncio
 from random import Random
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.elections import elect_leaders
 from ottla.client.core.admin.reassignments import alter_reassignments
 from ottla.protocol.election_type import ElectionType

@@ -3,7 +3,7 @@
 import asyncio
 from typing import NamedTuple, TypeVar
 
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.admin.configs import alter_configs
 from ottla.client.core.admin.records import delete_records
 from ottla.client.core.call import Call

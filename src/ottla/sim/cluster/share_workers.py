@@ -6,12 +6,12 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.share_groups import fetch_share_offsets
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement
-from ottla.client.ports import PORTS, current_ports
+from ottla.client.runtime.ports import PORTS, current_ports
 from ottla.client.share_consumer import AcknowledgedOffsets, ShareConsumer
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError

@@ -3,8 +3,8 @@
 import asyncio
 from random import Random
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.protocol.errors import ApiError
 from ottla.server.core.metadata.image import MetadataImage

@@ -6,8 +6,8 @@ from contextlib import suppress
 from typing import Any
 
 from ottla.client import Producer, RecordMetadata
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.call import Coordinator
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata

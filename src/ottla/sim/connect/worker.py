@@ -5,7 +5,7 @@ from collections.abc import Coroutine, Mapping
 from itertools import product
 from typing import Any
 
-from ottla.client.ports import PORTS, Ports
+from ottla.client.runtime.ports import PORTS, Ports
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.config.plugins import Plugins
 from ottla.connect.config.worker_config import DistributedConfig

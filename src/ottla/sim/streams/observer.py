@@ -4,11 +4,11 @@ from collections import defaultdict
 from collections.abc import Mapping
 from typing import Final
 
+from ottla.client.administering.offsets import find_offsets
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.consumer.settings import LATEST
-from ottla.client.offsets import find_offsets
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.members import Members
 from ottla.streams.topology.graph import Topology

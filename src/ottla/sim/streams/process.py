@@ -8,7 +8,7 @@ from enum import Enum
 from itertools import product
 from typing import Any, Final
 
-from ottla.client.ports import PORTS, Ports
+from ottla.client.runtime.ports import PORTS, Ports
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.sim.loop import context_of
 from ottla.sim.streams.state_directory import SimStateDirectory

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from uuid import UUID
 
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.state.task_state import MemoryState, TaskState

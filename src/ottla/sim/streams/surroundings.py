@@ -10,8 +10,8 @@ from tempfile import TemporaryDirectory
 from typing import Any, Final
 
 from ottla.client import Consumer, Producer, Topic
+from ottla.client.administering.offsets import delete_before
 from ottla.client.core.admin.topics import create_topic, delete_topics
-from ottla.client.offsets import delete_before
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.failures import failures_as_violations
 from ottla.sim.faults import within

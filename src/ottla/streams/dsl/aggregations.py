@@ -10,7 +10,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from ottla.client.serde import Serde, nullable, serde_for
+from ottla.client.serdes.serde import Serde, nullable, serde_for
 from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.table_steps import latest_values_store
 from ottla.streams.processors import aggregating, sliding, stateless, tables, windowing

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Generic, overload
 
-from ottla.client.serde import serde_for
+from ottla.client.serdes.serde import serde_for
 from ottla.streams import dsl
 from ottla.streams.dsl import aggregations
 from ottla.streams.dsl.key_access import KeyAccess

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from datetime import timedelta
 from typing import Any, Generic, NamedTuple, overload
 
-from ottla.client.serde import serde_for
+from ottla.client.serdes.serde import serde_for
 from ottla.streams import dsl
 from ottla.streams.dsl import aggregations
 from ottla.streams.dsl.key_access import KeyAccess

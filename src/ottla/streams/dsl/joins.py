@@ -6,7 +6,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, Final
 
-from ottla.client.serde import Serde, nullable
+from ottla.client.serdes.serde import Serde, nullable
 from ottla.streams.dsl.steps import Step
 from ottla.streams.dsl.table_steps import keep_latest_values, latest_values_store
 from ottla.streams.processors import joining, stateless, stream_joining

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
-from ottla.client.serde import Serde, format_name, nullable
+from ottla.client.serdes.serde import Serde, format_name, nullable
 from ottla.client.topic import Topic
 from ottla.streams.processors import stateless
 from ottla.streams.topology.graph import (

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any, get_args
 
 from ottla.client.core.settings import check_choice
-from ottla.client.serde import nullable
+from ottla.client.serdes.serde import nullable
 from ottla.client.topic import Topic
 from ottla.streams.dsl.steps import Step
 from ottla.streams.processors import stateless, suppressing, tables

@@ -5,7 +5,7 @@ import logging
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.streams_groups import describe_streams_group, forget_topology
 from ottla.client.core.call import Coordinator, RetriableError, error_code
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata

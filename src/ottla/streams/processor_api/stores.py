@@ -7,7 +7,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, Generic, Protocol, TypeVar, cast
 
-from ottla.client.serde import Serde, serde_for
+from ottla.client.serdes.serde import Serde, serde_for
 from ottla.streams.processor_api.write_back_cache import WriteBackCache
 from ottla.streams.processors.copying import IMMUTABLE
 from ottla.streams.state.expiring import key_value_store

@@ -8,7 +8,7 @@ from collections.abc import Callable, Hashable
 from contextlib import suppress
 from typing import Any, Final, Protocol
 
-from ottla.client.serde import Serde
+from ottla.client.serdes.serde import Serde
 from ottla.streams.topology.stored_types import stored_format_name
 
 _REPEATABLE_FORMATS: Final = ("JSON", "JsonSchema", "Avro")

@@ -5,7 +5,7 @@ from datetime import timedelta
 from typing import Any, Literal, NamedTuple, get_args
 
 from ottla.client.core.settings import check_choice
-from ottla.client.serde import Serde
+from ottla.client.serdes.serde import Serde
 from ottla.streams.processors.idling import IdleTimer
 from ottla.streams.processors.tables import release_changes
 from ottla.streams.state.closing import ClosingSessionStore, ClosingWindowStore

@@ -17,7 +17,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Final
 
-from ottla.client.serde import Serde, format_name
+from ottla.client.serdes.serde import Serde, format_name
 from ottla.protocol.records.records import Header
 from ottla.streams.state.murmur3 import murmur3
 from ottla.streams.state.subscriptions import Instruction, Response, Subscription, SubscriptionStore

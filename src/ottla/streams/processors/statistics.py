@@ -10,8 +10,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final, Self
 
-from ottla.client.invalid_data import InvalidData
-from ottla.client.serde import Serde, serde_for
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.serde import Serde, serde_for
 from ottla.streams.processors.aggregating import Aggregation
 from ottla.streams.topology.user_function import UserFunction
 

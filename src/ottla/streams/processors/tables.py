@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Any
 
-from ottla.client.serde import Serde, nullable
+from ottla.client.serdes.serde import Serde, nullable
 from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.key_value import KeyValueStore
 from ottla.streams.state.versions import VersionedStore

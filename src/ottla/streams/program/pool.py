@@ -9,7 +9,7 @@ from multiprocessing.connection import wait
 from multiprocessing.process import BaseProcess
 from typing import Any, NamedTuple
 
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.host.ports import Entropy
 from ottla.net.backoff import Backoff
 

@@ -5,7 +5,7 @@ from contextlib import aclosing
 from http import HTTPStatus
 from typing import Final
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.client.topic import Topic
 from ottla.protocol.errors import GroupNotFound

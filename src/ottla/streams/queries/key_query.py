@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Any, Literal, NamedTuple
 
 from ottla.client.producing.deliveries import RecordMetadata
-from ottla.client.serde import Serde
+from ottla.client.serdes.serde import Serde
 from ottla.streams.queries.errors import Unavailable
 from ottla.streams.queries.positions import Position
 from ottla.streams.queries.replicas import Replica

@@ -1,6 +1,6 @@
 """Finds the partitions of a table, and the processes that have them."""
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.membership import Membership
 from ottla.streams.group.tasks import Endpoint

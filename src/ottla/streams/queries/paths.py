@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 from urllib.parse import quote, unquote_to_bytes, urlencode
 
-from ottla.client.serde import Integer, Long, Serde
+from ottla.client.serdes.serde import Integer, Long, Serde
 from ottla.streams.queries.key_query import KeyQuery
 from ottla.streams.queries.positions import bound_records, read_position, write_position
 from ottla.streams.state.segments import TIME_MAX

@@ -5,9 +5,9 @@ from typing import Any, Final
 
 from msgspec import Raw, json, msgpack
 
-from ottla.client.json_serdes import has_pydantic_model
 from ottla.client.producing.deliveries import RecordMetadata
-from ottla.client.serde import Serde, format_name
+from ottla.client.serdes.json_serdes import has_pydantic_model
+from ottla.client.serdes.serde import Serde, format_name
 from ottla.streams.queries.key_query import KeyQuery, Result
 from ottla.streams.queries.positions import write_position
 from ottla.streams.state.versions import Version

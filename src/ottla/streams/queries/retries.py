@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Final, TypeVar
 
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.net.backoff import Backoff
 from ottla.streams.queries.errors import QueryFailed, Unavailable
 

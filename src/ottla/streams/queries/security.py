@@ -9,7 +9,7 @@ from collections.abc import Callable
 from ssl import SSLContext
 from typing import Final
 
-from ottla.client.security import tls_settings_of
+from ottla.client.connecting.security import tls_settings_of
 from ottla.net.tls.settings import TlsError, TlsSettings
 from ottla.streams.group.tasks import Endpoint
 from ottla.streams.settings import StreamsSettings, UnusableSetting

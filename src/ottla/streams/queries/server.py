@@ -7,7 +7,7 @@ from http import HTTPStatus
 from typing import Any, Final
 
 from ottla.client.core.health import Health
-from ottla.client.serde import Serde
+from ottla.client.serdes.serde import Serde
 from ottla.config.config_exception import ConfigException
 from ottla.metrics.sensors import MetricName
 from ottla.protocol.authorization import Operation

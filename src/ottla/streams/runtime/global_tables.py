@@ -6,13 +6,13 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any, Final
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import seek_in_topic
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import NOT_FAILED, wait_for_outage
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.runtime.retries import outlast_outages

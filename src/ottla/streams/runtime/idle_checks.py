@@ -10,9 +10,9 @@ import logging
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
-from ottla.client.background import Background
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.runtime.background import Background
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.tasks.task import Task

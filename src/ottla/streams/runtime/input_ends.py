@@ -5,8 +5,8 @@ import logging
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from ottla.client.background import Background
 from ottla.client.consumer import Consumer
+from ottla.client.runtime.background import Background
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.tasks.task import Task

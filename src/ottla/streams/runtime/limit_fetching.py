@@ -3,8 +3,8 @@
 import asyncio
 from collections.abc import Iterable
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import describe_configs
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError

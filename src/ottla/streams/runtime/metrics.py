@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.producer.batch import EncodedRecord
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.metrics.collector import Collector
 from ottla.metrics.sensors import Latency, MetricName, Sensors
 from ottla.streams.group.restore_progress import RestoreProgress

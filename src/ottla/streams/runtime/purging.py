@@ -8,10 +8,10 @@ import logging
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import delete_before
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.call import raise_error
-from ottla.client.offsets import delete_before
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.tasks.task import Task

@@ -11,13 +11,13 @@ from operator import attrgetter
 from sys import maxsize
 from typing import Any, Final
 
-from ottla.client.background import Background
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import seek_in_topic
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.serde import RegistryError
+from ottla.client.runtime.background import Background
+from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.restore_progress import RestoreProgress
 from ottla.streams.group.tasks import Progress, TaskId

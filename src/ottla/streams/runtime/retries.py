@@ -7,7 +7,7 @@ therefore aborts its transaction, waits, and continues from its last commit.
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.dead_letter import earlier_attempts
 from ottla.client.core.failure_policy import NOT_FAILED, Action, Decision, FailurePolicy
 from ottla.protocol.ids import TopicPartition

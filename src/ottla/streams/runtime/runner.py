@@ -9,17 +9,17 @@ from math import inf
 from threading import get_ident
 from typing import Any, Final, TypeVar
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.background import Background
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.failure_policy import Action
 from ottla.client.core.health import Health
-from ottla.client.ports import current_ports
+from ottla.client.diagnostics.telemetry import Telemetry
 from ottla.client.producer import Producer
-from ottla.client.telemetry import Telemetry
+from ottla.client.runtime.background import Background
+from ottla.client.runtime.ports import current_ports
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import uuid_text

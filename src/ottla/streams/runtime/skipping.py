@@ -16,8 +16,8 @@ from ottla.client.core.dead_letter import (
 )
 from ottla.client.core.failure_policy import Action, FailurePolicy
 from ottla.client.core.producer.batch import EncodedRecord
-from ottla.client.invalid_data import text_of
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.invalid_data import text_of
+from ottla.client.serdes.serde import RegistryError
 from ottla.streams.runtime.retries import Retries
 from ottla.streams.runtime.topic_limits import Limits
 from ottla.streams.settings import StreamsSettings

@@ -11,7 +11,7 @@ from pathlib import Path
 from tempfile import gettempdir
 from typing import BinaryIO, NamedTuple
 
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.protocol.uuid import uuid_text
 from ottla.streams.settings import StreamsSettings, UnusableSetting
 from ottla.streams.state.task_directory import boot_id, try_lock

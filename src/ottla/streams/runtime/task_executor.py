@@ -8,7 +8,6 @@ from contextlib import asynccontextmanager
 from itertools import groupby
 from typing import Final
 
-from ottla.client.background import Background
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets
 from ottla.client.core.call import raise_error
@@ -16,8 +15,9 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import reader_name
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.dead_letters.replays import follow_replays
-from ottla.client.ports import current_ports
 from ottla.client.producer import Producer
+from ottla.client.runtime.background import Background
+from ottla.client.runtime.ports import current_ports
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.membership import Membership
 from ottla.streams.runtime.async_calls import finish_calls

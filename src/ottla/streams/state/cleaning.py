@@ -5,7 +5,7 @@ import logging
 from pathlib import Path
 from typing import Final
 
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.streams.state.task_directory import delete_if_unused
 
 _INTERVAL_MIN_S: Final = 0.1

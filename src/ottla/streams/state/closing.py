@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from struct import Struct
 from typing import Any, Final, TypeVar
 
-from ottla.client.serde import Serde
+from ottla.client.serdes.serde import Serde
 from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.sessions import SessionStore, session_key, split_session_key

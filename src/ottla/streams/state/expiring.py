@@ -5,7 +5,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, TypeVar
 
-from ottla.client.serde import Serde
+from ottla.client.serdes.serde import Serde
 from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter, KeyValueStore
 from ottla.streams.state.storage import Storage
 from ottla.streams.state.time_order import TimeOrderedStorage

@@ -6,7 +6,7 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 from msgspec import msgpack
 
-from ottla.client.serde import Serde
+from ottla.client.serdes.serde import Serde
 from ottla.protocol.records.records import Header
 from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter
 from ottla.streams.state.logged import LoggedStore

@@ -5,7 +5,7 @@ from enum import IntEnum
 from struct import Struct
 from typing import Any, Final, NamedTuple
 
-from ottla.client.serde import Serde
+from ottla.client.serdes.serde import Serde
 from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter
 from ottla.streams.state.logged import LoggedStore
 from ottla.streams.state.storage import Storage

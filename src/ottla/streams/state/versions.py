@@ -23,7 +23,7 @@ from heapq import merge
 from itertools import groupby, takewhile
 from typing import Any, Generic, NamedTuple, TypeVar
 
-from ottla.client.serde import Serde
+from ottla.client.serdes.serde import Serde
 from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter, Timestamped
 from ottla.streams.state.segments import TIME_MAX, Segments
 from ottla.streams.state.storage import Storage, StoragePart

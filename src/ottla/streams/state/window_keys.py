@@ -4,7 +4,7 @@ from datetime import timedelta
 from struct import Struct
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
-from ottla.client.serde import Serde, serde_for
+from ottla.client.serdes.serde import Serde, serde_for
 from ottla.streams.state.window_definitions import milliseconds
 
 K = TypeVar("K")

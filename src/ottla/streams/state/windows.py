@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator
 from struct import Struct
 from typing import Any, Final, Generic, TypeVar
 
-from ottla.client.serde import Serde
+from ottla.client.serdes.serde import Serde
 from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter, Timestamped
 from ottla.streams.state.segments import TIME_MAX, SegmentedStore
 from ottla.streams.state.storage import Storage

@@ -11,7 +11,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 from typing import Any, Final, Protocol
 
-from ottla.client.serde import Serde, nullable
+from ottla.client.serdes.serde import Serde, nullable
 from ottla.protocol.records.records import Header
 from ottla.streams.topology.graph import RecordHandler
 

@@ -6,7 +6,7 @@ from typing import Any, Protocol
 
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.core.producer.murmur2 import key_hash
-from ottla.client.invalid_data import describe_error
+from ottla.client.serdes.invalid_data import describe_error
 from ottla.client.topic import Topic
 from ottla.protocol.records.records import Header
 from ottla.streams.state.subscriptions import Response

@@ -5,9 +5,9 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.invalid_data import InvalidData, describe_error
-from ottla.client.schema_ids import ids_from_headers
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.invalid_data import InvalidData, describe_error
+from ottla.client.serdes.schema_ids import ids_from_headers
+from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.window_definitions import milliseconds

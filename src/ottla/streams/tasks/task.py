@@ -8,9 +8,9 @@ from typing import Any, Literal
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.dead_letter import Obstacle
 from ottla.client.core.producer.batch import EncodedRecord
-from ottla.client.invalid_data import describe_error
-from ottla.client.schema_ids import ids_from_headers
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.invalid_data import describe_error
+from ottla.client.serdes.schema_ids import ids_from_headers
+from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header

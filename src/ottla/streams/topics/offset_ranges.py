@@ -9,13 +9,13 @@ import logging
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final, NamedTuple
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import find_offsets
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import raise_error
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.consumer.fetcher import NoOffsetForPartition, OffsetOutOfRange
 from ottla.client.core.consumer.settings import EARLIEST, LATEST
-from ottla.client.offsets import find_offsets
 from ottla.protocol.ids import TopicPartition
 
 POSITION_LOST: Final = (OffsetOutOfRange, NoOffsetForPartition)

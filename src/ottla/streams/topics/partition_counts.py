@@ -11,8 +11,8 @@ from collections.abc import Callable, Collection
 from itertools import count
 from typing import Final
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.cluster_view import ClusterView
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition

@@ -4,11 +4,11 @@ import logging
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.consumer.settings import LATEST
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.settings import OffsetReset

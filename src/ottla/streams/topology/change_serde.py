@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from ottla.client.serde import Serde
+from ottla.client.serdes.serde import Serde
 from ottla.protocol.records.varints import read_varint
 from ottla.protocol.wire.primitives import put_varint
 

@@ -7,8 +7,8 @@ from typing import Literal, NamedTuple, Protocol
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import Obstacle
 from ottla.client.core.producer.batch import EncodedRecord
-from ottla.client.invalid_data import describe_error, text_of
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.invalid_data import describe_error, text_of
+from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.errors import KafkaError
 from ottla.streams.state.task_state import StateFailed

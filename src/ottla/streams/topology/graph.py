@@ -8,7 +8,7 @@ from functools import cached_property, partial
 from typing import Any, Final, Literal, Protocol
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.serde import Serde, all_schema_serdes, writes_sets
+from ottla.client.serdes.serde import Serde, all_schema_serdes, writes_sets
 from ottla.client.topic import Topic
 from ottla.protocol.records.records import Header
 from ottla.streams.state.key_value import ChangelogWriter

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from functools import partial
 from typing import Any, Final
 
-from ottla.client.serde import format_name
+from ottla.client.serdes.serde import format_name
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.topology.graph import Store, Subtopology, Topology, TopologyError
 from ottla.streams.topology.offset_metadata import OffsetMetadata

@@ -8,8 +8,8 @@ from functools import partial
 from itertools import islice
 from typing import Any, Final
 
-from ottla.client.invalid_data import describe_error
-from ottla.client.serde import Bytes, Long, RegistryError, Serde, Text, exact_serializer, format_name
+from ottla.client.serdes.invalid_data import describe_error
+from ottla.client.serdes.serde import Bytes, Long, RegistryError, Serde, Text, exact_serializer, format_name
 from ottla.streams.state.key_value import ChangelogWriter, log_nothing
 from ottla.streams.state.storage import Storage
 from ottla.streams.topology.graph import Store, TopologyError

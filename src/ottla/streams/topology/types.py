@@ -7,7 +7,7 @@ from inspect import isasyncgenfunction, iscoroutinefunction
 from types import FunctionType
 from typing import Any, NamedTuple, Protocol, TypeVar, get_args, get_type_hints
 
-from ottla.client.serde import Serde, serde_for
+from ottla.client.serdes.serde import Serde, serde_for
 from ottla.config.annotations import signature
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.topology.graph import TopologyError

@@ -5,9 +5,9 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
+from ottla.client.consuming.restored_offsets import StoredOffset, stored_offsets_of
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.ports import wall_ms
-from ottla.client.restored_offsets import StoredOffset, stored_offsets_of
+from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.connector import MaybeAsync, Sink
 from ottla.connect.api.errors import DataError, Retry
 from ottla.connect.api.plugin import Plugin

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from ottla.client import Admin, Producer
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.protocol.ids import TopicPartition

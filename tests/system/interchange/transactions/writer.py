@@ -6,7 +6,7 @@ from contextlib import suppress
 
 from confluent_kafka import KafkaException
 
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.protocol.errors import ApiError
 from tests.support.repeated import Repeated
 from tests.system.interchange.transactions.producers import LibrdkafkaProducer, Transactional

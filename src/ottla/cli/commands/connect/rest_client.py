@@ -13,7 +13,7 @@ import click
 from ottla.cli.shared.connect.files import read_properties
 from ottla.cli.toolkit.http_access import Endpoint, endpoint_options
 from ottla.client import Admin
-from ottla.client.properties import client_properties
+from ottla.client.configuring.properties import client_properties
 from ottla.config.config_exception import ConfigException
 from ottla.operations.apply.change import Refused
 from ottla.ottla_command import ottla_command

@@ -13,7 +13,7 @@ from ottla.cli.commands.schemas.running import Output, with_registry
 from ottla.client.schemas.local_check import local_problems
 from ottla.client.schemas.rest_client import Found, RestClient
 from ottla.client.schemas.schema import ResolvedSchema
-from ottla.client.serde import RegistryError, all_schema_serdes
+from ottla.client.serdes.serde import RegistryError, all_schema_serdes
 from ottla.client.topic import Topic
 from ottla.schemas.errors import Code
 from ottla.schemas.schema import Reference, SchemaDefinition

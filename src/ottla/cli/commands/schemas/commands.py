@@ -10,7 +10,7 @@ from ottla.cli.commands.schemas.running import Output, with_registry
 from ottla.cli.toolkit.output import Screen, table, wrapped
 from ottla.client.schemas.rest_client import Found, RestClient, subject_path
 from ottla.client.schemas.schema import KINDS_BY_SUFFIX, readable_lines
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.ottla_command import ottla_command
 from ottla.schemas.errors import Code
 from ottla.schemas.schema import LATEST, Reference, SchemaDefinition

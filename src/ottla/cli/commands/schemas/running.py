@@ -12,9 +12,9 @@ from ottla.cli.toolkit.http_access import Endpoint, endpoint_options
 from ottla.cli.toolkit.options import Callback, json_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, printable, render
 from ottla.cli.toolkit.record_schemas import DEFAULT_REGISTRY
+from ottla.client.configuring.security_properties import sasl_arguments
 from ottla.client.schemas.rest_client import Login, RestClient
-from ottla.client.security_properties import sasl_arguments
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.config.config_exception import ConfigException
 from ottla.ottla_command import ottla_command
 from ottla.web.tls import tls_settings

@@ -5,8 +5,8 @@ from collections.abc import Sequence
 
 from ottla.cli.java.exceptions import execution_failure
 from ottla.cli.kafka.acls.rules import Pattern, Permission, Rules
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster, Result
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster, Result
 from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
 from ottla.client.core.call import Call
 from ottla.protocol.acls import ANY, Acl, AclFilter

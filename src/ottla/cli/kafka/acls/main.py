@@ -8,8 +8,8 @@ from ottla.cli.kafka.acls.rules import patterns, rules
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.cluster_connection import with_admin
 from ottla.cli.shared.principals import parse_principals
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.acls import PatternType
 from ottla.protocol.errors import ApiError

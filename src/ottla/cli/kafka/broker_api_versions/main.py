@@ -7,7 +7,7 @@ from ottla.cli.java.exceptions import Ended, Failure, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.api_versions import api_versions_text
 from ottla.cli.shared.client_properties import Definition, read_properties
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import ANYONE
 from ottla.client.core.cluster_view import NodeAddress
 from ottla.config.config_exception import ConfigException

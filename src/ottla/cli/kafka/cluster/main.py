@@ -4,8 +4,8 @@ import sys
 
 from ottla.cli.java.argparse4j.grammar import Argument, Command, ExclusiveGroup, Kind, ParsedArguments
 from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, print_error
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion

@@ -6,8 +6,8 @@ from operator import attrgetter
 from ottla.cli.java.exceptions import execution_failure
 from ottla.cli.shared.api_versions import api_versions_text
 from ottla.cli.shared.log_line import log
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import (
     BROKERS,
     CONTROLLERS,

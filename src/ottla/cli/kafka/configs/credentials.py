@@ -7,8 +7,8 @@ import sys
 from ottla.cli.java.exceptions import IllegalArgument, execution_failure
 from ottla.cli.kafka.configs.changes import Changes
 from ottla.cli.kafka.configs.passwords import without_passwords
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.scram import (
     Credential,
     alter_credentials,

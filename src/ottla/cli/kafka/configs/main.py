@@ -10,8 +10,8 @@ from ottla.cli.kafka.configs.entities import Entities, parse_entities
 from ottla.cli.kafka.configs.passwords import without_passwords
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.cluster_connection import with_admin
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion

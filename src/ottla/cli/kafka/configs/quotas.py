@@ -8,8 +8,8 @@ from ottla.cli.kafka.configs import entities as kinds
 from ottla.cli.kafka.configs.changes import Changes
 from ottla.cli.kafka.configs.credentials import alter_scram, describe_scram
 from ottla.cli.kafka.configs.entities import Entities
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.quotas import Component, Entity, alter_quotas, describe_quotas
 from ottla.client.core.admin.scram import MECHANISMS
 from ottla.java.double import double_text, parse_double

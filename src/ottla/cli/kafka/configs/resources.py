@@ -6,8 +6,9 @@ from collections.abc import Iterable
 from ottla.cli.java.exceptions import Failure, execution_failure
 from ottla.cli.kafka.configs import entities as kinds
 from ottla.cli.kafka.configs.changes import Changes
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.administering.groups import all_groups
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import BROKERS, CONTROLLERS, describe_cluster
 from ottla.client.core.admin.configs import (
     ConfigEntry,
@@ -18,7 +19,6 @@ from ottla.client.core.admin.configs import (
 )
 from ottla.client.core.admin.topics import list_topics
 from ottla.client.core.cluster_view import NodeAddress
-from ottla.client.groups import all_groups
 from ottla.java.hash_order import hash_order
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode

@@ -8,7 +8,7 @@ from ottla.cli.kafka.console_share_consumer.options import ShareConsumerOptions
 from ottla.cli.shared.clients import share_consumer
 from ottla.cli.shared.console_consumers.printer import Printer, run_until_terminated
 from ottla.cli.shared.log_line import log
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.client.share_consumer import ShareConsumer

@@ -3,7 +3,7 @@
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.consumer_groups.listing import chosen_groups
 from ottla.cli.shared.group_tools.deletion import delete_all
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 
 
 async def delete_groups(cluster: Cluster, options: Options, timeout_ms: int) -> None:

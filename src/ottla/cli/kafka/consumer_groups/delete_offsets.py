@@ -5,8 +5,8 @@ import sys
 from ottla.cli.java.exceptions import execution_failure
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.shared.group_tools.partitions import named_partitions
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import delete_offsets as delete_call
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition

@@ -9,10 +9,10 @@ from ottla.cli.kafka.consumer_groups.members_report import members_report
 from ottla.cli.kafka.consumer_groups.offsets_report import offsets_report
 from ottla.cli.kafka.consumer_groups.state_report import state_report
 from ottla.cli.shared.group_tools.command import print_error
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.administering.groups import described_group
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import DescribedGroup, GroupState, NotAConsumerGroup
-from ottla.client.groups import described_group
 from ottla.protocol.errors import ApiError
 
 _REBALANCING = frozenset(

@@ -4,9 +4,9 @@ import sys
 
 from ottla.cli.java.exceptions import IllegalArgument
 from ottla.cli.java.joptsimple import Options
-from ottla.client.cluster import Cluster
+from ottla.client.administering.groups import all_groups
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
-from ottla.client.groups import all_groups
 from ottla.java.hash_order import hash_order
 
 _WIDTH_MIN = 15

@@ -6,7 +6,7 @@ import sys
 from ottla.cli.java.exceptions import Ended, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.group_tools.command import run_group_command
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 
 _ACTIONS = ("list", "describe", "delete", "reset-offsets", "delete-offsets", "validate-regex")
 _AVAILABLE_IF = {

@@ -4,13 +4,13 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from ottla.cli.java.exceptions import runtime_failure
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import find_offsets
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.admin.groups import DescribedGroup
 from ottla.client.core.admin.offsets import LATEST
 from ottla.client.core.cluster_view import NO_LEADER
-from ottla.client.offsets import find_offsets
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 

@@ -9,11 +9,11 @@ from ottla.cli.shared.group_tools.command import print_error
 from ottla.cli.shared.group_tools.csv_plan import Plan, plan_text
 from ottla.cli.shared.group_tools.partitions import check_partitions, chosen_partitions
 from ottla.cli.shared.group_tools.reset_scenarios import Scenarios
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.administering.groups import described_group
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets, fetch_offsets
 from ottla.client.core.admin.groups import GroupState, NotAConsumerGroup
-from ottla.client.groups import described_group
 from ottla.java.hash_order import hash_order, partition_hash
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition

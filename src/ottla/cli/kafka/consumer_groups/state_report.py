@@ -1,6 +1,6 @@
 """The report about the state of a group."""
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import DescribedGroup
 from ottla.client.core.call import Coordinator
 from ottla.client.core.coordinators import find_coordinator

@@ -11,8 +11,8 @@ from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.cluster_connection import with_admin
 from ottla.cli.shared.principals import parse_principals
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.delegation_tokens import (
     Token,
     create_token,

@@ -6,8 +6,8 @@ from ottla.cli.java.exceptions import Ended, Failure, execution_failure, message
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared import json_values as values
 from ottla.cli.shared.client_properties import read_properties
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.java.hash_order import hash_order, partition_hash
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -47,7 +47,7 @@ def _delete(options: Options) -> int:
 
 async def _report(cluster: Cluster, offsets: dict[TopicPartition, int]) -> None:
     from ottla.cli.shared.partition_errors import log_refusals
-    from ottla.client.offsets import delete_before
+    from ottla.client.administering.offsets import delete_before
 
     sys.stdout.write("Executing records delete operation\n")
     deleted, missing = await delete_before(cluster, offsets)

@@ -7,7 +7,7 @@ from typing import Final
 from ottla.cli.java.exceptions import Ended, Failure, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 

@@ -9,13 +9,13 @@ from ottla.cli.java.exceptions import Failure, execution_failure, runtime_failur
 from ottla.cli.kafka.producer_perf_test.latencies import percentiles
 from ottla.cli.kafka.producer_perf_test.payloads import random_letters
 from ottla.cli.shared.clients import administrator, consumer, producer
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import find_offsets
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets
 from ottla.client.core.admin.offsets import LATEST
 from ottla.client.core.admin.topics import create_topic, list_topics
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.offsets import find_offsets
 from ottla.client.producer import Producer
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition

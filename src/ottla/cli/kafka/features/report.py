@@ -4,7 +4,7 @@ import sys
 
 from ottla.cli.java.exceptions import IllegalArgument
 from ottla.cli.kafka.features.tables import shown_level
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.features import describe_features
 
 

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from ottla.cli.java.argparse4j.grammar import ParsedArguments
 from ottla.cli.java.exceptions import Failure, message_of
 from ottla.cli.kafka.features.tables import default_levels, name_and_level
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.features import Direction, update_features
 from ottla.java.hash_order import hash_order
 from ottla.protocol.errors import ApiError

@@ -8,8 +8,8 @@ from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.java.number import LONG, is_number
 from ottla.cli.shared.bootstrap_list import bootstrap_error
 from ottla.cli.shared.client_properties import read_properties
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import (
     EARLIEST,
     EARLIEST_LOCAL,

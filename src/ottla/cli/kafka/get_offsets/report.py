@@ -5,10 +5,10 @@ import sys
 from ottla.cli.java.exceptions import TerseFailure, execution_failure, message_of
 from ottla.cli.kafka.get_offsets.partition_filter import PartitionFilter
 from ottla.cli.shared.partition_errors import log_refusals
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import find_offsets
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import list_topics
-from ottla.client.offsets import find_offsets
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 

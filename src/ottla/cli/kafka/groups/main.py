@@ -7,8 +7,8 @@ from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, message_o
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.log_line import log_trace
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupListing, GroupType
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
@@ -50,7 +50,7 @@ def _options(arguments: list[str]) -> Options:
 
 def _run_action(options: Options) -> int:
     from ottla.cli.shared.cluster_connection import with_admin
-    from ottla.client.groups import NodesUnknown, all_groups
+    from ottla.client.administering.groups import NodesUnknown, all_groups
     from ottla.java.hash_order import hash_order
 
     config = options.text("command-config")

@@ -5,8 +5,8 @@ from collections.abc import Iterable, Sequence
 
 from ottla.cli.java.exceptions import Failure, execution_failure, runtime_failure, thrown_text
 from ottla.cli.shared.json_values import COMMAND
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.elections import elect_leaders
 from ottla.java.hash_order import hash_order, partition_hash
 from ottla.protocol.election_type import ElectionType

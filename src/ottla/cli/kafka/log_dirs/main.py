@@ -7,8 +7,8 @@ from ottla.cli.java.exceptions import Ended, Failure, execution_failure, print_e
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.java.number import number
 from ottla.cli.shared.client_properties import read_properties
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.log_dirs import LogDir
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from ottla.cli.java.exceptions import Failure
 from ottla.cli.shared.pretty_table import pretty_table
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import BROKERS, CONTROLLERS, describe_cluster
 from ottla.client.core.admin.quorum import DescribedQuorum, describe_quorum
 from ottla.protocol.uuid import ZERO, Uuid, uuid_text

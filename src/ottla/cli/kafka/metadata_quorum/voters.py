@@ -7,8 +7,8 @@ from pathlib import Path
 
 from ottla.cli.java.exceptions import IllegalArgument, TerseFailure
 from ottla.cli.java.uuid import uuid_argument
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import unregister_controller
 from ottla.client.core.admin.quorum import VoterEndpoint, add_voter, remove_voter
 from ottla.protocol.errors import ApiError, ErrorCode

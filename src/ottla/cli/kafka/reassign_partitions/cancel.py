@@ -8,7 +8,7 @@ from ottla.cli.kafka.reassign_partitions.directory_moves import find_directories
 from ottla.cli.kafka.reassign_partitions.messages import listed, reason_lines
 from ottla.cli.kafka.reassign_partitions.plan_file import read_plan
 from ottla.cli.kafka.reassign_partitions.throttles import clear_throttles
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.reassignments import alter_reassignments, list_reassignments
 from ottla.protocol.ids import TopicPartition
 

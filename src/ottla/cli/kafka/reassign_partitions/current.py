@@ -4,10 +4,10 @@ from collections.abc import Iterable, Mapping
 
 from ottla.cli.kafka.reassign_partitions.directory_moves import find_directories
 from ottla.cli.kafka.reassign_partitions.plan_file import TopicPartitionReplica
-from ottla.client.cluster import Cluster
+from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import describe_cluster
 from ottla.client.core.cluster_view import NodeAddress
-from ottla.client.topic_descriptions import described_topics
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 

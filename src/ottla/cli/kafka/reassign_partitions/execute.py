@@ -11,7 +11,7 @@ from ottla.cli.kafka.reassign_partitions.messages import listed, reason_lines
 from ottla.cli.kafka.reassign_partitions.plan_file import check_executable, plan_text, read_plan
 from ottla.cli.kafka.reassign_partitions.throttles import moves, throttle_directory_moves, throttle_moves
 from ottla.cli.shared.json_values import COMMAND
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.reassignments import alter_reassignments, list_reassignments
 from ottla.java.hash_order import hash_order, integer_hash
 

@@ -14,7 +14,7 @@ from ottla.cli.kafka.reassign_partitions.current import (
 )
 from ottla.cli.kafka.reassign_partitions.plan_file import plan_text, read_topics
 from ottla.cli.shared.json_values import COMMAND, OPERATION
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.host.entropy import SystemEntropy
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition

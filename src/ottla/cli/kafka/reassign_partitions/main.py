@@ -6,8 +6,8 @@ from typing import Final
 from ottla.cli.java.exceptions import Ended, Failure, TerseFailure, execution_failure, message_of, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.client_properties import read_properties
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion

@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 
 from ottla.cli.kafka.reassign_partitions.current import living_brokers
 from ottla.cli.kafka.reassign_partitions.plan_file import TopicPartitionReplica
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import alter_configs
 from ottla.client.core.admin.reassignments import Reassignment
 from ottla.java.hash_order import hash_order

@@ -7,9 +7,9 @@ from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.reassign_partitions.directory_moves import find_directories, state_text
 from ottla.cli.kafka.reassign_partitions.plan_file import Plan, read_plan
 from ottla.cli.kafka.reassign_partitions.throttles import clear_throttles
-from ottla.client.cluster import Cluster
+from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.reassignments import list_reassignments
-from ottla.client.topic_descriptions import described_topics
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 

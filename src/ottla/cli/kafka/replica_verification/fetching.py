@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ottla.cli.kafka.replica_verification.comparison import Fetched
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import DescribedTopic
 from ottla.client.core.call import Node
 from ottla.net.channel import Disconnected

@@ -9,8 +9,8 @@ from ottla.cli.java.exceptions import Ended, Failure, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.bootstrap_list import bootstrap_error
 from ottla.cli.shared.log_line import local_time, log
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition

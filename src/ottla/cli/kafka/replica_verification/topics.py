@@ -6,10 +6,10 @@ from ottla.cli.java.exceptions import Ended, Failure
 from ottla.cli.java.regex import java_pattern
 from ottla.cli.shared.log_line import log
 from ottla.cli.shared.topic_filter import IncludeList
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import find_offsets
+from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import DescribedTopic, list_topics
-from ottla.client.offsets import find_offsets
-from ottla.client.topic_descriptions import described_topics
 from ottla.java.hash_order import hash_order
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition

@@ -6,8 +6,8 @@ from ottla.cli.java.exceptions import Failure, message_of, thrown_text
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.shared.group_tools.deletion import delete_all
 from ottla.cli.shared.group_tools.listing import chosen_groups, groups_of_type
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState, GroupType
 from ottla.client.core.admin.share_groups import delete_share_offsets
 from ottla.protocol.errors import ApiError, ErrorCode

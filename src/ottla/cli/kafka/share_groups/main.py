@@ -6,7 +6,7 @@ from typing import Final
 from ottla.cli.java.exceptions import Ended, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.group_tools.command import run_group_command
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupType
 
 _ABOUT: Final = "This tool helps to list, describe, delete and manage the offsets of share groups."

@@ -8,7 +8,7 @@ from ottla.cli.kafka.consumer_groups.reset import plan_table
 from ottla.cli.shared.group_tools.csv_plan import Plan, plan_text
 from ottla.cli.shared.group_tools.partitions import check_partitions, chosen_partitions
 from ottla.cli.shared.group_tools.reset_scenarios import Offsets, Scenarios
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState
 from ottla.client.core.admin.share_groups import (
     alter_share_offsets,

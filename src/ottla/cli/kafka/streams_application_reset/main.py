@@ -5,8 +5,8 @@ import sys
 from ottla.cli.java.exceptions import Ended, Failure, stack_trace, thrown_text
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.ottla_command import tool_command
 from ottla.protocol.errors import KafkaError

@@ -4,9 +4,9 @@ import sys
 
 from ottla.cli.java.exceptions import Failure
 from ottla.cli.java.joptsimple import Options
-from ottla.client.cluster import Cluster
+from ottla.client.administering.groups import described_group
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import remove_members
-from ottla.client.groups import described_group
 from ottla.protocol.errors import ApiError, ErrorCode
 
 _TIMEOUT_MS = 10_000

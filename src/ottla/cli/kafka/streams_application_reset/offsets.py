@@ -7,10 +7,10 @@ from ottla.cli.java.exceptions import Failure
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.java.time import date_time_ms, duration_ms
 from ottla.cli.shared.group_tools.csv_plan import read_plan
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import find_offsets
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets, fetch_offsets
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
-from ottla.client.offsets import find_offsets
 from ottla.java.hash_order import hash_order, partition_hash
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition

@@ -7,7 +7,7 @@ from ottla.cli.java.exceptions import IllegalArgument
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.streams_application_reset.offsets import listed, names_in
 from ottla.cli.kafka.streams_groups.internal_topics import is_internal
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import delete_topics
 from ottla.java.hash_order import hash_order
 

@@ -7,8 +7,8 @@ from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.streams_groups.internal_topics import internal_topics
 from ottla.cli.shared.group_tools.deletion import delete_all, quoted
 from ottla.cli.shared.group_tools.listing import chosen_groups, groups_of_type
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState, GroupType
 from ottla.client.core.admin.topics import delete_topics
 from ottla.protocol.errors import ApiError

@@ -7,7 +7,8 @@ from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.streams_groups.topology_text import topology_text
 from ottla.cli.shared.group_tools.command import print_error
 from ottla.cli.shared.group_tools.listing import chosen_groups
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import find_offsets
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.admin.groups import GroupState, GroupType
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
@@ -19,7 +20,6 @@ from ottla.client.core.admin.streams_groups import (
 )
 from ottla.client.core.call import Coordinator
 from ottla.client.core.coordinators import find_coordinator
-from ottla.client.offsets import find_offsets
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topology_description import DescriptionStatus
 

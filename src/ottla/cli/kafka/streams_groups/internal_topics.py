@@ -4,7 +4,7 @@ import re
 from typing import Final
 
 from ottla.cli.shared.group_tools.command import print_error
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.streams_groups import describe_streams_group
 
 _NAME: Final = re.compile(

@@ -5,7 +5,7 @@ import sys
 from ottla.cli.java.exceptions import Ended
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.group_tools.command import run_group_command
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupType
 
 _ACTIONS = ("list", "describe", "reset-offsets", "delete", "delete-offsets")

@@ -11,7 +11,7 @@ from ottla.cli.shared.group_tools.csv_plan import Plan, plan_text
 from ottla.cli.shared.group_tools.listing import chosen_groups
 from ottla.cli.shared.group_tools.partitions import check_partitions, chosen_partitions
 from ottla.cli.shared.group_tools.reset_scenarios import Scenarios
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.admin.groups import GroupType
 from ottla.client.core.admin.streams_groups import describe_streams_group

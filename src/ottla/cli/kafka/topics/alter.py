@@ -3,9 +3,9 @@
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.topics.matching import ensure_topic_exists, matching_topics
 from ottla.cli.kafka.topics.topic_options import parse_topic_options
-from ottla.client.cluster import Cluster
+from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import create_partitions
-from ottla.client.topic_descriptions import described_topics
 
 
 async def alter_topics(cluster: Cluster, options: Options) -> None:

@@ -5,7 +5,7 @@ import sys
 from ottla.cli.java.exceptions import IllegalArgument
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.topics.topic_options import parse_topic_options
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin import topics
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT
 from ottla.protocol.errors import ApiError, ErrorCode

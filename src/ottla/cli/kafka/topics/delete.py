@@ -2,7 +2,7 @@
 
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.topics.matching import ensure_topic_exists, matching_topics
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin import topics
 
 

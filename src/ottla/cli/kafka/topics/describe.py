@@ -8,13 +8,13 @@ from ottla.cli.java.exceptions import IllegalArgument
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.java.uuid import uuid_argument
 from ottla.cli.kafka.topics.matching import ensure_topic_exists, matching_topics
-from ottla.client.cluster import Cluster
+from ottla.client.administering.topic_descriptions import PARTITIONS_PER_RESPONSE, described_topics
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin import topics as admin
 from ottla.client.core.admin.cluster import describe_cluster
 from ottla.client.core.admin.configs import ConfigEntry, describe_configs
 from ottla.client.core.admin.reassignments import Reassignment, list_reassignments
 from ottla.client.core.admin.topics import DescribedPartition, DescribedTopic
-from ottla.client.topic_descriptions import PARTITIONS_PER_RESPONSE, described_topics
 from ottla.java.hash_order import hash_order
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode

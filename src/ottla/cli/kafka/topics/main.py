@@ -6,8 +6,8 @@ from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, message_o
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.log_line import log_trace
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion

@@ -8,15 +8,15 @@ from ottla.cli.java.argparse4j.grammar import ParsedArguments
 from ottla.cli.java.exceptions import message_of
 from ottla.cli.kafka.transactions.hanging import find_hanging_transactions
 from ottla.cli.shared.pretty_table import pretty_table
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.administering.transactions import all_transactions, producers_of
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.transactions import (
     abort_transaction,
     describe_transaction,
     fence_producer,
 )
 from ottla.client.core.cluster_view import NO_LEADER
-from ottla.client.transactions import all_transactions, producers_of
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
 from ottla.protocol.wire.primitives import UnsupportedVersion

@@ -1,8 +1,8 @@
 """Finds hanging transactions, which are open in a partition but unknown to any coordinator."""
 
-from ottla.client.cluster import Cluster
+from ottla.client.administering.transactions import all_transactions, producers_of
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.transactions import ActiveProducer, describe_transaction
-from ottla.client.transactions import all_transactions, producers_of
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 

@@ -6,8 +6,8 @@ from typing import Final
 
 from ottla.cli.java.argparse4j.grammar import Argument, ArgumentGroup, Command, Kind, ParsedArguments
 from ottla.cli.java.exceptions import Failure, print_error
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion

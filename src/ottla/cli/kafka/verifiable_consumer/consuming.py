@@ -11,7 +11,7 @@ from ottla.cli.shared.clients import consumer
 from ottla.cli.shared.log_line import log
 from ottla.cli.shared.verifiable_clients import emit, named, stop_event, text, until_stopped
 from ottla.client import RebalanceListener
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.errors import ApiError

@@ -10,7 +10,7 @@ from ottla.cli.java.exceptions import message_of
 from ottla.cli.shared.clients import administrator, share_consumer
 from ottla.cli.shared.log_line import log
 from ottla.cli.shared.verifiable_clients import emit, stop_event, text, until_stopped
-from ottla.client.attempt import CallTimedOut
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.admin.configs import alter_configs
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement

@@ -7,7 +7,7 @@ from ottla.cli.java.exceptions import Failure
 from ottla.cli.shared.console_consumers.deserializers import Deserializer, deserializer
 from ottla.cli.shared.log_line import log
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers, split_id
+from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers, split_id
 from ottla.protocol.records.batch import LOG_APPEND_TIME
 from ottla.protocol.records.records import Header
 

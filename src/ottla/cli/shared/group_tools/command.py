@@ -8,10 +8,10 @@ from ottla.cli.java.exceptions import Failure, IllegalArgument, message_of, runt
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.files import UnreadableFile
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.administering.groups import NodesUnknown
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import NotAConsumerGroup
-from ottla.client.groups import NodesUnknown
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion

@@ -5,8 +5,8 @@ from collections.abc import Iterable, Mapping
 
 from ottla.cli.java.exceptions import thrown_text
 from ottla.cli.shared.group_tools.command import print_error
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import delete_group
 from ottla.java.hash_order import hash_order
 from ottla.protocol.errors import ApiError

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable
 
 from ottla.cli.java.exceptions import IllegalArgument
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition

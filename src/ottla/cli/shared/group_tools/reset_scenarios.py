@@ -9,11 +9,11 @@ from ottla.cli.java.time import date_time_ms, duration_ms
 from ottla.cli.shared.group_tools.command import print_error
 from ottla.cli.shared.group_tools.csv_plan import Plan, read_plan
 from ottla.cli.shared.log_line import log
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.administering.offsets import find_offsets
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
-from ottla.client.offsets import find_offsets
 from ottla.java.hash_order import hash_order, partition_hash
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition

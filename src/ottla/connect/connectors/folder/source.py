@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Literal
 
 from ottla import __version__
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import not_empty, setting
 from ottla.connect.api.connector import Source

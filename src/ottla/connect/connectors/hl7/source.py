@@ -11,8 +11,8 @@ from secrets import token_hex
 from typing import Final
 
 from ottla import __version__
-from ottla.client.background import Background
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.background import Background
+from ottla.client.runtime.ports import wall_ms
 from ottla.config.config_exception import ConfigException
 from ottla.config.key_rules import refused
 from ottla.config.settings import not_empty, setting

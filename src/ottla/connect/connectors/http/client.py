@@ -9,7 +9,7 @@ from http import HTTPStatus
 from typing import Final, NoReturn
 from urllib.parse import quote_plus, urlencode
 
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.connectors.http.bodies import field_of, parse_json
 from ottla.connect.connectors.http.client_config import ClientConfig, status_codes

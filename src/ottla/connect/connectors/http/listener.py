@@ -9,7 +9,7 @@ from http import HTTPStatus
 from typing import Final
 
 from ottla import __version__
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.config.config_exception import ConfigException
 from ottla.config.key_rules import refused
 from ottla.config.settings import Secret, not_empty, setting

@@ -10,8 +10,8 @@ from typing import Any, Final
 from cramjam import snappy
 from fastavro import schemaless_writer
 
-from ottla.client.invalid_data import InvalidData
 from ottla.client.schemas.avro_plain import with_length
+from ottla.client.serdes.invalid_data import InvalidData
 from ottla.connect import DataError, Schema, Type
 from ottla.connect.converters.registered.avro import avro_encoder, avro_schema
 from ottla.connect.converters.registered.base import Encoder, checked

@@ -6,7 +6,7 @@ from collections.abc import AsyncGenerator, AsyncIterator, Iterable
 from contextlib import aclosing
 from typing import Final, NamedTuple
 
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.api.records import SourceRecord
 from ottla.connect.connectors.postgres import inventory

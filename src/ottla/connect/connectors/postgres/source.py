@@ -7,7 +7,7 @@ from contextlib import aclosing, suppress
 from typing import Final
 
 from ottla import __version__
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Header, Position, SourceRecord

@@ -7,7 +7,7 @@ from contextlib import AsyncExitStack, aclosing, suppress
 from struct import Struct
 from typing import Final
 
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.connector import SourceTask
 from ottla.connect.api.errors import Retry
 from ottla.connect.api.records import SourceRecord

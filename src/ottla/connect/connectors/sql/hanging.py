@@ -14,7 +14,7 @@ from typing import Any, Final, Self
 
 import psycopg
 
-from ottla.client.ports import wall_ms
+from ottla.client.runtime.ports import wall_ms
 
 SILENCE_S: float = 60
 _QUESTION_S: Final = 10

@@ -11,7 +11,7 @@ from typing import Final, Literal, TypeVar
 import sqlalchemy as sa
 
 from ottla import __version__
-from ottla.client.restored_offsets import StoredOffset
+from ottla.client.consuming.restored_offsets import StoredOffset
 from ottla.config.config_exception import invalid
 from ottla.config.settings import not_empty, setting
 from ottla.connect.api.connector import Sink

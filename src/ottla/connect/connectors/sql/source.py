@@ -7,7 +7,7 @@ from zlib import crc32
 import sqlalchemy as sa
 
 from ottla import __version__
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError, Retry

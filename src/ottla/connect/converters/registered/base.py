@@ -7,12 +7,12 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, ClassVar, Final, Literal
 
-from ottla.client.invalid_data import InvalidData
-from ottla.client.schema_ids import id_prefix
 from ottla.client.schemas.registered import SubjectStrategy, subject_for, written_with
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, parsed
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.schema_ids import id_prefix
+from ottla.client.serdes.serde import RegistryError
 from ottla.config.config_exception import ConfigException, java_text
 from ottla.config.settings import Secret, definitions, setting
 from ottla.connect.api.converter import Converter

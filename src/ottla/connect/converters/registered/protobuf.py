@@ -11,7 +11,7 @@ from google.protobuf.message_factory import GetMessageClass
 from ottla.client.schemas.as_json import read_message
 from ottla.client.schemas.message_indexes import message_at
 from ottla.client.schemas.schema import ResolvedSchema, parsed
-from ottla.client.serde import RegistryError
+from ottla.client.serdes.serde import RegistryError
 from ottla.connect.api.schema import Schema, decimal_schema
 from ottla.connect.converters.registered.base import Decoder, Encoder, NotInConnect, RegisteredConverter
 from ottla.connect.converters.registered.protobuf_schemas import (

@@ -7,8 +7,8 @@ from struct import Struct, error
 from types import NoneType, UnionType
 from typing import Any, Generic, Protocol, TypeVar, Union, cast, get_args, get_origin, runtime_checkable
 
-from ottla.client.invalid_data import InvalidData
-from ottla.client.json_serdes import (
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.json_serdes import (
     DataclassUnionJson,
     Json,
     PydanticJson,
@@ -16,7 +16,7 @@ from ottla.client.json_serdes import (
     has_set,
     is_dataclass_union,
 )
-from ottla.client.round_trip import check_reads_back
+from ottla.client.serdes.round_trip import check_reads_back
 from ottla.protocol.errors import KafkaError
 
 T = TypeVar("T")

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, TypeVar
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin import configs as calls
 from ottla.client.core.admin.configs import ConfigEntry
 from ottla.client.topic import Topic, name_of

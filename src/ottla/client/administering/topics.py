@@ -3,12 +3,12 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, TypeVar
 
-from ottla.client.cluster import Cluster
-from ottla.client.configs import ConfigValue, config_strings
+from ottla.client.administering.configs import ConfigValue, config_strings
+from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin import topics as calls
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT, DescribedTopic
 from ottla.client.topic import Topic, name_of
-from ottla.client.topic_descriptions import described_topics
 from ottla.protocol.errors import TopicAlreadyExists
 
 TopicOrName = TypeVar("TopicOrName", bound=str | Topic[Any, Any])

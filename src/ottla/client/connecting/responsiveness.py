@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any, Final
 
-from ottla.client.background import ignore_outcome
+from ottla.client.runtime.background import ignore_outcome
 
 _SILENCE_S: Final = 15
 

@@ -19,8 +19,8 @@ from typing import (
     get_type_hints,
 )
 
-from ottla.client.invalid_data import InvalidData
-from ottla.client.round_trip import check_reads_back, field_names, from_msgspec
+from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.round_trip import check_reads_back, field_names, from_msgspec
 
 T = TypeVar("T")
 _ERRORS_SHOWN_MAX = 5

@@ -4,9 +4,9 @@ import asyncio
 import ssl
 from typing import Final, NamedTuple
 
+from ottla.client.connecting.security import NoToken, security_of
 from ottla.client.core.settings import ClientSettings
-from ottla.client.ports import current_ports
-from ottla.client.security import NoToken, security_of
+from ottla.client.runtime.ports import current_ports
 from ottla.net.channel import Channel, Disconnected
 from ottla.net.resolver import resolve
 from ottla.protocol.errors import AuthenticationFailed

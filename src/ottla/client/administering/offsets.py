@@ -2,11 +2,11 @@
 
 from collections.abc import Mapping
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.leaders import PartitionResults, call_leaders
 from ottla.client.core.admin.offsets import FoundOffset, list_offsets
 from ottla.client.core.admin.records import DeletedRecords, delete_records
 from ottla.client.core.call import Call
-from ottla.client.leaders import PartitionResults, call_leaders
 from ottla.protocol.ids import TopicPartition
 
 

@@ -6,7 +6,7 @@ from functools import wraps
 from inspect import Parameter, signature
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
-from ottla.client.arguments import check_argument
+from ottla.client.configuring.arguments import check_argument
 
 Self = TypeVar("Self")
 First = TypeVar("First")
@@ -66,7 +66,7 @@ def _with_keywords(initialize: Callable[..., None], settings_class: Any) -> Call
 def _create(settings_class: Any, given: dict[str, Any]) -> Any:
     types = {field.name: field.type for field in fields(settings_class)}
     if (properties := given.pop("properties", None)) is not None:
-        from ottla.client.properties import with_properties
+        from ottla.client.configuring.properties import with_properties
 
         check_argument("properties", properties, types["properties"])
         given = with_properties(given, properties, types)

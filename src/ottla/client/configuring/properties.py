@@ -8,12 +8,12 @@ from pathlib import Path
 from types import UnionType
 from typing import Any, Final, Literal, Union, get_args, get_origin
 
+from ottla.client.configuring.security_properties import sasl_arguments
 from ottla.client.core.consumer.assignors import JAVA_NAMES
 from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.settings import Properties
-from ottla.client.security_properties import sasl_arguments
 from ottla.config.config_exception import invalid
 from ottla.config.key_rules import applied, check_keys, ignored
 from ottla.config.properties_file import parse_properties

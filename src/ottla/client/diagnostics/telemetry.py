@@ -5,9 +5,9 @@ import logging
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import ANYONE, RetriableError
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.metrics.collector import Collector, Metric
 from ottla.metrics.otlp import encode_metrics
 from ottla.net.channel import Disconnected

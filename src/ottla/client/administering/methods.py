@@ -5,8 +5,8 @@ from inspect import Parameter, Signature, isfunction, signature
 from types import NoneType
 from typing import Any, Concatenate, ParamSpec, Protocol, TypeVar, get_args
 
-from ottla.client.arguments import checked
-from ottla.client.cluster import Cluster
+from ottla.client.configuring.arguments import checked
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import Call
 
 P = ParamSpec("P")

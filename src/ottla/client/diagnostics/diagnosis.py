@@ -5,14 +5,14 @@ from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.security import user_of
 from ottla.client.core.admin.permissions import check_group_permission, topic_permissions
 from ottla.client.core.admin.quorum import describe_quorum
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.settings import ClientSettings
-from ottla.client.protocol_check import LISTENERS, find_problem
-from ottla.client.security import user_of
+from ottla.client.diagnostics.protocol_check import LISTENERS, find_problem
 from ottla.net.resolver import resolve
 from ottla.ottla_command import with_runnable_commands
 from ottla.protocol.authorization import Operation

@@ -2,8 +2,8 @@
 
 import asyncio
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import Node
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -28,7 +28,9 @@ async def connect(cluster: Cluster) -> None:
         await cluster.disconnect()
         if not isinstance(error, TimeoutError | UnsupportedVersion):
             raise
-        from ottla.client.diagnosis import explain  # few programs need it, and it has many imports
+        from ottla.client.diagnostics.diagnosis import (
+            explain,  # few programs need it, and it has many imports
+        )
 
         reason = await explain(cluster.settings)
         within = "" if isinstance(error, UnsupportedVersion) else f" within {within_ms / 1000:g} s"

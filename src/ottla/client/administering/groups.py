@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from ottla.client.arguments import check_offsets
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.configuring.arguments import check_offsets
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin import committed_offsets
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.admin.groups import (

@@ -7,7 +7,7 @@ from datetime import datetime
 from decimal import InvalidOperation
 from typing import Any
 
-from ottla.client.invalid_data import InvalidData
+from ottla.client.serdes.invalid_data import InvalidData
 
 _MSGSPEC_PATH = re.compile(r" - at (`key` in )?`\$[^`]*`\Z")
 _MSGSPEC_TEXTS_WITHOUT_DATA = ("Expected `", "Object missing required", "JSON is malformed", "Input data was")

@@ -4,8 +4,8 @@ import asyncio
 from collections.abc import Callable, Mapping
 from typing import Final, Generic, NamedTuple, Protocol, TypeVar
 
-from ottla.client.attempt import Attempt
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import Attempt
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import Call, error_code
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView
 from ottla.net.channel import Disconnected

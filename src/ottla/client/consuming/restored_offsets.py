@@ -5,8 +5,9 @@ from contextlib import suppress
 from functools import partial
 from typing import Final, NamedTuple
 
-from ottla.client.attempt import CallTimedOut
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.leaders import CallFactory, Wanted, call_leaders
 from ottla.client.core.call import Call, Node, error_code, raise_error
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.consumer.protocol import by_topic
@@ -16,7 +17,6 @@ from ottla.client.core.restored_cluster import (
     is_restored,
     timeline,
 )
-from ottla.client.leaders import CallFactory, Wanted, call_leaders
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic

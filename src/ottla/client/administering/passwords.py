@@ -2,9 +2,9 @@
 
 from typing import Literal
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.scram import alter_credentials, salted_credential
-from ottla.client.ports import current_ports
+from ottla.client.runtime.ports import current_ports
 from ottla.protocol.scram import ITERATIONS_MIN
 
 ScramMechanism = Literal["SCRAM-SHA-256", "SCRAM-SHA-512"]

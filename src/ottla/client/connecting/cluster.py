@@ -7,7 +7,10 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
 
-from ottla.client.attempt import Attempt
+from ottla.client.connecting.attempt import Attempt
+from ottla.client.connecting.notices import Notice, TopicErrors, Unreachable
+from ottla.client.connecting.responsiveness import Responsiveness
+from ottla.client.connecting.security import NoToken, security_of
 from ottla.client.core.admin.cluster import CONTROLLERS, describe_cluster
 from ottla.client.core.call import (
     MOVED,
@@ -25,10 +28,7 @@ from ottla.client.core.coordinators import find_coordinator
 from ottla.client.core.health import Health
 from ottla.client.core.restored_cluster import ClusterRestored, is_restored
 from ottla.client.core.settings import ClientSettings
-from ottla.client.notices import Notice, TopicErrors, Unreachable
-from ottla.client.ports import current_ports
-from ottla.client.responsiveness import Responsiveness
-from ottla.client.security import NoToken, security_of
+from ottla.client.runtime.ports import current_ports
 from ottla.metrics.collector import Collector
 from ottla.net.backoff import Backoff
 from ottla.net.channel import Channel, Disconnected, Traffic

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from ottla.client.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import DescribedTopic, describe_topics
 
 PARTITIONS_PER_RESPONSE = 2_000

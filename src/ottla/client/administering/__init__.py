@@ -1,0 +1,1 @@
+"""The admin's methods that need several nodes or several requests."""

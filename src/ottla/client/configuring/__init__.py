@@ -1,0 +1,1 @@
+"""Arguments and properties of the clients: their checks, and their conversion to settings."""

@@ -1,0 +1,1 @@
+"""A client's connections to its cluster: security, metadata, and calls with retries."""

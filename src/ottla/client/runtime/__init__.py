@@ -1,0 +1,1 @@
+"""What every client needs from its process: background tasks, an orderly close, time and randomness."""

@@ -1,0 +1,1 @@
+"""State that a service keeps in a topic."""
