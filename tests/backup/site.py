@@ -13,7 +13,7 @@ from ottla.backup.restoring.nodes import NodeToRestore, restore_nodes
 from ottla.client import Admin, Consumer, Producer
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
-from ottla.server.node.config import node_config
+from ottla.server.node.configuration.node_config import node_config
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.sim.backup.store import SimStore
 from ottla.sim.machine import SimMachine

@@ -10,7 +10,11 @@ from typing import cast
 import pytest
 
 from ottla.cli.main import run
-from ottla.server.node.certificate_files import AUTHORITY, create_certificate, create_client_properties
+from ottla.server.node.security.certificate_files import (
+    AUTHORITY,
+    create_certificate,
+    create_client_properties,
+)
 from tests.net.test_dialer import SmallestNode
 from tests.server.requests.node_with_logins import PLAIN_MODULE, node_with_logins
 

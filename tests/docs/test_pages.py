@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from ottla.server.node.ports import is_free
+from ottla.server.node.system.ports import is_free
 from tests.docs.page import RUN_LANGUAGES, Block, blocks
 from tests.docs.page_runner import PageRunner
 from tests.support.oracle.ports import free_ports

@@ -14,7 +14,7 @@ from ottla.client.configuring.security_properties import sasl_arguments
 from ottla.config.config_exception import ConfigException
 from ottla.net.tls.contexts import server_context
 from ottla.net.tls.settings import TlsSettings
-from ottla.server.node.certificate_files import AUTHORITY, create_certificate
+from ottla.server.node.security.certificate_files import AUTHORITY, create_certificate
 from tests.server.requests.node_with_logins import node_with_logins
 from tests.support.identity_provider import IdentityProvider, allowing
 

@@ -7,8 +7,8 @@ from typing import NoReturn
 import pytest
 
 from ottla.server.core.raft.core import RaftCore
-from ottla.server.node.broker_server import BrokerServer
 from ottla.server.node.node import Node
+from ottla.server.node.roles.broker_server import BrokerServer
 from ottla.testing import broker, brokers
 from ottla.testing.brokers import running_node
 from tests.support.waiting import wait_until
@@ -47,7 +47,7 @@ def test_a_halt_during_the_stop_raises_the_reason() -> None:
 
 
 def test_a_halt_during_the_start_raises_the_reason(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ottla.server.node.quorum_replica.RaftCore", FailingCore)
+    monkeypatch.setattr("ottla.server.node.roles.quorum_replica.RaftCore", FailingCore)
     with pytest.raises(RuntimeError, match=r"The broker has ended: .*a bug"), broker():
         pass
 

@@ -31,8 +31,8 @@ from ottla.server.config.definitions import (
 )
 from ottla.server.config.meanings import meanings
 from ottla.server.config.support import Reasons
-from ottla.server.node.config_files import environment_properties
-from ottla.server.node.quick_start import Ports, alone_properties
+from ottla.server.node.configuration.files import environment_properties
+from ottla.server.node.first_start.quick_start import Ports, alone_properties
 
 _HERE: Final = Path(__file__).parent
 _VARIABLES: Final = ("KAFKA_LOG_RETENTION_MS", "KAFKA_NODE_ID", "KAFKA_MY__OWN_KEY", "KAFKA_MY___OWN_KEY")

@@ -7,7 +7,7 @@ import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ottla.server.node.config import NodeConfig
+from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.node.node import Node, Platform
 from ottla.server.node.storage.formatter import FormatOptions, NodeToFormat, format_storage
 from ottla.server.runtime.loop.clock import Clock

@@ -1,7 +1,7 @@
 """A simulated machine with a node that is controller and broker."""
 
 from ottla.protocol.uuid import uuid_text
-from ottla.server.node.config import NodeConfig, node_config
+from ottla.server.node.configuration.node_config import NodeConfig, node_config
 from ottla.sim.machine import SimMachine
 from ottla.sim.world import SimWorld
 

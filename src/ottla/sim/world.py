@@ -6,7 +6,7 @@ from random import Random
 from typing import Any
 
 from ottla.client.runtime.ports import PORTS, Ports
-from ottla.server.node.config import NodeConfig
+from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.sim.entropy import SimEntropy
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.loop import SimLoop, host_of

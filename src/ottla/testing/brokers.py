@@ -15,10 +15,15 @@ from typing import IO, Any
 from ottla.host.entropy import SystemEntropy
 from ottla.ottla_command import ottla_command
 from ottla.server.config.definitions import AUTHORIZER, BROKER, OWN_BROKER
-from ottla.server.node.config import NodeConfig, node_config
-from ottla.server.node.config_support import check_node_supported
+from ottla.server.node.configuration.node_config import NodeConfig, node_config
+from ottla.server.node.configuration.support import check_node_supported
+from ottla.server.node.first_start.quick_start import (
+    Ports,
+    alone_properties,
+    choose_ports,
+    format_on_first_use,
+)
 from ottla.server.node.node import Node, Platform
-from ottla.server.node.quick_start import Ports, alone_properties, choose_ports, format_on_first_use
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.disk.open_files import divide_open_files
 from ottla.server.runtime.loop.clock import Clock

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from ottla.client.blocking import Producer
-from ottla.server.node.quick_start import alone_properties, choose_ports
+from ottla.server.node.first_start.quick_start import alone_properties, choose_ports
 from ottla.testing import broker
 from tests.server.requests.node_in_process import new_node
 

@@ -21,7 +21,7 @@ from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsReque
 from ottla.protocol.wire.messages.describe_groups_request import DescribeGroupsRequest
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
 from ottla.server.config.broker_values import BrokerValues
-from ottla.server.node import audit_file
+from ottla.server.node.security import audit_file
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.server.runtime.loop.clock import Clock
 from tests.server.requests.node_in_process import Client, a_node

@@ -13,7 +13,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.protocol.authorization import ANONYMOUS, Operation, Principal, Resource, ResourceType, Session
 from ottla.protocol.wire.messages.describe_quorum_request import DescribeQuorumRequest
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER, super_users
-from ottla.server.node.ports import free_port
+from ottla.server.node.system.ports import free_port
 from tests.server.requests.node_in_process import a_frame, a_node, new_node
 from tests.support.waiting import wait_until_async
 

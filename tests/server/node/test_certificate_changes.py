@@ -7,8 +7,8 @@ import pytest
 
 from ottla.config.config_exception import ConfigException
 from ottla.server.config.broker_values import BrokerValues
-from ottla.server.node.certificate_changes import check_certificates
-from ottla.server.node.certificate_files import create_certificate
+from ottla.server.node.security.certificate_changes import check_certificates
+from ottla.server.node.security.certificate_files import create_certificate
 
 NOW_MS = int(time.time() * 1_000)
 KEY = "listener.name.clients.ssl.keystore.location"

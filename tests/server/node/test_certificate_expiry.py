@@ -8,7 +8,7 @@ import pytest
 from ottla.net.tls.contexts import server_context
 from ottla.net.tls.current_context import CurrentContext
 from ottla.net.tls.settings import TlsSettings
-from ottla.server.node.certificate_files import AUTHORITY, create_certificate
+from ottla.server.node.security.certificate_files import AUTHORITY, create_certificate
 
 
 @pytest.mark.parametrize(("host", "days"), [("localhost", 90), ("another-node", 5)])

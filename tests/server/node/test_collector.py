@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from ottla.server.node.collector import freezing_on_growth, frozen_objects
+from ottla.server.node.system.garbage_collection import freezing_on_growth, frozen_objects
 
 
 @pytest.fixture(autouse=True)

@@ -3,8 +3,8 @@
 import pytest
 
 from ottla.config.config_exception import ConfigException
-from ottla.server.node.config import node_config, with_overrides
-from ottla.server.node.config_files import environment_properties
+from ottla.server.node.configuration.files import environment_properties
+from ottla.server.node.configuration.node_config import node_config, with_overrides
 
 COMBINED = {
     "process.roles": "broker,controller",

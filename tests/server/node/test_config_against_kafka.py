@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from ottla.config.config_exception import ConfigException
 from ottla.server.config.definitions import BROKER
-from ottla.server.node.config import node_config
+from ottla.server.node.configuration.node_config import node_config
 from tests.server.config.conftest import Ask
 from tests.server.config.strategies import texts_for
 

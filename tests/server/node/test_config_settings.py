@@ -11,8 +11,8 @@ from ottla.server.config.support import BROKER_SUPPORTED
 from ottla.server.config.topic_defaults import topic_defaults
 from ottla.server.core.controller.settings import Quorum
 from ottla.server.core.log.config import LogConfig
-from ottla.server.node.config_rules import NodeConfigRules
-from ottla.server.node.config_settings import (
+from ottla.server.node.configuration.rules import NodeConfigRules
+from ottla.server.node.configuration.settings import (
     broker_settings,
     controller_config,
     groups_config,
@@ -27,7 +27,7 @@ from ottla.server.node.config_settings import (
     transactions_config,
     upkeep_schedule,
 )
-from ottla.server.node.quick_start import Ports, alone_properties
+from ottla.server.node.first_start.quick_start import Ports, alone_properties
 
 RULES = NodeConfigRules(BrokerValues({}))
 GIVEN = {"node.id": "1", "process.roles": "broker,controller"}

@@ -7,7 +7,7 @@ from types import TracebackType
 
 import pytest
 
-from ottla.server.node.logging import JsonFormatter, PatternFormatter, configure_logging
+from ottla.server.node.system.logging import JsonFormatter, PatternFormatter, configure_logging
 
 ExcInfo = tuple[type[BaseException], BaseException, TracebackType | None]
 

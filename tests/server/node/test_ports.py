@@ -6,8 +6,8 @@ import pytest
 
 from ottla.protocol.security_protocol import SecurityProtocol
 from ottla.server.network.listener import Listener
-from ottla.server.node.ports import PortTaken, check_ports, free_port, is_free
-from ottla.server.node.quick_start import choose_ports
+from ottla.server.node.first_start.quick_start import choose_ports
+from ottla.server.node.system.ports import PortTaken, check_ports, free_port, is_free
 
 
 def test_a_port_with_a_listener_is_not_free() -> None:

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from ottla.config.config_exception import ConfigException
-from ottla.server.node.quick_start import Ports
-from ottla.server.node.secure_start import CLIENT_FILE, secure_properties
+from ottla.server.node.first_start.quick_start import Ports
+from ottla.server.node.first_start.secure_start import CLIENT_FILE, secure_properties
 
 PORTS = Ports(9092, 9093)
 ALICE = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="secret";'

@@ -6,7 +6,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.listener_values import listener_values
 from ottla.server.config.misspelt import unknown_names
-from ottla.server.node.token_rules import required_url, token_rules
+from ottla.server.node.security.token_rules import required_url, token_rules
 
 PREFIX = "sasl.oauthbearer."
 ISSUER, AUDIENCE = {f"{PREFIX}expected.issuer": "x"}, {f"{PREFIX}expected.audience": "y"}

@@ -10,7 +10,7 @@ from ottla.protocol.wire.messages.config_record import ConfigRecord
 from ottla.server.core.metadata.image import EMPTY
 from ottla.server.core.metadata.loader import MetadataLoader
 from ottla.server.core.security.authorizer import Decision
-from ottla.server.node.audit_file import append_line
+from ottla.server.node.security.audit_file import append_line
 from ottla.server.requests.audit_log import AuditLog
 from ottla.server.requests.audited_changes import changes
 from ottla.server.runtime.loop.clock import Clock

@@ -1,6 +1,6 @@
 """Find free ports on this machine."""
 
-from ottla.server.node.ports import free_port
+from ottla.server.node.system.ports import free_port
 
 
 def free_ports(count: int) -> list[int]:

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 from ottla.server.config.support_checks import ignored_keys
-from ottla.server.node.config_files import file_properties
+from ottla.server.node.configuration.files import file_properties
 from tests.support.paths import ROOT
 
 

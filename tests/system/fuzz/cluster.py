@@ -15,7 +15,7 @@ from ottla.cli.kafka.storage import main as storage
 from ottla.protocol.acls import PatternType, PermissionType
 from ottla.protocol.authorization import Operation, ResourceType
 from ottla.protocol.wire.messages.create_acls_request import AclCreation, CreateAclsRequest
-from ottla.server.node.quick_start import ALONE
+from ottla.server.node.first_start.quick_start import ALONE
 from tests.support.odd_certificates import Holder, common_name
 from tests.support.oracle.apache_kafka import CLUSTER_ID
 from tests.support.paths import ROOT

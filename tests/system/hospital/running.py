@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from ottla.server.node.ports import is_free
+from ottla.server.node.system.ports import is_free
 from tests.support.http_calls import call
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from paho.mqtt.publish import single
 
-from ottla.server.node.ports import is_free
+from ottla.server.node.system.ports import is_free
 from tests.support.console import Visitor
 from tests.support.http_calls import call
 from tests.support.waiting import wait_until

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.commands.start import StartArguments, _metrics_port, command
-from ottla.server.node.config import node_config
+from ottla.server.node.configuration.node_config import node_config
+from ottla.server.node.first_start.quick_start import metrics_line
 from ottla.server.node.local_cluster.configuration import local_nodes
-from ottla.server.node.quick_start import metrics_line
 from tests.cli.test_start import refused, started
 from tests.docs.test_pages import consecutive_free_ports
 from tests.support.oracle.ports import free_ports

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.main import run
-from ottla.server.node.ports import is_free
+from ottla.server.node.system.ports import is_free
 from ottla.testing import Kafka, broker, schema_registry
 from tests.schemas.test_avro import record
 from tests.support.http_calls import call

@@ -23,8 +23,8 @@ from ottla.server.core.log.checkpoints import (
     write_clean_shutdown,
 )
 from ottla.server.core.metadata.snapshot import records_of
-from ottla.server.node.config import NodeConfig
-from ottla.server.node.formatting import format_node
+from ottla.server.node.configuration.node_config import NodeConfig
+from ottla.server.node.first_start.formatting import format_node
 from ottla.server.node.storage.directory_locks import LOCK_FILE
 from ottla.server.node.storage.formatter import RESTORING_FILE, FormatOptions
 from ottla.server.node.storage.meta_properties import META_PROPERTIES_FILE

@@ -15,8 +15,13 @@ from ottla.config.quorum_addresses import HostPort
 from ottla.net.connection_security import Security
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.wire.messages.alter_partition_request import AlterPartitionRequest, TopicData
-from ottla.server.node.config import NodeConfig
-from ottla.server.node.quorum_founder import ask_controller, controller_security, is_own_address, leader_epoch
+from ottla.server.node.configuration.node_config import NodeConfig
+from ottla.server.node.first_start.quorum_founder import (
+    ask_controller,
+    controller_security,
+    is_own_address,
+    leader_epoch,
+)
 from ottla.server.node.storage.formatter import RESTORED_SNAPSHOT
 
 _EMPTY: Final = b"empty controller\n"

@@ -39,7 +39,7 @@ from ottla.host.health_socket import reporting_health
 from ottla.ottla_command import ottla_command
 from ottla.overview.records.times import parse_duration
 from ottla.protocol.topics import is_internal
-from ottla.server.node.stop_signals import on_stop_signal
+from ottla.server.node.system.stop_signals import on_stop_signal
 
 
 @click.group()

@@ -17,9 +17,9 @@ from ottla.backup.errors import BackupError
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.host.entropy import SystemEntropy
-from ottla.server.node.config import NodeConfig, node_config
-from ottla.server.node.config_files import environment_lines, file_properties, misspelt_variables
-from ottla.server.node.formatting import format_node
+from ottla.server.node.configuration.files import environment_lines, file_properties, misspelt_variables
+from ottla.server.node.configuration.node_config import NodeConfig, node_config
+from ottla.server.node.first_start.formatting import format_node
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.server.node.storage.meta_properties import META_PROPERTIES_FILE
@@ -188,7 +188,7 @@ def _format_options(config: NodeConfig, cluster_id: str) -> FormatOptions:
     is_dynamic = "controller" in config.roles and not config.voters
     founds_quorum = False
     if _is_new_dynamic_controller(config):
-        from ottla.server.node.quorum_founder import is_founder  # slow, and needed only once
+        from ottla.server.node.first_start.quorum_founder import is_founder  # slow, and needed only once
 
         founds_quorum = asyncio.run(is_founder(config, click.echo))
     return FormatOptions(

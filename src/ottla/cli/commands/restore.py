@@ -25,10 +25,10 @@ from ottla.client import Admin, Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.host.open_files import raise_open_files_limit
 from ottla.ottla_command import ottla_command
-from ottla.server.node.config import NodeConfig, node_config
-from ottla.server.node.config_files import file_properties
+from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.node_config import NodeConfig, node_config
+from ottla.server.node.first_start.quick_start import Ports, alone_properties
 from ottla.server.node.local_cluster.configuration import local_nodes, prepare
-from ottla.server.node.quick_start import Ports, alone_properties
 from ottla.server.node.storage.directory_locks import DirectoryLocks
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import StorageError

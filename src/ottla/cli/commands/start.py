@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 import click
 
 from ottla.cli.toolkit.options import FILE, Decorator, override_option
-from ottla.server.node.collector import frozen_objects
+from ottla.server.node.system.garbage_collection import frozen_objects
 
 if TYPE_CHECKING:
+    from ottla.server.node.first_start.quick_start import Ports
     from ottla.server.node.node import Node
-    from ottla.server.node.quick_start import Ports
 
 
 class StartArguments(SimpleNamespace):
@@ -111,10 +111,10 @@ def _check(given: StartArguments) -> None:
 
 
 def _start(given: StartArguments) -> None:
-    from ottla.server.node.config import node_config, with_overrides
-    from ottla.server.node.config_files import environment_properties, file_properties
-    from ottla.server.node.logging import configure_logging
+    from ottla.server.node.configuration.files import environment_properties, file_properties
+    from ottla.server.node.configuration.node_config import node_config, with_overrides
     from ottla.server.node.process import run_node
+    from ottla.server.node.system.logging import configure_logging
 
     on_terminal = sys.stdout.isatty() and given.log_format == "text"
     configure_logging(given.log_format, level="WARN" if on_terminal else "INFO")
@@ -134,7 +134,7 @@ def _start(given: StartArguments) -> None:
         config = node_config(with_overrides(properties, given.overrides))
         run_node(config, on_started=on_started, properties_file=given.properties_file)
         return
-    from ottla.server.node.quick_start import (
+    from ottla.server.node.first_start.quick_start import (
         alone_properties,
         choose_ports,
         format_on_first_use,
@@ -179,7 +179,7 @@ def _open_services(given: StartArguments, brokers: list[str], directory: str) ->
 
     shared = [f"--bootstrap-server={','.join(brokers)}"]
     if given.secure:
-        from ottla.server.node.secure_start import CLIENT_FILE, KEYS_FILE
+        from ottla.server.node.first_start.secure_start import CLIENT_FILE, KEYS_FILE
 
         shared += [f"--command-config={directory}/{CLIENT_FILE}"]
         shared += [f"--override=ssl.keystore.location={directory}/{KEYS_FILE}"]
@@ -206,8 +206,8 @@ def _metrics_port(given: StartArguments) -> int:
 
 
 def _secure(directory: str, ports: "Ports") -> dict[str, str]:
+    from ottla.server.node.first_start.secure_start import secure_properties
     from ottla.server.node.process import CannotStart
-    from ottla.server.node.secure_start import secure_properties
     from ottla.server.runtime.loop.clock import Clock
 
     try:
@@ -268,7 +268,7 @@ def _addresses(node: "Node") -> list[str]:
 
 def _print_welcome(node: "Node", services: str) -> None:
     """Print addresses and hints for a user at a terminal."""
-    from ottla.server.node.quick_start import metrics_line
+    from ottla.server.node.first_start.quick_start import metrics_line
 
     services += metrics_line([node.config])
     _print(
@@ -279,7 +279,7 @@ def _print_welcome(node: "Node", services: str) -> None:
 def _print_secure_welcome(node: "Node", services: str) -> None:
     """Print how to connect to a node that requires authentication, and how to add users."""
     from ottla.ottla_command import ottla_command
-    from ottla.server.node.secure_start import CLIENT_FILE
+    from ottla.server.node.first_start.secure_start import CLIENT_FILE
 
     _print_welcome(node, services)
     client = node.config.advertised[0]

@@ -19,8 +19,8 @@ from ottla.host.open_files import raise_open_files_limit
 from ottla.host.ports import Disk
 from ottla.overview.records.cursor import Refused
 from ottla.overview.records.times import parse_time
-from ottla.server.node.config import NodeConfig
-from ottla.server.node.quorum_founder import is_own_address
+from ottla.server.node.configuration.node_config import NodeConfig
+from ottla.server.node.first_start.quorum_founder import is_own_address
 from ottla.server.node.storage.directory_locks import DirectoryLocks
 from ottla.server.node.storage.formatter import RESTORING_FILE, FormatOptions
 from ottla.server.node.storage.log_directories import load_log_directories

@@ -12,8 +12,8 @@ from ottla.net.connection_security import PLAINTEXT, Security
 from ottla.ottla_command import ottla_command
 from ottla.protocol.errors import AuthenticationFailed
 from ottla.server.config.listener_values import listener_values
-from ottla.server.node.config import node_config
-from ottla.server.node.config_files import file_properties
+from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.node_config import node_config
 from ottla.server.runtime.loop.clock import Clock
 
 _TIMEOUT_S = 5.0

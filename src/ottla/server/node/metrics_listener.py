@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 from ottla.config.quorum_addresses import HostPort
 from ottla.net.listening import stop_listening
 from ottla.server.network.listener import bind_hosts
-from ottla.server.node.ports import PortTaken
+from ottla.server.node.system.ports import PortTaken
 
 if TYPE_CHECKING:
     from ottla.server.node.monitoring.endpoint import Endpoint

@@ -16,18 +16,18 @@ from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.network.acceptor import Acceptor
 from ottla.server.network.listener import Listener
-from ottla.server.node.authorization import build_authorizer
-from ottla.server.node.broker_assembly import build_broker
-from ottla.server.node.broker_server import BrokerServer
-from ottla.server.node.config import NodeConfig
-from ottla.server.node.config_settings import client_quotas, quota_windows
-from ottla.server.node.controller_server import ControllerServer, build_controller
-from ottla.server.node.host_addresses import HostAddresses
+from ottla.server.node.configuration.node_config import NodeConfig
+from ottla.server.node.configuration.settings import client_quotas, quota_windows
 from ottla.server.node.metrics_listener import MetricsListener
-from ottla.server.node.peer_security import peer_security
-from ottla.server.node.quorum_replica import QuorumReplica, build_replica
-from ottla.server.node.server_security import server_security
+from ottla.server.node.roles.broker_assembly import build_broker
+from ottla.server.node.roles.broker_server import BrokerServer
+from ottla.server.node.roles.controller_server import ControllerServer, build_controller
+from ottla.server.node.roles.quorum_replica import QuorumReplica, build_replica
+from ottla.server.node.security.authorization import build_authorizer
+from ottla.server.node.security.peer_security import peer_security
+from ottla.server.node.security.server_security import server_security
 from ottla.server.node.storage.log_directories import prepare_log_directories
+from ottla.server.node.system.host_addresses import HostAddresses
 from ottla.server.requests.api import Api
 from ottla.server.requests.context import Services
 from ottla.server.requests.fast.gathered_produce import start_together
@@ -142,7 +142,7 @@ class Node:
                 lambda _, delta: update_node_configs(config.node_id, self.configs, delta)
             )
         if config.values.text("ottla.audit.log.file"):
-            from ottla.server.node.audit_file import open_audit_log
+            from ottla.server.node.security.audit_file import open_audit_log
 
             services.audit_log = open_audit_log(config.values, platform.clock)
         services.authorizer = build_authorizer(config, replica.metadata)

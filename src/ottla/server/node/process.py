@@ -19,14 +19,14 @@ from ottla.protocol.uuid import uuid_text
 from ottla.server.core.log.checkpoint_file import CheckpointDamaged
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.log.recovery import SegmentOverflow
-from ottla.server.node.collector import freezing_on_growth
-from ottla.server.node.config import NodeConfig
-from ottla.server.node.config_support import check_node_supported, warn_about_ignored
+from ottla.server.node.configuration.node_config import NodeConfig
+from ottla.server.node.configuration.support import check_node_supported, warn_about_ignored
 from ottla.server.node.node import Node, Platform
-from ottla.server.node.ports import PortTaken, check_ports
-from ottla.server.node.stop_signals import on_stop_signal
 from ottla.server.node.storage.directory_locks import DirectoryLocks
 from ottla.server.node.storage.log_directories import StorageError
+from ottla.server.node.system.garbage_collection import freezing_on_growth
+from ottla.server.node.system.ports import PortTaken, check_ports
+from ottla.server.node.system.stop_signals import on_stop_signal
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.disk.open_files import divide_open_files
 from ottla.server.runtime.loop.clock import Clock

@@ -13,7 +13,7 @@ from ottla.server.core.log.loading import open_log
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.segment_files import DELETED
 from ottla.server.core.raft.snapshot_recovery import InconsistentSnapshots
-from ottla.server.node.config_settings import metadata_log_config
+from ottla.server.node.configuration.settings import metadata_log_config
 from ottla.server.runtime.quorum.metadata_log import MetadataLog
 from ottla.sim.disk import SimDisk
 from ottla.sim.invariants import Invariant, Violation

@@ -7,7 +7,7 @@ from typing import Any
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.settings import ClientSettings
 from ottla.protocol.uuid import uuid_text
-from ottla.server.node.config import NodeConfig, node_config
+from ottla.server.node.configuration.node_config import NodeConfig, node_config
 from ottla.sim.machine import SimMachine
 from ottla.sim.world import SimWorld
 

@@ -7,7 +7,7 @@ from ottla.server.core.metadata.snapshot import records_of
 from ottla.server.core.raft.replica import State
 from ottla.server.core.raft.roles.leader import Leader
 from ottla.server.core.raft.roles.resigned import Resigned
-from ottla.server.node.quorum_replica import QuorumReplica
+from ottla.server.node.roles.quorum_replica import QuorumReplica
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine
 

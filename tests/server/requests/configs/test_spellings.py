@@ -18,7 +18,7 @@ from ottla.server.config.definitions import GROUP, TOPIC, ConfigKey, Definitions
 from ottla.server.core.metadata.configs import ConfigsImage, set_config
 from ottla.server.core.replication.config import ReplicationConfig
 from ottla.server.core.replication.throttle import UNLIMITED, throttles
-from ottla.server.node.config_settings import throttle_replication
+from ottla.server.node.configuration.settings import throttle_replication
 from tests.server.requests.node_in_process import a_node, a_produce_request
 from tests.support.waiting import wait_until_async
 

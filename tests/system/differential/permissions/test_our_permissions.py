@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from ottla.server.node.logging import PatternFormatter
+from ottla.server.node.system.logging import PatternFormatter
 from ottla.server.requests.permission_log import LOG, TRACE
 from ottla.testing.brokers import running_node
 from tests.system.differential.permissions.audited_node import SETTINGS, AuthorizerLog, create_acls

@@ -10,7 +10,7 @@ def run(arguments: list[str]) -> int:
     if len(arguments) != 1 or "--help" in arguments:
         sys.stdout.write(USAGE)
         return 1
-    from ottla.server.node.collector import frozen_objects
+    from ottla.server.node.system.garbage_collection import frozen_objects
 
     with frozen_objects():
         from ottla.cli.shared.connect.process import distributed, run_until_signal

@@ -18,7 +18,7 @@ def run(arguments: list[str]) -> int:
 
         sys.stdout.write(f"{KAFKA_VERSION} (Ottla {__version__})\n")
         return 0
-    from ottla.server.node.collector import frozen_objects
+    from ottla.server.node.system.garbage_collection import frozen_objects
 
     with frozen_objects():
         from ottla.server.node.process import CannotStart
@@ -52,10 +52,10 @@ def _overrides(words: list[str]) -> list[str]:
 
 def _start(path: str, overrides: list[str]) -> None:
     from ottla.net.jaas_file import with_jaas_file
-    from ottla.server.node.config import node_config, with_overrides
-    from ottla.server.node.config_files import file_properties
-    from ottla.server.node.logging import configure_logging
+    from ottla.server.node.configuration.files import file_properties
+    from ottla.server.node.configuration.node_config import node_config, with_overrides
     from ottla.server.node.process import run_node
+    from ottla.server.node.system.logging import configure_logging
 
     configure_logging()
     properties = with_jaas_file(file_properties(path), os.environ)

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from ottla.config.config_exception import ConfigException
 from ottla.ottla_command import with_runnable_commands
-from ottla.server.node.config_files import file_properties
+from ottla.server.node.configuration.files import file_properties
 
 HELP = """\
 Stop the nodes on this machine: all of them, or only those that an option selects.

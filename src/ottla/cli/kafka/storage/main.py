@@ -9,9 +9,9 @@ from ottla.cli.java.argparse4j.parser import ArgumentFailure, HelpAsked, parse
 from ottla.config.config_exception import ConfigException
 from ottla.host.entropy import SystemEntropy
 from ottla.protocol.uuid import uuid_text
-from ottla.server.node.config import NodeConfig, node_config
-from ottla.server.node.config_files import file_properties
-from ottla.server.node.formatting import format_node
+from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.node_config import NodeConfig, node_config
+from ottla.server.node.first_start.formatting import format_node
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.server.node.storage.storage_info import storage_info

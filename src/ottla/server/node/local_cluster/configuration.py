@@ -9,13 +9,13 @@ from ottla.config.properties_file import properties_text
 from ottla.host.entropy import SystemEntropy
 from ottla.protocol.uuid import uuid_text
 from ottla.server.core.raft.election_state import QUORUM_STATE_FILE, QuorumStateError, is_of_dynamic_quorum
-from ottla.server.node.config import node_config, with_overrides
-from ottla.server.node.config_files import file_properties
-from ottla.server.node.formatting import format_node
-from ottla.server.node.ports import free_port, is_free
-from ottla.server.node.quick_start import metrics_properties
+from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.configuration.node_config import node_config, with_overrides
+from ottla.server.node.first_start.formatting import format_node
+from ottla.server.node.first_start.quick_start import metrics_properties
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import METADATA_PARTITION_DIRECTORY, load_log_directories
+from ottla.server.node.system.ports import free_port, is_free
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.loop.clock import Clock
 

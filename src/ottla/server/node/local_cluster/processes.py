@@ -9,10 +9,10 @@ from pathlib import Path
 
 from ottla.net.channel import Channel, Disconnected
 from ottla.ottla_command import ottla_command
-from ottla.server.node.config import node_config
+from ottla.server.node.configuration.node_config import node_config
+from ottla.server.node.first_start.quick_start import metrics_line
 from ottla.server.node.local_cluster.configuration import LocalNode, local_nodes, prepare
-from ottla.server.node.quick_start import metrics_line
-from ottla.server.node.stop_signals import on_stop_signal
+from ottla.server.node.system.stop_signals import on_stop_signal
 
 _ASK_AGAIN_S = 0.05
 _STOP_TIMEOUT_S = 30.0

@@ -12,7 +12,7 @@ from ottla.server.core.raft.roles.leader import Leader
 from ottla.server.core.raft.roles.prospective import Prospective
 from ottla.server.core.raft.roles.resigned import Resigned
 from ottla.server.node.monitoring.slices import Slices
-from ottla.server.node.quorum_replica import QuorumReplica
+from ottla.server.node.roles.quorum_replica import QuorumReplica
 from ottla.server.requests.controller import Controller
 
 _RAFT = "kafka_server_raftmetrics_"

@@ -11,7 +11,7 @@ from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.security.sasl.mechanism import AuthenticationError
 from ottla.server.network.listener import Listener
 from ottla.server.network.listener_security import ListenerSecurity
-from ottla.server.node.peer_security import node_listeners
+from ottla.server.node.security.peer_security import node_listeners
 
 if TYPE_CHECKING:
     import ssl
@@ -28,7 +28,7 @@ async def server_security(
     protocol = listener.security_protocol
     mechanisms = None
     if protocol.has_sasl:
-        from ottla.server.node.mechanism_factory import MechanismFactory
+        from ottla.server.node.security.mechanism_factory import MechanismFactory
 
         mechanisms = await MechanismFactory(node, listener.name, values, image).enabled()
     return ListenerSecurity(
@@ -44,8 +44,8 @@ async def server_security(
 def _tls(node: "Node", listener: Listener) -> Callable[[], "ssl.SSLContext"]:
     from ottla.net.tls.contexts import server_context
     from ottla.net.tls.self_test import check_nodes_can_connect
-    from ottla.server.node.certificate_changes import check_certificates
-    from ottla.server.node.listener_tls import listener_tls
+    from ottla.server.node.security.certificate_changes import check_certificates
+    from ottla.server.node.security.listener_tls import listener_tls
 
     def create(settings: "TlsSettings") -> "ssl.SSLContext":
         # As in Kafka, the general ssl.client.auth does not apply to SASL listeners.

@@ -21,9 +21,8 @@ from ottla.server.core.replication.fetch_sessions import FetchSessions
 from ottla.server.core.replication.leader import ProposeIsr
 from ottla.server.core.shares.coordinator.config import ShareCoordinatorConfig
 from ottla.server.core.transactions.config import TransactionsConfig
-from ottla.server.node.broker_server import BrokerServer
-from ottla.server.node.config import NodeConfig
-from ottla.server.node.config_settings import (
+from ottla.server.node.configuration.node_config import NodeConfig
+from ottla.server.node.configuration.settings import (
     broker_settings,
     groups_config,
     replication_config,
@@ -33,6 +32,7 @@ from ottla.server.node.config_settings import (
     transactions_config,
     upkeep_schedule,
 )
+from ottla.server.node.roles.broker_server import BrokerServer
 from ottla.server.node.storage.meta_properties import MetaProperties
 from ottla.server.requests.auto_creation import AutoCreation
 from ottla.server.requests.broker import Broker

@@ -14,8 +14,8 @@ from ottla.server.core.security.sasl.mechanism import SaslServer
 from ottla.server.core.security.sasl.plain import PlainServer, users_of
 from ottla.server.core.security.sasl.scram import ScramServer
 from ottla.server.core.security.sasl.scram_users import ScramUsers
-from ottla.server.node.config_settings import token_secret
-from ottla.server.node.token_rules import required_url, token_rules
+from ottla.server.node.configuration.settings import token_secret
+from ottla.server.node.security.token_rules import required_url, token_rules
 
 if TYPE_CHECKING:
     from ottla.server.node.node import Node

@@ -9,9 +9,9 @@ from ottla.server.core.metadata.features import SUPPORTED
 from ottla.server.core.metadata.image import EMPTY
 from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.raft.upgrade import upgraded_voters
-from ottla.server.node.config_rules import NodeConfigRules
-from ottla.server.node.config_settings import controller_config
-from ottla.server.node.quorum_replica import QuorumReplica
+from ottla.server.node.configuration.rules import NodeConfigRules
+from ottla.server.node.configuration.settings import controller_config
+from ottla.server.node.roles.quorum_replica import QuorumReplica
 from ottla.server.node.storage.bootstrap_checkpoint import read_bootstrap
 from ottla.server.requests.api import served_apis
 from ottla.server.requests.context import Services
@@ -21,7 +21,7 @@ from ottla.server.runtime.quorum.active_controller import ActiveController
 if TYPE_CHECKING:
     from ottla.protocol.wire.messages.controller_registration_request import ControllerRegistrationRequest
     from ottla.server.network.listener import Listener
-    from ottla.server.node.config import NodeConfig
+    from ottla.server.node.configuration.node_config import NodeConfig
     from ottla.server.node.node import Node
 
 

@@ -8,7 +8,7 @@ from ottla.net.connection_security import Security
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.listener_values import listener_values
 from ottla.server.config.listeners import inter_broker_listener
-from ottla.server.node.config import NodeConfig
+from ottla.server.node.configuration.node_config import NodeConfig
 
 _log = logging.getLogger("kafka.server.KafkaRaftServer")
 
@@ -39,11 +39,11 @@ def _security(
     tls = authenticate = None
     if protocol.is_encrypted:
         from ottla.net.tls.contexts import client_context
-        from ottla.server.node.listener_tls import listener_tls
+        from ottla.server.node.security.listener_tls import listener_tls
 
         tls = listener_tls(client_context, listener, current)
     if protocol.has_sasl:
-        from ottla.server.node.peer_authentication import sasl_client_factory
+        from ottla.server.node.security.peer_authentication import sasl_client_factory
 
         is_controller = listener == config.controller_listener_name.upper()
         purpose = "controller" if is_controller else "inter.broker"

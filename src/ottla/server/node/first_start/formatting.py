@@ -1,7 +1,7 @@
 """Formats the log directories that a configuration names."""
 
 from ottla.host.ports import Disk, Entropy
-from ottla.server.node.config import NodeConfig
+from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.node.storage.formatter import FormatOptions, LinePrinter, NodeToFormat, format_storage
 
 

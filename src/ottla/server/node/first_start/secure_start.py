@@ -7,9 +7,9 @@ from typing import Final
 
 from ottla.config.config_exception import ConfigException
 from ottla.net.sasl.jaas import parse_jaas
-from ottla.server.node.certificate_files import AUTHORITY, create_certificate, write_private
-from ottla.server.node.config_files import file_properties
-from ottla.server.node.quick_start import Ports
+from ottla.server.node.configuration.files import file_properties
+from ottla.server.node.first_start.quick_start import Ports
+from ottla.server.node.security.certificate_files import AUTHORITY, create_certificate, write_private
 
 CLIENT_FILE: Final = "client.properties"
 """The configuration for clients, which contains the password of the user `admin`."""

@@ -16,8 +16,8 @@ from ottla.net.connection_security import Security
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.uuid import METADATA_TOPIC_ID
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
-from ottla.server.node.config import NodeConfig
-from ottla.server.node.peer_security import peer_security
+from ottla.server.node.configuration.node_config import NodeConfig
+from ottla.server.node.security.peer_security import peer_security
 
 _TIMEOUT_S: Final = 5
 _RETRY_S: Final = 1

@@ -7,7 +7,7 @@ from ottla.ottla_command import ottla_command
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER, super_users
 from ottla.server.config.support_checks import check_supported, ignored_keys
 from ottla.server.core.replication.config import RACK_AWARE
-from ottla.server.node.config import NodeConfig
+from ottla.server.node.configuration.node_config import NodeConfig
 
 _log = logging.getLogger("kafka.server.KafkaConfig")
 

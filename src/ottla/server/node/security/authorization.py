@@ -4,7 +4,7 @@ import logging
 
 from ottla.server.config.authorizer_keys import allows_without_acls, super_users
 from ottla.server.core.security.authorizer import StandardAuthorizer
-from ottla.server.node.config import NodeConfig
+from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.runtime.quorum.node_metadata import NodeMetadata
 
 _log = logging.getLogger("org.apache.kafka.metadata.authorizer.StandardAuthorizerData")

@@ -23,7 +23,7 @@ from ottla.server.core.raft.replica import DivergedHistory, Identity
 from ottla.server.core.raft.snapshot_recovery import InconsistentSnapshots
 from ottla.server.core.raft.voters import Address, ReplicaKey, VoterSet
 from ottla.server.core.raft.voters import Node as Peer
-from ottla.server.node.config_settings import (
+from ottla.server.node.configuration.settings import (
     metadata_log_config,
     quorum_config,
     snapshot_retention,
@@ -40,7 +40,7 @@ from ottla.server.runtime.quorum.peers import QuorumPeers
 from ottla.server.runtime.quorum.snapshot_generator import SnapshotGenerator
 
 if TYPE_CHECKING:
-    from ottla.server.node.config import NodeConfig
+    from ottla.server.node.configuration.node_config import NodeConfig
     from ottla.server.node.node import Node
 
 _log = logging.getLogger("kafka.server.SharedServer")

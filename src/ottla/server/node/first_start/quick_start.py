@@ -9,9 +9,9 @@ from ottla.config.config_exception import ConfigException
 from ottla.protocol.uuid import uuid_text
 from ottla.server.config.broker_checks import metrics_listener
 from ottla.server.config.definitions import TOPOLOGY_DESCRIPTIONS
-from ottla.server.node.config import NodeConfig
+from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.node.node import Platform
-from ottla.server.node.ports import free_port, is_free
+from ottla.server.node.system.ports import free_port, is_free
 
 _log = logging.getLogger("kafka.server.KafkaRaftServer")
 _NEAR: Final = 100
@@ -97,7 +97,7 @@ def format_on_first_use(config: NodeConfig, platform: Platform) -> None:
     """Format the directories if they are not formatted. Raises StorageError, OSError."""
     if is_formatted(config, platform):
         return
-    from ottla.server.node.formatting import format_node
+    from ottla.server.node.first_start.formatting import format_node
     from ottla.server.node.storage.formatter import FormatOptions
 
     options = FormatOptions(

@@ -1,0 +1,1 @@
+"""Prepares a new node: its default configuration, its directories and its quorum."""
