@@ -17,7 +17,7 @@ _INTERPRETED = os.environ | {"OTTLA_INTERPRETED": "1"}
 _NEAREST_TESTS = [
     "tests/protocol/records",
     "tests/client/core",
-    "tests/client/test_raw_iterator.py",
+    "tests/client/consuming/test_raw_iterator.py",
     "tests/server/core/log/test_cleaner.py",
 ]
 

@@ -17,7 +17,7 @@ from ottla.client.blocking import Producer
 from ottla.client.schemas import Avro, JsonSchema, OneOf, RegistryError, SchemaRegistry
 from ottla.streams import App, TopologyTestDriver
 from ottla.testing import Kafka
-from tests.client.schema_registry import subjects
+from tests.client.schemas.schema_registry import subjects
 from tests.schemas.test_avro import record
 from tests.support.http_calls import call
 

@@ -16,7 +16,7 @@ from ottla.client import Topic
 from ottla.client.schemas import JsonSchema, SchemaRegistry
 from ottla.protocol.errors import ApiError
 from ottla.testing import Kafka, broker
-from tests.client.schema_registry import schema_registry
+from tests.client.schemas.schema_registry import schema_registry
 from tests.support.waiting import wait_until
 
 pytest_plugins = ["ottla.testing.plugin"]

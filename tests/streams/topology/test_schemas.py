@@ -24,7 +24,7 @@ from ottla.streams import (
 )
 from ottla.testing.streams import SimulatedTestDriver
 from tests.client.running import run
-from tests.client.schema_registry import schema_registry, subjects
+from tests.client.schemas.schema_registry import schema_registry, subjects
 from tests.support.oracle.ports import free_ports
 
 SECOND = timedelta(seconds=1)

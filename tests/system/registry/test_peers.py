@@ -17,7 +17,7 @@ from google.protobuf.message_factory import GetMessageClass
 from ottla.client.schemas import Protobuf, SchemaRegistry
 from ottla.schemas.formats import parse
 from ottla.testing import broker, schema_registry
-from tests.client.schema_registry import subjects
+from tests.client.schemas.schema_registry import subjects
 from tests.schemas.test_avro import enum, record
 from tests.support.http_calls import call
 from tests.support.oracle.apache_kafka import apache_kafka

@@ -9,7 +9,7 @@ from ottla.client import Admin, Consumer, ConsumerRecord, Producer, ShareConsume
 from ottla.sim.programs.program import SETTINGS
 from ottla.sim.single_node import single_node
 from ottla.sim.world import SimWorld
-from tests.client.test_share_consumer import prepare
+from tests.client.share_groups.test_share_consumer import prepare
 from tests.overview.letters import operating
 
 SERVERS = SETTINGS["bootstrap_servers"]

@@ -12,7 +12,7 @@ from google.protobuf.timestamp_pb2 import Timestamp
 from ottla.client import Consumer, Producer, Topic, UndecodableRecord, nullable
 from ottla.client.schemas import Avro, JsonSchema, Protobuf, RegistryError, SchemaRegistry
 from tests.client.running import run
-from tests.client.schema_registry import schema_registry, subjects
+from tests.client.schemas.schema_registry import schema_registry, subjects
 
 VITAL = '{"type":"record","name":"Vital","fields":[{"name":"pulse","type":"int"}]}'
 

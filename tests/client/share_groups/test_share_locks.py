@@ -10,7 +10,7 @@ from ottla.client import ConsumerRecord, Producer
 from ottla.client.share_consumer import AcknowledgedOffsets
 from ottla.testing import broker
 from tests.client.running import run
-from tests.client.test_share_acknowledgements import a_worker
+from tests.client.share_groups.test_share_acknowledgements import a_worker
 
 LOCK_MS = 2_000
 

@@ -15,8 +15,8 @@ from ottla.sim.programs.program import SETTINGS
 from ottla.sim.single_node import HOST, single_node
 from ottla.sim.world import SimWorld
 from ottla.testing import broker
+from tests.client.processing.test_processing import Record, a_consumer, write
 from tests.client.running import run
-from tests.client.test_processing import Record, a_consumer, write
 from tests.support.waiting import wait_until_async
 
 

@@ -8,8 +8,8 @@ import pytest
 from ottla.client import Admin, ApiError, Consumer, Producer, TopicPartition
 from ottla.client.core.call import ANYONE
 from ottla.protocol.wire.messages.offset_commit_request import OffsetCommitRequest
+from tests.client.consuming.test_handled_records import committed, member_settings, write
 from tests.client.running import run
-from tests.client.test_handled_records import committed, member_settings, write
 from tests.support.waiting import wait_until_async
 
 

@@ -27,7 +27,7 @@ from ottla.protocol.wire.messages.list_offsets_response import (
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest
 from ottla.protocol.wire.messages.metadata_response import MetadataResponse
 from ottla.protocol.wire.messages.produce_request import ProduceRequest
-from tests.client.hostile_broker import TOPIC_ID, Reply, hostile_broker
+from tests.client.connecting.hostile_broker import TOPIC_ID, Reply, hostile_broker
 from tests.client.running import run
 
 BROKEN: Sequence[Reply] = (

@@ -12,7 +12,7 @@ import pytest
 from ottla.client import ApiError, ConsumerRecord, KafkaError, TopicPartition, TransactionState, blocking
 from ottla.client.admin import ConfigResource, ConfigResourceType
 from ottla.client.blocking.calling import Caller
-from tests.client.every_call import Api, Arguments, arguments_for
+from tests.client.api.every_call import Api, Arguments, arguments_for
 
 _READING = ("__aiter__", "__iter__", "poll", "batches", "process", "process_in_transactions")
 IMPATIENT_MS = 50

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from ottla.client import CallTimedOut, KafkaError, TopicPartition, blocking
-from tests.client.client_states import IMPATIENT_MS, STATES, Clients
-from tests.client.every_call import (
+from tests.client.api.client_states import IMPATIENT_MS, STATES, Clients
+from tests.client.api.every_call import (
     Api,
     Arguments,
     AsyncioApi,

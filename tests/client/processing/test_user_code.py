@@ -19,8 +19,8 @@ from ottla.client import (
 )
 from ottla.testing import broker
 from tests.client.conftest import GroupBroker
+from tests.client.consuming.test_handled_records import committed, member_settings, write
 from tests.client.running import run
-from tests.client.test_handled_records import committed, member_settings, write
 from tests.support.waiting import wait_until_async
 
 Record = ConsumerRecord[Any, Any]

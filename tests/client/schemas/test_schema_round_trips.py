@@ -24,7 +24,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from ottla.client.schemas import Avro, JsonSchema, Protobuf, SchemaRegistry
-from tests.client.schema_registry import schema_registry
+from tests.client.schemas.schema_registry import schema_registry
 
 CONTEXT = SerializationContext("events", MessageField.VALUE)
 SECRET = "Ana Ruiz"

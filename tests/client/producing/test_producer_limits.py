@@ -11,9 +11,9 @@ from ottla.client.schemas import JsonSchema, SchemaRegistry
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.protocol.wire.messages.produce_request import ProduceRequest
 from ottla.testing import broker
-from tests.client.hostile_broker import hostile_broker
+from tests.client.connecting.hostile_broker import hostile_broker
 from tests.client.running import run
-from tests.client.schema_registry import schema_registry
+from tests.client.schemas.schema_registry import schema_registry
 
 
 @pytest.mark.parametrize("edge", [64, 8_192, 16_384, 65_536])
