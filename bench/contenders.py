@@ -11,9 +11,9 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any, TypeVar
 
+from tests.support.nodes.ottla_node import OttlaNode
+from tests.support.nodes.our_cluster import OurCluster
 from tests.support.oracle.apache_kafka import KAFKA_LIB
-from tests.system.e2e.ottla_node import OttlaNode
-from tests.system.e2e.our_cluster import OurCluster
 
 from bench.frames import fetch_frame, produce_frame
 from bench.load import load

@@ -20,9 +20,9 @@ from pathlib import Path
 from statistics import median
 from unittest.mock import patch
 
+from tests.support.nodes.our_cluster import OurCluster, our_cluster
+from tests.support.nodes.replicated import Replicated
 from tests.support.waiting import wait_until
-from tests.system.e2e.our_cluster import OurCluster, our_cluster
-from tests.system.e2e.replicated import Replicated
 
 from bench.contenders import ApacheKafka
 from bench.pulse import Pulse, changing, producing

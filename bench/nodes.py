@@ -9,8 +9,8 @@ from itertools import count
 from pathlib import Path
 from typing import Self
 
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.waiting import wait_until
-from tests.system.e2e.ottla_node import OttlaNode
 
 from bench.client import BlockingClient
 from bench.figures import CPU_TIME, TIME, Figures

@@ -6,8 +6,8 @@ from itertools import pairwise
 
 from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from tests.support.nodes.replicated import Replicated
 from tests.support.repeated import Repeated
-from tests.system.e2e.replicated import Replicated
 
 _PACE_S = 0.005
 _TIMEOUT_MS = 300_000

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from functools import partial
 
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.waiting import wait_until
-from tests.system.e2e.ottla_node import OttlaNode
 
 from bench.cases.case import case
 from bench.client import BlockingClient

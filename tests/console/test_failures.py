@@ -10,9 +10,9 @@ from ottla.client.connecting.attempt import Attempt
 from ottla.overview import transactions
 from ottla.protocol.errors import ErrorCode
 from tests.support.console import Visitor, console
+from tests.support.nodes.served import serving
 from tests.support.waiting import wait_until
-from tests.system.e2e.served import serving
-from tests.system.e2e.test_failing_disk import BIG, break_big_files, directories, two_directories
+from tests.system.e2e.failures.test_failing_disk import BIG, break_big_files, directories, two_directories
 
 _CRASH = """
 import os, sys

@@ -21,10 +21,10 @@ from tests.docs.page import Block
 from tests.docs.page_runner import PageRunner
 from tests.docs.sections import Sections
 from tests.docs.test_pages import checkout
+from tests.support.nodes.traffic import Traffic
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
-from tests.system.e2e.traffic import Traffic
 
 CONTROLLERS = ["controller-1", "controller-2", "controller-3"]
 BROKERS = ["broker-1", "broker-2", "broker-3"]

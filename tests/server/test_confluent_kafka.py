@@ -20,9 +20,9 @@ from confluent_kafka.admin import (
 )
 
 from ottla.testing import Kafka, broker
+from tests.support.nodes.ottla_node import OttlaNode, ottla_node
 from tests.support.waiting import wait_until
 from tests.system.clients.python.shared import BIG, MANY
-from tests.system.e2e.ottla_node import OttlaNode, ottla_node
 
 LATEST = OffsetSpec.latest()  # type: ignore[no-untyped-call]
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")

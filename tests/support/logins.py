@@ -8,9 +8,9 @@ from typing import Any, NamedTuple
 from ottla.client.admin import Acl, AclFilter, Operation, PatternType, PermissionType, ResourceType
 from ottla.client.blocking import Admin
 from tests.support.certificates import Certificates, create_certificates
+from tests.support.nodes.ottla_node import ottla_node
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
-from tests.system.e2e.ottla_node import ottla_node
 
 _PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 

@@ -12,9 +12,9 @@ from typing import Any, NamedTuple
 
 from tests.support.certificates import Certificates, create_certificates
 from tests.support.identity_provider import IdentityProvider, allowing
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka
 from tests.support.oracle.ports import free_ports
-from tests.system.e2e.ottla_node import OttlaNode
 
 SCRAM = ("SCRAM-SHA-256", "SCRAM-SHA-512")
 _MODULES = "org.apache.kafka.common.security"

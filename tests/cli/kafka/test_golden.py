@@ -14,9 +14,9 @@ import pytest
 from tests.cli.kafka import our_tools
 from tests.cli.kafka.steps import Node, addresses, change_node, write_file
 from tests.cli.kafka.transcript import DATA, GOLDEN, Output, Step, brokers_of, read_transcript, settings_of
+from tests.support.nodes.ottla_node import OttlaNode, both_listeners
+from tests.support.nodes.our_cluster import our_cluster
 from tests.support.waiting import wait_until
-from tests.system.e2e.ottla_node import OttlaNode, both_listeners
-from tests.system.e2e.our_cluster import our_cluster
 
 _SETTINGS_OF_APACHE_NODE = ("group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3")
 _FEATURE = re.compile(r"^Feature: (\S+)", re.MULTILINE)

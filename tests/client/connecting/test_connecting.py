@@ -10,8 +10,8 @@ from ottla.client import Consumer, Producer
 from ottla.protocol.errors import ApiError
 from ottla.testing import broker
 from tests.client.running import run
+from tests.support.nodes.ottla_node import both_listeners, ottla_node
 from tests.support.oracle.ports import free_ports
-from tests.system.e2e.ottla_node import both_listeners, ottla_node
 
 
 def error_of(client: Producer | Consumer) -> str:

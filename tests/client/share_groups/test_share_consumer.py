@@ -22,8 +22,8 @@ from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
 from ottla.testing import broker
 from tests.client.running import run
+from tests.support.nodes.features import disable_new_groups
 from tests.support.waiting import wait_until_async
-from tests.system.e2e.features import disable_new_groups
 
 
 @pytest.fixture(params=["ottla", pytest.param("apache", marks=pytest.mark.needs("kafka"))])

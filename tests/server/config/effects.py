@@ -13,7 +13,7 @@ BROKER_EFFECTS: Final[Effects] = {
     "config/test_providers.py::test_a_node_uses_a_provided_password_and_shows_it_nowhere": (
         "config.providers",
     ),
-    "server/node/test_certificate_changes.py::test_a_new_certificate_must_be_for_the_same_node": (
+    "server/node/security/test_certificate_changes.py::test_a_new_certificate_must_be_for_the_same_node": (
         "ssl.allow.dn.changes",
         "ssl.allow.san.changes",
     ),
@@ -48,11 +48,11 @@ BROKER_EFFECTS: Final[Effects] = {
     "server/core/security/test_access_tokens.py::test_another_claim_can_name_the_user": (
         "sasl.oauthbearer.sub.claim.name",
     ),
-    "server/node/test_token_rules.py::test_any_issuer_and_audience_must_be_allowed_explicitly": (
+    "server/node/security/test_token_rules.py::test_any_issuer_and_audience_must_be_allowed_explicitly": (
         "sasl.oauthbearer.allow.unverified.audience",
         "sasl.oauthbearer.allow.unverified.issuer",
     ),
-    "server/node/test_token_rules.py::test_without_keys_the_node_does_not_start": (
+    "server/node/security/test_token_rules.py::test_without_keys_the_node_does_not_start": (
         "sasl.oauthbearer.jwks.endpoint.url",
     ),
     "server/runtime/test_signing_keys.py::test_keys_are_fetched_again_after_an_interval": (
@@ -64,12 +64,11 @@ BROKER_EFFECTS: Final[Effects] = {
         "sasl.oauthbearer.scope",
         "sasl.oauthbearer.token.endpoint.url",
     ),
-    "server/node/test_authorization.py::test_with_an_authorizer_clients_need_permissions": (
+    "server/node/security/test_authorization.py::test_with_an_authorizer_clients_need_permissions": (
         "authorizer.class.name",
     ),
-    "server/node/test_authorization.py::test_other_controller_listeners_wait_until_the_acls_are_loaded": (
-        "early.start.listeners",
-    ),
+    "server/node/security/test_authorization.py::"
+    "test_other_controller_listeners_wait_until_the_acls_are_loaded": ("early.start.listeners",),
     "net/tls/test_contexts.py::test_pem_files_are_read": (
         "ssl.keystore.location",
         "ssl.truststore.location",
@@ -99,13 +98,12 @@ BROKER_EFFECTS: Final[Effects] = {
     "server/core/security/sasl/test_authenticator.py::test_connections_max_reauth_ms_limits_a_session": (
         "connections.max.reauth.ms",
     ),
-    "system/e2e/test_secured_node.py::test_a_failed_login_is_answered_after_a_pause": (
+    "system/e2e/security/test_secured_node.py::test_a_failed_login_is_answered_after_a_pause": (
         "connection.failed.authentication.delay.ms",
     ),
-    "system/e2e/test_secured_node.py::test_a_client_that_is_not_logged_in_can_not_send_large_requests": (
-        "sasl.server.max.receive.size",
-    ),
-    "system/e2e/test_secured_node.py::test_a_node_needs_no_open_listener": (
+    "system/e2e/security/test_secured_node.py::"
+    "test_a_client_that_is_not_logged_in_can_not_send_large_requests": ("sasl.server.max.receive.size",),
+    "system/e2e/security/test_secured_node.py::test_a_node_needs_no_open_listener": (
         "sasl.enabled.mechanisms",
         "sasl.jaas.config",
         "sasl.mechanism.controller.protocol",
@@ -134,36 +132,34 @@ BROKER_EFFECTS: Final[Effects] = {
         "alter.log.dirs.replication.quota.window.num",
         "alter.log.dirs.replication.quota.window.size.seconds",
     ),
-    "system/e2e/test_not_leader_errors.py::"
+    "system/e2e/failures/test_not_leader_errors.py::"
     "test_replica_socket_timeout_ms_limits_how_long_followers_wait_for_the_leader": (
         "replica.socket.timeout.ms",
     ),
-    "system/e2e/test_nearest_replica.py::test_a_consumer_reads_from_the_replica_in_its_rack": (
+    "system/e2e/requests/test_nearest_replica.py::test_a_consumer_reads_from_the_replica_in_its_rack": (
         "replica.selector.class",
     ),
-    "system/e2e/test_start_configs.py::test_auto_create_topics_enable_false_prevents_automatic_creation": (
-        "auto.create.topics.enable",
-    ),
+    "system/e2e/start/test_start_configs.py::"
+    "test_auto_create_topics_enable_false_prevents_automatic_creation": ("auto.create.topics.enable",),
     "sim/test_replica_fetchers.py::test_a_broker_opens_one_connection_per_fetcher_to_each_leader": (
         "num.replica.fetchers",
     ),
-    "system/e2e/test_start_configs.py::test_num_partitions_sets_the_partition_count_of_new_topics": (
+    "system/e2e/start/test_start_configs.py::test_num_partitions_sets_the_partition_count_of_new_topics": (
         "num.partitions",
     ),
-    "system/e2e/test_start_configs.py::test_default_replication_factor_applies_to_new_topics": (
+    "system/e2e/start/test_start_configs.py::test_default_replication_factor_applies_to_new_topics": (
         "default.replication.factor",
     ),
-    "system/e2e/test_start_configs.py::test_delete_topic_enable_false_prevents_the_deletion_of_topics": (
-        "delete.topic.enable",
-    ),
-    "system/e2e/test_start_configs.py::test_message_max_bytes_limits_the_size_of_a_batch": (
+    "system/e2e/start/test_start_configs.py::"
+    "test_delete_topic_enable_false_prevents_the_deletion_of_topics": ("delete.topic.enable",),
+    "system/e2e/start/test_start_configs.py::test_message_max_bytes_limits_the_size_of_a_batch": (
         "message.max.bytes",
     ),
     _DECOMPRESSED_LIMIT: ("max.decompressed.message.bytes",),
-    "system/e2e/test_start_configs.py::test_fetch_max_bytes_limits_the_size_of_a_response": (
+    "system/e2e/start/test_start_configs.py::test_fetch_max_bytes_limits_the_size_of_a_response": (
         "fetch.max.bytes",
     ),
-    "system/e2e/test_start_configs.py::test_compression_type_sets_the_codec_of_stored_batches": (
+    "system/e2e/start/test_start_configs.py::test_compression_type_sets_the_codec_of_stored_batches": (
         "compression.gzip.level",
         "compression.type",
     ),
@@ -171,34 +167,35 @@ BROKER_EFFECTS: Final[Effects] = {
         "compression.lz4.level",
         "compression.zstd.level",
     ),
-    "system/e2e/test_start_configs.py::test_log_message_timestamp_after_max_ms_rejects_later_timestamps": (
+    "system/e2e/start/test_start_configs.py::"
+    "test_log_message_timestamp_after_max_ms_rejects_later_timestamps": (
         "log.message.timestamp.after.max.ms",
     ),
-    "system/e2e/test_start_configs.py::test_retention_checks_delete_old_segments": (
+    "system/e2e/start/test_start_configs.py::test_retention_checks_delete_old_segments": (
         "log.retention.check.interval.ms",
         "log.retention.ms",
         "log.roll.ms",
     ),
-    "system/e2e/test_start_configs.py::test_log_segment_delete_delay_ms_delays_the_deletion_of_files": (
+    "system/e2e/start/test_start_configs.py::test_log_segment_delete_delay_ms_delays_the_deletion_of_files": (
         "log.segment.delete.delay.ms",
     ),
-    "system/e2e/test_start_configs.py::test_checkpoints_are_written_at_the_configured_intervals": (
+    "system/e2e/start/test_start_configs.py::test_checkpoints_are_written_at_the_configured_intervals": (
         "log.flush.offset.checkpoint.interval.ms",
         "log.flush.start.offset.checkpoint.interval.ms",
         "replica.high.watermark.checkpoint.interval.ms",
     ),
-    "system/e2e/test_start_configs.py::test_log_flush_interval_ms_flushes_logs_periodically": (
+    "system/e2e/start/test_start_configs.py::test_log_flush_interval_ms_flushes_logs_periodically": (
         "log.flush.interval.ms",
         "log.flush.scheduler.interval.ms",
     ),
-    "system/e2e/test_start_configs.py::"
+    "system/e2e/start/test_start_configs.py::"
     "test_log_dirs_contain_partitions_and_metadata_log_dir_the_metadata_log": (
         "log.dirs",
         "metadata.log.dir",
     ),
     "server/runtime/test_failed_directories.py::"
     "test_a_broker_stops_if_it_can_t_report_a_failed_directory_in_time": ("log.dir.failure.timeout.ms",),
-    "system/e2e/test_share_groups.py::"
+    "system/e2e/requests/test_share_groups.py::"
     "test_the_topic_of_the_share_coordinator_has_its_configured_properties": (
         "share.coordinator.state.topic.min.isr",
         "share.coordinator.state.topic.num.partitions",
@@ -214,15 +211,15 @@ BROKER_EFFECTS: Final[Effects] = {
     "server/core/shares/test_share_coordinator.py::test_old_snapshots_are_repeated_to_shorten_the_log": (
         "share.coordinator.cold.partition.snapshot.interval.ms",
     ),
-    "system/e2e/test_transactions.py::test_the_transaction_topic_has_its_configured_properties": (
+    "system/e2e/transactions/test_transactions.py::"
+    "test_the_transaction_topic_has_its_configured_properties": (
         "transaction.state.log.min.isr",
         "transaction.state.log.num.partitions",
         "transaction.state.log.replication.factor",
         "transaction.state.log.segment.bytes",
     ),
-    "system/e2e/test_transactions.py::test_transaction_max_timeout_ms_limits_the_timeout_of_transactions": (
-        "transaction.max.timeout.ms",
-    ),
+    "system/e2e/transactions/test_transactions.py::"
+    "test_transaction_max_timeout_ms_limits_the_timeout_of_transactions": ("transaction.max.timeout.ms",),
     "server/core/transactions/test_transactions.py::test_an_unused_transactional_id_expires": (
         "transactional.id.expiration.ms",
     ),
@@ -231,79 +228,81 @@ BROKER_EFFECTS: Final[Effects] = {
         "add.partitions.to.txn.retry.backoff.max.ms",
         "add.partitions.to.txn.retry.backoff.ms",
     ),
-    "system/e2e/test_transactions.py::test_without_verification_any_transactional_batch_is_appended": (
+    "system/e2e/transactions/test_transactions.py::"
+    "test_without_verification_any_transactional_batch_is_appended": (
         "transaction.partition.verification.enable",
     ),
-    "system/e2e/test_start_configs.py::test_the_offsets_topic_has_its_configured_properties": (
+    "system/e2e/start/test_start_configs.py::test_the_offsets_topic_has_its_configured_properties": (
         "offsets.topic.num.partitions",
         "offsets.topic.segment.bytes",
     ),
-    "system/e2e/test_start_configs.py::test_the_offsets_topic_needs_as_many_brokers_as_replicas": (
+    "system/e2e/start/test_start_configs.py::test_the_offsets_topic_needs_as_many_brokers_as_replicas": (
         "offsets.topic.replication.factor",
     ),
-    "system/e2e/test_start_configs.py::"
+    "system/e2e/start/test_start_configs.py::"
     "test_session_timeouts_of_classic_groups_have_a_minimum_and_a_maximum": (
         "group.max.session.timeout.ms",
         "group.min.session.timeout.ms",
     ),
-    "system/e2e/test_start_configs.py::test_the_log_cleaner_checks_for_work_after_its_backoff": (
+    "system/e2e/start/test_start_configs.py::test_the_log_cleaner_checks_for_work_after_its_backoff": (
         "log.cleaner.backoff.ms",
     ),
     "sim/test_throttled_compaction.py::test_compaction_is_no_faster_than_its_limit": (
         "log.cleaner.io.max.bytes.per.second",
     ),
-    "system/e2e/test_start_configs.py::test_log_cleaner_enable_false_prevents_compaction": (
+    "system/e2e/start/test_start_configs.py::test_log_cleaner_enable_false_prevents_compaction": (
         "log.cleaner.enable",
     ),
-    "system/e2e/test_start_configs.py::test_producer_id_expiration_ms_expires_the_state_of_idle_producers": (
+    "system/e2e/start/test_start_configs.py::"
+    "test_producer_id_expiration_ms_expires_the_state_of_idle_producers": (
         "producer.id.expiration.check.interval.ms",
         "producer.id.expiration.ms",
     ),
-    "system/e2e/test_start_node_configs.py::test_clients_receive_the_advertised_listeners": (
+    "system/e2e/start/test_start_node_configs.py::test_clients_receive_the_advertised_listeners": (
         "advertised.listeners",
     ),
-    "system/e2e/test_start_node_configs.py::test_clients_receive_the_rack_of_a_broker": ("broker.rack",),
-    "system/e2e/test_start_node_configs.py::"
+    "system/e2e/start/test_start_node_configs.py::test_clients_receive_the_rack_of_a_broker": (
+        "broker.rack",
+    ),
+    "system/e2e/start/test_start_node_configs.py::"
     "test_a_broker_is_fenced_if_it_sends_no_heartbeat_within_its_session_timeout": (
         "broker.heartbeat.interval.ms",
         "broker.session.timeout.ms",
     ),
-    "system/e2e/test_start_node_configs.py::test_connections_max_idle_ms_closes_idle_connections": (
+    "system/e2e/start/test_start_node_configs.py::test_connections_max_idle_ms_closes_idle_connections": (
         "connections.max.idle.ms",
     ),
-    "system/e2e/test_start_node_configs.py::test_max_connections_delays_additional_connections": (
+    "system/e2e/start/test_start_node_configs.py::test_max_connections_delays_additional_connections": (
         "max.connections",
     ),
-    "system/e2e/test_start_node_configs.py::test_max_connections_per_ip_closes_additional_connections": (
-        "max.connections.per.ip",
-    ),
+    "system/e2e/start/test_start_node_configs.py::"
+    "test_max_connections_per_ip_closes_additional_connections": ("max.connections.per.ip",),
     "server/network/test_connection_limits.py::test_an_address_may_have_a_maximum_of_its_own": (
         "max.connections.per.ip.overrides",
     ),
-    "system/e2e/test_start_node_configs.py::"
+    "system/e2e/start/test_start_node_configs.py::"
     "test_socket_listen_backlog_size_limits_the_connections_not_yet_accepted": (
         "socket.listen.backlog.size",
     ),
-    "system/e2e/test_start_node_configs.py::test_socket_request_max_bytes_limits_the_size_of_a_request": (
-        "socket.request.max.bytes",
-    ),
-    "system/e2e/test_start_node_configs.py::"
+    "system/e2e/start/test_start_node_configs.py::"
+    "test_socket_request_max_bytes_limits_the_size_of_a_request": ("socket.request.max.bytes",),
+    "system/e2e/start/test_start_node_configs.py::"
     "test_max_request_partition_size_limit_limits_the_partitions_of_a_response": (
         "max.request.partition.size.limit",
     ),
-    "system/e2e/test_start_node_configs.py::test_a_fetch_session_needs_a_slot_in_the_cache": (
+    "system/e2e/start/test_start_node_configs.py::test_a_fetch_session_needs_a_slot_in_the_cache": (
         "max.incremental.fetch.session.cache.slots",
     ),
-    "system/e2e/test_start_node_configs.py::"
+    "system/e2e/start/test_start_node_configs.py::"
     "test_controlled_shutdown_enable_false_skips_the_controlled_shutdown": ("controlled.shutdown.enable",),
-    "system/e2e/test_start_node_configs.py::test_server_max_startup_time_ms_limits_the_startup_time": (
+    "system/e2e/start/test_start_node_configs.py::test_server_max_startup_time_ms_limits_the_startup_time": (
         "server.max.startup.time.ms",
     ),
-    "system/e2e/test_start_node_configs.py::"
+    "system/e2e/start/test_start_node_configs.py::"
     "test_a_metadata_snapshot_is_written_after_the_configured_number_of_bytes": (
         "metadata.log.max.record.bytes.between.snapshots",
     ),
-    "system/e2e/test_start_node_configs.py::"
+    "system/e2e/start/test_start_node_configs.py::"
     "test_a_metadata_snapshot_is_written_after_the_configured_interval": (
         "metadata.log.max.snapshot.interval.ms",
     ),
@@ -319,22 +318,23 @@ BROKER_EFFECTS: Final[Effects] = {
     "server/runtime/test_controller_channel.py::test_a_broker_stops_if_no_controller_registers_it_in_time": (
         "initial.broker.registration.timeout.ms",
     ),
-    "server/node/test_config.py::test_a_combined_node_has_both_roles": (
+    "server/node/configuration/test_config.py::test_a_combined_node_has_both_roles": (
         "controller.listener.names",
         "node.id",
         "process.roles",
     ),
-    "server/node/test_config.py::test_broker_id_is_an_older_name_of_node_id": ("broker.id",),
-    "server/node/test_config.py::test_the_metadata_log_is_in_the_first_directory_by_default": ("log.dir",),
-    "server/node/test_config.py::test_listeners_use_the_configured_addresses": ("listeners",),
-    "server/node/test_config.py::"
+    "server/node/configuration/test_config.py::test_broker_id_is_an_older_name_of_node_id": ("broker.id",),
+    "server/node/configuration/test_config.py::test_the_metadata_log_is_in_the_first_directory_by_default": (
+        "log.dir",
+    ),
+    "server/node/configuration/test_config.py::test_listeners_use_the_configured_addresses": ("listeners",),
+    "server/node/configuration/test_config.py::"
     "test_a_controller_on_all_interfaces_is_advertised_with_its_address_in_the_voters": (
         "controller.quorum.voters",
     ),
-    "system/e2e/test_container_start.py::test_a_founder_that_has_lost_its_disk_founds_no_second_quorum": (
-        "controller.quorum.auto.join.enable",
-    ),
-    "server/node/test_config_against_kafka.py::test_kafka_agrees_about_listeners_and_voters": (
+    "system/e2e/containers/test_container_start.py::"
+    "test_a_founder_that_has_lost_its_disk_founds_no_second_quorum": ("controller.quorum.auto.join.enable",),
+    "server/node/configuration/test_config_against_kafka.py::test_kafka_agrees_about_listeners_and_voters": (
         "controller.quorum.bootstrap.servers",
         "inter.broker.listener.name",
         "listener.security.protocol.map",
@@ -383,7 +383,7 @@ BROKER_EFFECTS: Final[Effects] = {
         "group.consumer.heartbeat.interval.ms",
         "group.consumer.session.timeout.ms",
     ),
-    "system/e2e/test_share_groups.py::test_rejected_records_go_to_a_dead_letter_queue": (
+    "system/e2e/requests/test_share_groups.py::test_rejected_records_go_to_a_dead_letter_queue": (
         "errors.deadletterqueue.auto.create.topics.enable",
     ),
     "server/core/shares/test_dead_letter_queue.py::test_a_topic_must_be_allowed_to_be_a_dead_letter_queue": (
@@ -569,19 +569,19 @@ _FOLLOWERS_THROTTLE = (
     "test_a_throttled_partition_is_not_fetched_while_its_rate_is_exceeded"
 )
 DYNAMIC_EFFECTS: Final[Effects] = {
-    "system/e2e/test_directory_moves.py::test_a_throttled_move_continues_after_a_restart": (
+    "system/e2e/operations/test_directory_moves.py::test_a_throttled_move_continues_after_a_restart": (
         "replica.alter.log.dirs.io.max.bytes.per.second",
     ),
     _LEADERS_THROTTLE: ("leader.replication.throttled.rate",),
     _FOLLOWERS_THROTTLE: ("follower.replication.throttled.rate",),
 }
 TOPIC_EFFECTS: Final[Effects] = {
-    "system/e2e/test_share_groups.py::test_rejected_records_go_to_a_dead_letter_queue": (
+    "system/e2e/requests/test_share_groups.py::test_rejected_records_go_to_a_dead_letter_queue": (
         "errors.deadletterqueue.group.enable",
     ),
     _LEADERS_THROTTLE: ("leader.replication.throttled.replicas",),
     _FOLLOWERS_THROTTLE: ("follower.replication.throttled.replicas",),
-    "system/e2e/test_start_configs.py::test_altered_topic_configurations_apply_immediately": (
+    "system/e2e/start/test_start_configs.py::test_altered_topic_configurations_apply_immediately": (
         "max.message.bytes",
     ),
     _DECOMPRESSED_LIMIT: ("max.decompressed.message.bytes",),
@@ -650,7 +650,7 @@ TOPIC_EFFECTS: Final[Effects] = {
     ),
 }
 GROUP_EFFECTS: Final[Effects] = {
-    "system/e2e/test_share_groups.py::test_rejected_records_go_to_a_dead_letter_queue": (
+    "system/e2e/requests/test_share_groups.py::test_rejected_records_go_to_a_dead_letter_queue": (
         "errors.deadletterqueue.copy.record.enable",
         "errors.deadletterqueue.topic.name",
     ),
@@ -693,17 +693,18 @@ GROUP_EFFECTS: Final[Effects] = {
 }
 
 AUTHORIZER_EFFECTS: Final[Effects] = {
-    "server/node/test_authorization.py::test_a_super_user_may_do_everything": ("super.users",),
-    "server/node/test_authorization.py::test_a_resource_without_acls_can_be_open_to_all": (
+    "server/node/security/test_authorization.py::test_a_super_user_may_do_everything": ("super.users",),
+    "server/node/security/test_authorization.py::test_a_resource_without_acls_can_be_open_to_all": (
         "allow.everyone.if.no.acl.found",
     ),
 }
 
 OWN_EFFECTS: Final[Effects] = {
-    "server/node/test_audit_log.py::test_each_change_is_written_with_before_and_after": (
+    "server/node/security/test_audit_log.py::test_each_change_is_written_with_before_and_after": (
         "ottla.audit.log.file",
     ),
-    "system/e2e/test_failover.py::test_without_detection_a_dead_broker_leads_until_its_session_times_out": (
+    "system/e2e/failures/test_failover.py::"
+    "test_without_detection_a_dead_broker_leads_until_its_session_times_out": (
         "ottla.dead.process.detection.enable",
     ),
     "server/node/monitoring/test_endpoint.py::test_a_running_node_is_healthy_and_ready": (

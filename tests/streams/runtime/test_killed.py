@@ -10,7 +10,7 @@ import pytest
 
 from tests.streams.conftest import SETTINGS
 from tests.streams.counting_under_load import CountingUnderLoad, counting_under_load
-from tests.system.e2e.our_cluster import OurCluster, our_cluster
+from tests.support.nodes.our_cluster import OurCluster, our_cluster
 
 pytestmark = pytest.mark.integration
 _BROKERS, _CONTROLLER, _PROCESSES = {1, 2, 3}, 101, 3

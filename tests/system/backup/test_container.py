@@ -12,7 +12,7 @@ from confluent_kafka import Producer
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
 from tests.system.backup.commands import committed, ottla
-from tests.system.e2e.container_process import Container
+from tests.system.e2e.containers.container_process import Container
 
 _KEY = {"OTTLA_BACKUP_KEY": "the key of the test"}
 

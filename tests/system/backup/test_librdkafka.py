@@ -9,9 +9,9 @@ from threading import Event
 import pytest
 from confluent_kafka import Producer
 
+from tests.support.nodes.ottla_node import ottla_node
 from tests.support.waiting import wait_until
 from tests.system.backup.commands import committed, ottla
-from tests.system.e2e.ottla_node import ottla_node
 
 TOPICS = ("admissions", "bills")
 

@@ -11,10 +11,10 @@ import pytest
 from confluent_kafka import Consumer
 
 from ottla.client.blocking import Producer
+from tests.support.nodes.ottla_node import OttlaNode, ottla_node
 from tests.support.paths import sources
 from tests.support.waiting import wait_until
 from tests.system.backup.commands import committed, ottla
-from tests.system.e2e.ottla_node import OttlaNode, ottla_node
 
 COUNTING = """
 import sys

@@ -8,10 +8,10 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from tests.support.nodes.our_cluster import OurCluster
 from tests.support.oracle.ports import free_ports
 from tests.system.chaos.power import Disk
 from tests.system.chaos.proxy import Proxies
-from tests.system.e2e.our_cluster import OurCluster
 
 
 @dataclass

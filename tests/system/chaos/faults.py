@@ -7,9 +7,9 @@ import time
 from collections.abc import Callable
 from random import Random
 
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.system.chaos.cluster import ChaosCluster
 from tests.system.chaos.transaction import surviving_transaction
-from tests.system.e2e.ottla_node import OttlaNode
 
 Fault = Callable[[ChaosCluster, Random], str]
 """Injects a fault and returns its description."""

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.nodes.ottla_node import ottla_node
 from tests.support.paths import FRAMEWORKS, ROOT
-from tests.system.e2e.ottla_node import ottla_node
 
 HERE = Path(__file__).parent
 SETTINGS = (

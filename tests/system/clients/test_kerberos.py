@@ -10,10 +10,10 @@ from uuid import uuid4
 
 import pytest
 
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka, run_tool
 from tests.support.oracle.ports import free_ports
 from tests.system.clients.kerberos_realm import REALM, KerberosRealm, kerberos_realm
-from tests.system.e2e.ottla_node import OttlaNode
 
 pytestmark = pytest.mark.needs("krb5kdc", "gssapi")
 

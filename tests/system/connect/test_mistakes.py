@@ -11,9 +11,9 @@ import pytest
 
 from ottla.client.blocking import Admin
 from ottla.testing import Kafka
+from tests.support.nodes.our_cluster import our_cluster
 from tests.support.waiting import wait_until
 from tests.system.connect.worker_process import WorkerProcess, distributed
-from tests.system.e2e.our_cluster import our_cluster
 
 Create = Callable[..., WorkerProcess]
 HEAVY = """

@@ -10,8 +10,8 @@ from random import Random
 import pytest
 
 from ottla.client.blocking import Consumer
+from tests.support.nodes.our_cluster import OurCluster, our_cluster
 from tests.system.connect.worker_process import WorkerProcess, distributed, lines_of
-from tests.system.e2e.our_cluster import OurCluster, our_cluster
 
 BROKERS = {
     "default.replication.factor": "3",

@@ -10,10 +10,10 @@ from typing import Final, Protocol
 
 from ottla.testing import Kafka
 from ottla.testing.loop_thread import LoopThread
+from tests.support.nodes.ottla_node import OttlaNode, ottla_node
 from tests.support.oracle.ports import free_ports
 from tests.system.chaos.proxy import Proxies
 from tests.system.connect.worker_process import WorkerProcess, distributed
-from tests.system.e2e.ottla_node import OttlaNode, ottla_node
 
 OUTAGES: Final = ("system", "worker", "broker", "network")
 _OUTAGE_S: Final = 1.0

@@ -7,9 +7,9 @@ from playwright.sync_api import Page
 
 from ottla.client.blocking import Consumer, Producer
 from tests.support.console import console
+from tests.support.nodes.our_cluster import our_cluster
 from tests.support.waiting import wait_until
 from tests.system.console.browser import check_page
-from tests.system.e2e.our_cluster import our_cluster
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium")]
 _REPLICATED = {"offsets.topic.replication.factor": "2"}

@@ -12,8 +12,8 @@ from ottla.client import Admin, Producer
 from ottla.protocol.ids import TopicPartition
 from ottla.testing.loop_thread import LoopThread
 from tests.support.console import console
+from tests.support.nodes.ottla_node import ottla_node
 from tests.support.waiting import wait_until
-from tests.system.e2e.ottla_node import ottla_node
 
 pytestmark = pytest.mark.slow
 TOPICS, PARTITIONS, GROUPS = 1_000, 10, 1_000

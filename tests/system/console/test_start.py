@@ -3,9 +3,9 @@
 from pathlib import Path
 
 from tests.support.console import Visitor
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
-from tests.system.e2e.ottla_node import OttlaNode
 
 
 def test_the_console_of_a_node_starts_with_its_first_request_and_finds_the_registry(tmp_path: Path) -> None:

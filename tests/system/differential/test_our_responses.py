@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
+from tests.support.nodes.ottla_node import OttlaNode, both_listeners
 from tests.system.differential.differences import reason
 from tests.system.differential.recording import AFTER_RESTART, SECTIONS, SETTINGS, load, record_responses
-from tests.system.e2e.ottla_node import OttlaNode, both_listeners
 
 
 @pytest.fixture(scope="module")

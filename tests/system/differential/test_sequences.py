@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.nodes.our_cluster import our_cluster
 from tests.support.oracle.apache_kafka import java
 from tests.support.paths import ROOT
 from tests.support.seeded import EFFORT
 from tests.system.differential.programs import Program, Step, aborts_and_commits_in_turns, random_program
-from tests.system.e2e.our_cluster import our_cluster
 
 pytestmark = pytest.mark.needs("kafka")
 RUNNER = ROOT / "tests/support/java/Sequences.java"

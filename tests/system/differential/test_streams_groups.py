@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 
 from ottla.server.config.definitions import TOPOLOGY_DESCRIPTIONS
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.apache_kafka import apache_kafka
 from tests.system.differential.recording import SETTINGS, load, run_section, save
 from tests.system.differential.sections.streams_groups import streams_groups
-from tests.system.e2e.ottla_node import OttlaNode
 
 _SETTINGS = {
     **SETTINGS,

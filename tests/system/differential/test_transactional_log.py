@@ -13,10 +13,10 @@ from ottla.protocol.wire.messages.list_offsets_request import (
     ListOffsetsRequest,
     ListOffsetsTopic,
 )
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.apache_kafka import ApacheKafka
 from tests.system.differential.recorder import Recorder
 from tests.system.differential.sections.requests import fetch_partition, fetch_request
-from tests.system.e2e.ottla_node import OttlaNode
 
 pytestmark = pytest.mark.needs("kafka")
 TOPIC = "ledger"

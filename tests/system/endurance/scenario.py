@@ -10,8 +10,8 @@ from itertools import count
 from pathlib import Path
 
 from ottla.client import Admin, Producer
+from tests.support.nodes.our_cluster import our_cluster
 from tests.system.connect.worker_process import WorkerProcess, distributed
-from tests.system.e2e.our_cluster import our_cluster
 from tests.system.endurance.churn import LASTING, Churn
 from tests.system.endurance.usage import Usage, usage_of
 from tests.system.registry.registry_process import RegistryProcess

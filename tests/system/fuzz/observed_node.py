@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from types import MappingProxyType
 
-from tests.system.e2e.ottla_node import OttlaNode
+from tests.support.nodes.ottla_node import OttlaNode
 
 FAULT = re.compile("Traceback|Unexpected (?!Kafka request)|Unhandled| FATAL ")
 RESOURCE_SETTINGS = {

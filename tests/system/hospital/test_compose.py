@@ -11,8 +11,8 @@ from tests.support.console import Visitor
 from tests.support.http_calls import call
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
-from tests.system.e2e.compose_files import read_services
-from tests.system.e2e.composed import ComposedCluster, composed
+from tests.system.e2e.containers.compose_files import read_services
+from tests.system.e2e.containers.composed import ComposedCluster, composed
 from tests.system.hospital.running import EXAMPLE, is_served
 
 

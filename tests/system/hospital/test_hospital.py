@@ -16,9 +16,9 @@ from paho.mqtt.publish import single
 from ottla.server.node.system.ports import is_free
 from tests.support.console import Visitor
 from tests.support.http_calls import call
+from tests.support.nodes.our_cluster import our_cluster
 from tests.support.waiting import wait_until
 from tests.system.console.browser import chromium
-from tests.system.e2e.our_cluster import our_cluster
 from tests.system.hospital.running import ENVIRONMENT, EXAMPLE, Hospital, running_hospital
 
 

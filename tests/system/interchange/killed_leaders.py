@@ -2,11 +2,11 @@
 
 from collections import Counter
 
+from tests.support.nodes.ottla_node import OttlaNode
+from tests.support.nodes.our_cluster import OurCluster
+from tests.support.nodes.replicated import Replicated
+from tests.support.nodes.traffic import Traffic
 from tests.support.waiting import wait_until
-from tests.system.e2e.ottla_node import OttlaNode
-from tests.system.e2e.our_cluster import OurCluster
-from tests.system.e2e.replicated import Replicated
-from tests.system.e2e.traffic import Traffic
 from tests.system.interchange.quorum.mixed_quorum import controllers, kill_the_leader, let_lead
 
 _KILLS = 5

@@ -9,10 +9,10 @@ from confluent_kafka import Consumer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from ottla.protocol.wire.messages.consumer_group_describe_request import ConsumerGroupDescribeRequest
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.apache_kafka import ApacheKafka
 from tests.support.waiting import wait_until
 from tests.system.differential.recorder import Recorder
-from tests.system.e2e.ottla_node import OttlaNode
 
 pytestmark = pytest.mark.needs("kafka")
 FAST = {"group.consumer.min.heartbeat.interval.ms": "200", "group.consumer.heartbeat.interval.ms": "200"}

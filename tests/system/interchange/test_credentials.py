@@ -6,8 +6,8 @@ import pytest
 
 from tests.cli.kafka.kafka_tools import LOG4J, kafka_tools
 from tests.cli.kafka.transcript import TOOLS
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.apache_kafka import ApacheKafka
-from tests.system.e2e.ottla_node import OttlaNode
 
 pytestmark = pytest.mark.needs("kafka")
 MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"

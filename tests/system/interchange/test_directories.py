@@ -12,10 +12,10 @@ from confluent_kafka import Consumer, TopicPartition
 
 from tests.cli.kafka.kafka_tools import LOG4J, kafka_tools
 from tests.cli.kafka.transcript import TOOLS
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.apache_kafka import LATEST, PREVIOUS, ApacheKafka, run_tool
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
-from tests.system.e2e.ottla_node import OttlaNode
 
 pytestmark = pytest.mark.needs("kafka")
 NEEDS_PREVIOUS = [pytest.mark.needs(f"kafka-{PREVIOUS}"), pytest.mark.slow]

@@ -20,9 +20,9 @@ from ottla.protocol.wire.messages.offset_commit_request import (
 )
 from ottla.protocol.wire.messages.share_group_describe_request import ShareGroupDescribeRequest
 from ottla.protocol.wire.messages.streams_group_describe_request import StreamsGroupDescribeRequest
+from tests.support.nodes.our_cluster import OurCluster, our_cluster
+from tests.support.nodes.replicated import Replicated
 from tests.support.waiting import wait_until
-from tests.system.e2e.our_cluster import OurCluster, our_cluster
-from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.moving_tasks import MovingTasks
 from tests.system.interchange.random_directories.broker import Broker
 from tests.system.interchange.random_directories.groups import HEARTBEATS

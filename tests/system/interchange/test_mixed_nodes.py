@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka, run_tool
 from tests.support.oracle.ports import free_ports
-from tests.system.e2e.ottla_node import OttlaNode
 from tests.system.interchange.releases import each_release
 
 pytestmark = pytest.mark.needs("kafka")

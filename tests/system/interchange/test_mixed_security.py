@@ -9,9 +9,9 @@ import pytest
 
 from tests.cli.kafka import our_tools
 from tests.support.certificates import create_certificates
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka
 from tests.support.oracle.ports import free_ports
-from tests.system.e2e.ottla_node import OttlaNode
 
 pytestmark = pytest.mark.needs("kafka", "openssl")
 MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule required"

@@ -12,14 +12,14 @@ from ottla.client.blocking import Admin
 from ottla.protocol.ids import TopicPartition as Partition
 from tests.docs.page_runner import PageRunner
 from tests.docs.sections import Sections
+from tests.support.nodes.ottla_node import OttlaNode
+from tests.support.nodes.our_cluster import ApacheNode, OurCluster, our_cluster
+from tests.support.nodes.replicated import Replicated
 from tests.support.paths import ROOT
 from tests.support.repeated import Repeated
 from tests.support.waiting import wait_until
 from tests.system.chaos.traffic import Traffic
-from tests.system.e2e.ottla_node import OttlaNode
-from tests.system.e2e.our_cluster import ApacheNode, OurCluster, our_cluster
-from tests.system.e2e.replicated import Replicated
-from tests.system.e2e.test_moves import is_moving, is_throttled, slow_decommission
+from tests.system.e2e.operations.test_moves import is_moving, is_throttled, slow_decommission
 from tests.system.interchange.killed_leaders import (
     kill_active_controllers,
     kill_leaders_of,

@@ -18,9 +18,9 @@ from ottla.protocol.wire.messages.share_acknowledge_request import (
     ShareAcknowledgeRequest,
 )
 from ottla.protocol.wire.messages.share_fetch_request import FetchPartition, FetchTopic, ShareFetchRequest
+from tests.support.nodes.our_cluster import our_cluster
+from tests.support.nodes.replicated import Replicated
 from tests.support.waiting import wait_until
-from tests.system.e2e.our_cluster import our_cluster
-from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.random_directories.broker import GROUP, Broker
 from tests.system.interchange.random_directories.groups import HEARTBEATS
 

@@ -15,7 +15,7 @@ from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
 from tests.support.scraping import get
 from tests.support.waiting import wait_until
-from tests.system.e2e.composed import ComposedCluster
+from tests.system.e2e.containers.composed import ComposedCluster
 
 MONITORING = ROOT / "deploy/monitoring"
 _SECONDS_PER_MINUTE = 2

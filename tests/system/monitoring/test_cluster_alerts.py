@@ -8,7 +8,7 @@ import pytest
 from ottla.client.blocking import Admin, Producer
 from tests.support.scraping import Scrape, get
 from tests.support.waiting import wait_until
-from tests.system.e2e.composed import ComposedCluster, composed
+from tests.system.e2e.containers.composed import ComposedCluster, composed
 from tests.system.monitoring.prometheus import Prometheus, rules, targets_of, watching
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("prometheus")]

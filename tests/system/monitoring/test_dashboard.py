@@ -14,7 +14,7 @@ from tests.support.paths import ROOT
 from tests.support.repeated import Repeated
 from tests.support.scraping import Scrape
 from tests.support.waiting import wait_until
-from tests.system.e2e.composed import composed
+from tests.system.e2e.containers.composed import composed
 from tests.system.monitoring.prometheus import MONITORING, rules, targets_of, watching
 
 

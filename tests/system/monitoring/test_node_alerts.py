@@ -17,13 +17,13 @@ from ottla.protocol.errors import ErrorCode
 from tests.cli.test_explain import hang_a_transaction
 from tests.overview.letters import write_letters
 from tests.support.console import console
+from tests.support.nodes.ottla_node import OttlaNode
+from tests.support.nodes.served import Served, serving
 from tests.support.oracle.ports import free_ports
 from tests.support.repeated import Repeated
 from tests.system.backup.commands import ottla
 from tests.system.connect.worker_process import WorkerProcess
-from tests.system.e2e.ottla_node import OttlaNode
-from tests.system.e2e.served import Served, serving
-from tests.system.e2e.test_failing_disk import BIG, break_big_files, directories, two_directories
+from tests.system.e2e.failures.test_failing_disk import BIG, break_big_files, directories, two_directories
 from tests.system.monitoring.prometheus import Prometheus, watching
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("prometheus")]

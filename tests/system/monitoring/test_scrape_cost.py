@@ -10,11 +10,11 @@ import pytest
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
+from tests.support.nodes.served import serving
 from tests.support.oracle.ports import free_ports
 from tests.support.scraping import get
 from tests.support.waiting import wait_until
 from tests.system.differential.recorder import Connection
-from tests.system.e2e.served import serving
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("curl")]
 PARTITIONS = 10_000

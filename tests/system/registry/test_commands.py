@@ -14,10 +14,10 @@ from ottla.server.node.system.ports import is_free
 from ottla.testing import Kafka, broker, schema_registry
 from tests.schemas.test_avro import record
 from tests.support.http_calls import call
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
-from tests.system.e2e.ottla_node import OttlaNode
 
 EVENTS = """
 from ottla.client import Topic

@@ -19,9 +19,9 @@ from ottla.testing import broker_process
 from tests.registry.test_rest import register
 from tests.schemas.test_avro import record
 from tests.support.http_calls import call
+from tests.support.nodes.ottla_node import ottla_node
+from tests.support.nodes.our_cluster import our_cluster
 from tests.support.waiting import wait_until
-from tests.system.e2e.ottla_node import ottla_node
-from tests.system.e2e.our_cluster import our_cluster
 from tests.system.registry.registry_process import RegistryProcess
 
 BROKERS = {"transaction.state.log.num.partitions": "1", "min.insync.replicas": "2"}

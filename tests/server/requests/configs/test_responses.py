@@ -7,8 +7,8 @@ from pathlib import Path
 
 from ottla.cli.kafka.storage import main as storage
 from tests.server.requests.configs.recording import recorded, responses_of
+from tests.support.nodes.ottla_node import ottla_node
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka
-from tests.system.e2e.ottla_node import ottla_node
 
 
 def test_responses_are_the_same_as_those_of_kafka(tmp_path: Path) -> None:

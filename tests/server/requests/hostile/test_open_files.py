@@ -9,10 +9,10 @@ from pathlib import Path
 from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from ottla.server.network.socket_limit import SocketLimit
 from ottla.server.runtime.loop.clock import Clock
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.system.differential.batches import batch
 from tests.system.differential.recorder import Connection, Recorder
 from tests.system.differential.sections.requests import append
-from tests.system.e2e.ottla_node import OttlaNode
 from tests.system.fuzz.listeners import (
     BEFORE_LOGIN,
     BROKER,

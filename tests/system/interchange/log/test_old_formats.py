@@ -14,10 +14,10 @@ from ottla.server.core.log.cleanable import cleanable
 from ottla.server.core.log.cleaner import clean
 from ottla.server.core.log.offset_map import OffsetMap
 from tests.server.core.log.a_log import START_MS, a_batch, a_log, at, put, read_all, run
+from tests.support.nodes.our_cluster import our_cluster
+from tests.support.nodes.replicated import Replicated
 from tests.support.oracle.apache_kafka import run_tool
 from tests.support.waiting import wait_until
-from tests.system.e2e.our_cluster import our_cluster
-from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.log.kafka_log import KafkaLog, describe, load_log, read, time
 from tests.system.interchange.log.sample_log import SMALL, SMALL_FOR_KAFKA
 

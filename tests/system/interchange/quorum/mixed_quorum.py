@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator
 from ottla.protocol.wire.messages.topic_record import TopicRecord
 from ottla.protocol.wire.metadata_records import decode_metadata_record
 from ottla.server.core.raft.batches import BatchView, read_records
-from tests.system.e2e.our_cluster import OurCluster
+from tests.support.nodes.our_cluster import OurCluster
 from tests.system.interchange.raft.metadata_files import log_batches
 
 _UNCOMMITTED_MAX = 10

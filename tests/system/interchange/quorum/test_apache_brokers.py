@@ -8,10 +8,10 @@ import pytest
 
 from tests.cli.kafka.kafka_tools import kafka_tools
 from tests.cli.kafka.transcript import TOOLS
+from tests.support.nodes.our_cluster import START_S, OurCluster, our_cluster
+from tests.support.nodes.replicated import Replicated
+from tests.support.nodes.traffic import Traffic
 from tests.support.waiting import wait_until
-from tests.system.e2e.our_cluster import START_S, OurCluster, our_cluster
-from tests.system.e2e.replicated import Replicated
-from tests.system.e2e.traffic import Traffic
 from tests.system.interchange.killed_leaders import check_killed_leaders
 from tests.system.interchange.quorum.mixed_quorum import check_alive
 

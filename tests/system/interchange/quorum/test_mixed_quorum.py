@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.nodes.our_cluster import our_cluster
+from tests.support.nodes.replicated import Replicated
 from tests.support.oracle.apache_kafka import LATEST
-from tests.system.e2e.our_cluster import our_cluster
-from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.killed_leaders import check_killed_leaders
 from tests.system.interchange.quorum.mixed_quorum import check_alive, created_topics, let_lead, shared_log
 from tests.system.interchange.quorum.topic_traffic import TopicTraffic

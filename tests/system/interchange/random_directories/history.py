@@ -12,9 +12,9 @@ from random import Random
 from typing import Any
 
 from ottla.cli.kafka.storage import main as storage
+from tests.support.nodes.ottla_node import OttlaNode, ottla_node
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka
 from tests.support.oracle.kafka_nodes import KafkaNodes
-from tests.system.e2e.ottla_node import OttlaNode, ottla_node
 from tests.system.interchange.random_directories.script import Script
 from tests.system.interchange.random_directories.served import differences, served
 

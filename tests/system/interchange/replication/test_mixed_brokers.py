@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.nodes.our_cluster import our_cluster
+from tests.support.nodes.replicated import Replicated
 from tests.support.waiting import wait_until
-from tests.system.e2e.our_cluster import our_cluster
-from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.killed_leaders import check_killed_leaders
 from tests.system.interchange.releases import each_release
 

@@ -8,9 +8,9 @@ import pytest
 from confluent_kafka import OFFSET_INVALID, Consumer, ElectionType, KafkaError, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from tests.support.nodes.our_cluster import OurCluster, our_cluster
+from tests.support.nodes.replicated import Replicated
 from tests.support.waiting import wait_until
-from tests.system.e2e.our_cluster import OurCluster, our_cluster
-from tests.system.e2e.replicated import Replicated
 from tests.system.interchange.random_directories.broker import Broker
 from tests.system.interchange.transactions.producers import CLIENTS
 from tests.system.interchange.transactions.writer import PARTITIONS, Writer

@@ -11,9 +11,9 @@ from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.protocol.ids import TopicPartition
+from tests.support.nodes.our_cluster import OurCluster, our_cluster
+from tests.support.nodes.replicated import Replicated
 from tests.support.waiting import wait_until
-from tests.system.e2e.our_cluster import OurCluster, our_cluster
-from tests.system.e2e.replicated import Replicated
 
 pytestmark = pytest.mark.slow
 TRANSACTIONS, GROUPS, CONTROLLER = 1, 2, 101

@@ -5,9 +5,9 @@ from io import StringIO
 from pathlib import Path
 
 from ottla.cli.kafka.storage import main as storage
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka
 from tests.support.oracle.kafka_nodes import KafkaNodes
-from tests.system.e2e.ottla_node import OttlaNode
 
 FIRST, SECOND = 1, 2
 """Node ids. The first one is also the controller."""

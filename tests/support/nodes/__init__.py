@@ -1,0 +1,1 @@
+"""Runs nodes and clusters as processes, for the tests of many folders."""

@@ -1,0 +1,137 @@
+"""A real node on a slow disk serves other producers without a pause."""
+
+import socket
+import subprocess
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from pathlib import Path
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.wire.headers import put_request_header
+from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from ottla.protocol.wire.messages.produce_request import (
+    PartitionProduceData,
+    ProduceRequest,
+    TopicProduceData,
+)
+from tests.server.core.log.a_log import a_batch
+from tests.server.requests.configs.conversation import TOPIC, change
+from tests.support.nodes.ottla_node import ottla_node
+from tests.support.nodes.served import Served
+from tests.support.slow_disk import evict, make_unreadable, slow_disk
+from tests.support.waiting import wait_until
+
+_PAUSE_MAX_S = 0.3
+_SET = 0
+
+
+@contextmanager
+def node_on_disk(directory: Path, *overrides: str, **delays: int) -> Iterator[Served]:
+    environment = slow_disk(directory, **delays)
+    with ottla_node(
+        directory, environment=environment, overrides=["log.retention.ms=-1", *overrides]
+    ) as node:
+        assert node.process is not None
+        yield Served(node.port, node.process)
+        node.stop()
+
+
+def append(node: Served, topic: str, partitions: list[int], size: int) -> bool:
+    """Append a record for each item of `partitions`. Return whether all were accepted."""
+    batches = [PartitionProduceData(index=index, records=a_batch(bytes(size))) for index in partitions]
+    topics = [TopicProduceData(name=topic, partition_data=[batch]) for batch in batches]
+    responses = node.ask_all(
+        [(ProduceRequest(acks=1, timeout_ms=30_000, topic_data=[data]), 9) for data in topics]
+    )
+    return not any(response.responses[0].partition_responses[0].error_code for response in responses)
+
+
+def fetch(topic: str, partitions: set[int]) -> FetchRequest:
+    requested = [FetchPartition(partition=index, partition_max_bytes=1 << 20) for index in partitions]
+    return FetchRequest(max_wait_ms=500, min_bytes=1, topics=[FetchTopic(topic=topic, partitions=requested)])
+
+
+def longest_pause_s(node: Served, work: Callable[[], None]) -> float:
+    """Return the longest time that a producer of another topic has waited during `work`."""
+    node.create("bystander")
+    wait_until(lambda: append(node, "bystander", [0], 10))
+    pauses = []
+
+    def produce_until_done() -> bool:
+        began = time.monotonic()
+        assert append(node, "bystander", [0], 10)
+        pauses.append(time.monotonic() - began)
+        return working.done()
+
+    with ThreadPoolExecutor(1) as thread:
+        working = thread.submit(work)
+        wait_until(produce_until_done, timeout_s=60, interval_s=0.02)
+        working.result()
+    return max(pauses)
+
+
+def test_the_expiry_of_hundreds_of_segments_delays_no_producer(tmp_path: Path) -> None:
+    with node_on_disk(tmp_path) as node:
+        node.create("old", internal_segment_bytes="200")
+        wait_until(lambda: append(node, "old", [0] * 394, 100))
+
+    def expire() -> None:
+        node.ask(*change(TOPIC, "old", (_SET, "retention.ms", "1")))
+        wait_until(lambda: len(list(tmp_path.glob("data/old-0/*.log"))), equals=1, timeout_s=50)
+
+    with node_on_disk(tmp_path, "log.retention.check.interval.ms=100", sync_ms=30) as node:
+        assert longest_pause_s(node, expire) < _PAUSE_MAX_S
+
+
+def test_a_consumer_of_fifty_cold_partitions_delays_no_producer(tmp_path: Path) -> None:
+    def consume() -> None:
+        unread = set(range(50))
+        while unread:
+            (topic,) = node.ask(fetch("cold", unread), 11).responses
+            read = {partition.partition_index for partition in topic.partitions if partition.records}
+            assert read
+            unread -= read
+
+    with node_on_disk(tmp_path, read_ms=200) as node:
+        node.create("cold", 50)
+        wait_until(lambda: append(node, "cold", list(range(50)), 150_000))
+        for segment in tmp_path.glob("data/cold-*/*.log"):
+            evict(segment)
+        assert longest_pause_s(node, consume) < _PAUSE_MAX_S
+
+
+def test_a_paused_producer_with_acks_0_loses_nothing_by_disconnecting(tmp_path: Path) -> None:
+    batch = a_batch(b"x")
+    data = TopicProduceData(name="sent", partition_data=[PartitionProduceData(index=0, records=batch)])
+    frame = bytearray()
+    put_request_header(frame, 0, 9, 1, "test")
+    ProduceRequest(acks=0, topic_data=[data]).write(frame, 9)
+    with node_on_disk(tmp_path, "log.flush.interval.messages=1", sync_ms=2) as node:
+        node.create("sent")
+        wait_until(lambda: append(node, "sent", [0], 1))
+        with socket.create_connection(("127.0.0.1", node.port)) as connection:
+            connection.sendall((len(frame).to_bytes(4) + frame) * 49)
+        (segment,) = tmp_path.glob("data/sent-0/*.log")
+        wait_until(lambda: segment.stat().st_size, equals=50 * len(batch))
+
+
+def test_a_read_that_gets_eio_is_a_storage_error_and_one_line(tmp_path: Path) -> None:
+    directories = f"log.dirs={tmp_path / 'one'},{tmp_path / 'two'}", f"metadata.log.dir={tmp_path / 'two'}"
+    with node_on_disk(tmp_path, *directories) as node:
+        node.create("lost")
+        wait_until(lambda: append(node, "lost", [0], 10))
+        assert node.fetch("lost")  # the next fetch knows the position, and reads only the records
+        make_unreadable(next(tmp_path.glob("one/lost-0/*.log")))
+        (topic,) = node.ask(fetch("lost", {0}), 11).responses
+        assert topic.partitions[0].error_code == ErrorCode.KAFKA_STORAGE_ERROR
+    output = (tmp_path / "ottla.out").read_text()
+    assert (output.count("Input/output error"), output.count("Traceback")) == (1, 0)
+
+
+def test_the_disk_is_also_slow_if_its_directory_has_a_space_in_the_name(tmp_path: Path) -> None:
+    directory = tmp_path / "Apache Kafka"  # as in the benchmark
+    directory.mkdir()
+    mapped_files = subprocess.check_output(["cat", "/proc/self/maps"], env=slow_disk(directory), text=True)
+    assert str(directory) in mapped_files

@@ -1,0 +1,91 @@
+"""`ottla start --secure` encrypts all connections and requires a login."""
+
+import json
+import stat
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from ottla.cli.main import run
+from tests.cli.kafka import our_tools
+from tests.cli.kafka.transcript import Output
+from tests.support.nodes.ottla_node import OttlaNode
+from tests.system.differential.recorder import Connection, ConnectionClosed
+
+
+class SecureNode(OttlaNode):
+    """A node that is started with `--secure`."""
+
+    def command(self) -> list[str]:
+        return [*super().command(), "--secure"]
+
+    def run(self, tool: str, *arguments: str) -> Output:
+        """Run a tool with the configuration for clients that the node has written."""
+        client_file = self.directory / "data/client.properties"
+        server = ("--bootstrap-server", f"localhost:{self.port}", "--command-config", str(client_file))
+        return our_tools.output_of([tool, *server, *arguments], [], {})
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecureNode]:
+    running = SecureNode(tmp_path_factory.mktemp("secure"))
+    try:
+        running.start()
+        yield running
+    finally:
+        running.kill()
+
+
+def test_tools_log_in_with_the_configuration_for_clients(node: SecureNode) -> None:
+    assert node.run("kafka-topics", "--create", "--topic", "orders").out == "Created topic orders.\n"
+
+
+def test_clients_without_encryption_are_refused(node: SecureNode) -> None:
+    connection = Connection(node.port)
+    connection.send_raw(bytes(100))  # begins with a frame of 0 bytes
+    with pytest.raises(ConnectionClosed):
+        connection.receive_frame()
+    connection.close()
+
+
+def test_only_the_owner_can_read_passwords_and_private_keys(node: SecureNode) -> None:
+    files = ("client.properties", "node.pem", "authority.key")
+    modes = [stat.S_IMODE((node.directory / "data" / file).stat().st_mode) for file in files]
+    assert modes == [0o600] * 3
+
+
+def test_the_password_is_the_same_after_a_restart(node: SecureNode) -> None:
+    client_file = node.directory / "data/client.properties"
+    before = client_file.read_text()
+    node.stop()
+    node.start()
+    assert client_file.read_text() == before
+    assert not node.run("kafka-topics", "--list").code
+
+
+def test_the_doctor_names_the_command_that_grants_a_missing_permission(
+    node: SecureNode, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    node.run("kafka-topics", "--create", "--topic", "closed")
+    user = ("--entity-type", "users", "--entity-name", "alice")
+    node.run("kafka-configs", "--alter", *user, "--add-config", "SCRAM-SHA-256=[password=secret]")
+    module = "org.apache.kafka.common.security.scram.ScramLoginModule required"
+    client_file = tmp_path / "alice.properties"
+    client_file.write_text(
+        f"security.protocol=SASL_SSL\nssl.truststore.location={node.directory}/data/authority.pem\n"
+        f'sasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config={module} username="alice" password="secret";\n'
+    )
+    address = f"localhost:{node.port}"
+    run(["doctor", address, "--command-config", str(client_file), "--topic", "closed", "--json"])
+    last = json.loads(capsys.readouterr().out.splitlines()[-1])
+    assert last["what"] == "this client may not read or write topic closed"
+    granted = "--allow-principal User:alice --operation Read --operation Write --topic closed"
+    assert granted in last["advice"]
+    run(["doctor", address, "--command-config", str(client_file), "--group", "reports", "--json"])
+    last = json.loads(capsys.readouterr().out.splitlines()[-1])
+    assert last["what"] == "this client may not use group reports"
+    write = ("--add", "--allow-principal", "User:alice", "--producer", "--topic", "closed")
+    assert not node.run("kafka-acls", *write).code
+    assert run(["doctor", address, "--command-config", str(client_file), "--topic", "closed"]) == 0
+    assert "this client may write topic closed, but not read it" in capsys.readouterr().out
