@@ -122,14 +122,9 @@ bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete
 budgets: $(VENV)/test compiled
 	@$(RUN) -m bench.budgets $(ARGS)
 
-# Write the lock files, with hashes, for all systems and versions of Python. ARGS=--upgrade takes the latest versions.
-# The sets that share $(VENV) are first resolved together, so that no installation replaces a package of another.
-lock: LOCK = ../$(VENV)/bin/uv pip compile -q --universal --python-version 3.11.2 --custom-compile-command 'make lock'
+# Write requirements/lock.toml from requirements/sets.toml. ARGS=--upgrade takes the latest versions.
 lock: $(VENV)/release
-	cd requirements && $(LOCK) $(ARGS) --no-annotate $$(ls *.in | grep -v frameworks) -o versions.txt \
-	  && $(LOCK) $(ARGS) --generate-hashes frameworks.in -o frameworks.lock \
-	  && for set in $$(ls *.in | grep -v frameworks); do \
-	    $(LOCK) --generate-hashes --no-annotate -c versions.txt $$set -o $${set%.in}.lock || exit; done
+	$(RUN) -m tools.lock $(ARGS)
 
 clean:
 	rm -rf $(VENV) build $(NODE_MODULES)
@@ -140,8 +135,8 @@ python:
 	  echo "On Debian 12, Ubuntu 24.04 or newer: sudo apt install python3-venv"; \
 	  echo "Elsewhere, install it from python.org, and name it: make $(or $(MAKECMDGOALS),start) PYTHON=python3.13"; exit 1; } >&2
 
-# Install a set of packages from requirements/, such as `make .venv/run`.
-$(VENV)/%: requirements/%.lock python
+# Install a set of packages of requirements/sets.toml, such as `make .venv/run`.
+$(VENV)/%: python
 	@$(INSTALL) $*
 
 # The modules that touch every record. If they can't be compiled, they run interpreted.

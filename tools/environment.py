@@ -17,6 +17,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from ottla.compiled import build_name
+from tools.lock import LOCK_FILE, requirements
 from tools.progress import progress
 
 _VENV = Path(".venv")
@@ -31,22 +32,21 @@ _DEBIAN_PACKAGE = f"python3.{sys.version_info.minor}"
 
 
 def install(name: str, venv: Path = _VENV) -> None:
-    """Install the packages of requirements/NAME.lock, unless they are installed. Exits if that fails."""
+    """Install a set of requirements/sets.toml, unless it is installed. Exits if that fails."""
     for included in _INCLUDED_SETS.get(name, ()):
         install(included, venv)
-    lock_file = Path(f"requirements/{name}.lock")
     stamp = venv / name
 
     def is_installed() -> bool:
-        return _has_this_python(venv) and stamp.exists() and stamp.read_bytes() == lock_file.read_bytes()
+        return _has_this_python(venv) and stamp.exists() and stamp.read_bytes() == LOCK_FILE.read_bytes()
 
     if is_installed():
         return
     with _locked("install", "Waiting for another command that installs packages"):
         if not is_installed():
             _create(venv)
-            _run_pip(lock_file, venv)
-            shutil.copyfile(lock_file, stamp)
+            _run_pip(name, venv)
+            shutil.copyfile(LOCK_FILE, stamp)
 
 
 def _has_this_python(venv: Path) -> bool:
@@ -69,8 +69,11 @@ def _create(venv: Path) -> None:
             sys.exit(f"{venv} could not be created.")
 
 
-def _run_pip(lock_file: Path, venv: Path) -> None:
-    total = len(re.findall(r"^\w", lock_file.read_text(), re.MULTILINE))
+def _run_pip(name: str, venv: Path) -> None:
+    packages = requirements(name)
+    total = len(re.findall(r"^\w", packages, re.MULTILINE))
+    requirements_file = venv / f"{name}.txt"
+    requirements_file.write_text(packages)
     output: list[str] = []
 
     def count_installed() -> int:
@@ -83,18 +86,18 @@ def _run_pip(lock_file: Path, venv: Path) -> None:
         return (2 * unneeded + downloaded + count_installed() - installed_before) / max(1, 2 * total)
 
     installed_before = count_installed()
-    options = ["--no-deps", "--no-compile", "--disable-pip-version-check", "--require-hashes"]
-    command = [f"{venv}/bin/python", "-m", "pip", "install", *options, "-r", str(lock_file)]
+    options = ["--no-deps", "--no-compile", "--disable-pip-version-check"]
+    command = [f"{venv}/bin/python", "-m", "pip", "install", *options, "-r", str(requirements_file)]
     with (
-        progress(f"Installing {lock_file}", fraction),
+        progress(f"Installing the packages of `{name}`", fraction),
         subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as pip,
     ):
         output.extend(pip.stdout or ())
     if pip.returncode:
         sys.exit(
-            f"{''.join(output[-15:])}pip could not install {lock_file}. Fix the cause above, and try again."
+            f"{''.join(output[-15:])}pip could not install `{name}`. Fix the cause above, and try again."
         )
-    print(f"Installed {lock_file} into {venv}.", flush=True)
+    print(f"Installed the packages of `{name}` into {venv}.", flush=True)
 
 
 def _should_compile() -> bool:
@@ -152,7 +155,7 @@ def _locked(name: str, waiting_label: str) -> Iterator[None]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("set", help="the name of a lock file in requirements/, such as run")
+    parser.add_argument("set", help="the name of a set in requirements/sets.toml, such as run")
     parser.add_argument("--into", type=Path, default=_VENV, help="the virtual environment")
     parser.add_argument("--compile", choices=["now", "background"], help="also build the compiled modules")
     options = parser.parse_args()

@@ -34,5 +34,5 @@ jobs:
         with:
           python-version: ${{ matrix.python }}
           cache: pip
-          cache-dependency-path: requirements/*.lock
+          cache-dependency-path: requirements/lock.toml
       - run: .ci/run ${{ matrix.steps }}

@@ -10,16 +10,16 @@ import pytest
 
 from tests.support.paths import ROOT
 
-_INSTALLED = "Installed requirements/run.lock"
+_INSTALLED = "Installed the packages of `run`"
 
 
 @pytest.fixture
 def clone(tmp_path: Path) -> Path:
-    """A checkout whose lock file is empty."""
+    """A checkout whose set `run` is empty."""
     for name in ("Makefile", "src", "tools"):
         (tmp_path / name).symlink_to(ROOT / name)
     (tmp_path / "requirements").mkdir()
-    (tmp_path / "requirements/run.lock").touch()
+    (tmp_path / "requirements/lock.toml").write_text("sets.run = []")
     return tmp_path
 
 
@@ -45,14 +45,19 @@ def test_two_commands_at_the_same_time_install_once(clone: Path) -> None:
 def test_an_environment_of_another_python_is_replaced(clone: Path) -> None:
     (clone / ".venv/bin").mkdir(parents=True)
     (clone / ".venv/bin/python").symlink_to("/bin/false")
-    shutil.copy(clone / "requirements/run.lock", clone / ".venv/run")
+    shutil.copy(clone / "requirements/lock.toml", clone / ".venv/run")
     assert _INSTALLED in make(clone)
 
 
 def test_a_failed_installation_shows_its_cause_and_is_tried_again(clone: Path) -> None:
-    (clone / "requirements/run.lock").write_text("not a requirement")
+    (clone / "requirements/lock.toml").write_text('sets.run = ["not a requirement"]\nhashes.not = []')
     for _ in range(2):
         assert "Invalid requirement" in make(clone)
+
+
+def test_a_package_without_a_hash_is_refused(clone: Path) -> None:
+    (clone / "requirements/lock.toml").write_text('sets.run = ["click==8.2.1"]\nhashes."click==8.2.1" = []')
+    assert "Hashes are required" in make(clone)
 
 
 @pytest.mark.parametrize("target", ["start", "test", "hospital"])
