@@ -8,8 +8,9 @@ from ottla import connect, testing
 from ottla.config.config_exception import java_text
 from ottla.config.settings import Definition, definitions, documentation
 from ottla.connect.api.blocking import BlockingTask
-from ottla.connect.api.connector import Connector, Task
+from ottla.connect.api.connector import Connector
 from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.task import Task
 from ottla.connect.config.connector_config import ConnectorConfig, SinkConfig, SourceConfig
 from ottla.connect.config.extras import EXTRAS
 from ottla.connect.config.plugins import built_in

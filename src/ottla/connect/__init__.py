@@ -3,11 +3,12 @@
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Secret, setting
 from ottla.connect.api.blocking import BlockingTask
-from ottla.connect.api.connector import Sink, SinkTask, Source, SourceTask
+from ottla.connect.api.connector import Sink, Source
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import ConnectError, DataError, Refused, RetriableDataError, Retry, TaskStopped
 from ottla.connect.api.records import Header, Record, SinkRecord, SourceRecord
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
+from ottla.connect.api.task import SinkTask, SourceTask
 from ottla.connect.api.transformation import Predicate, Transformation
 
 __all__ = [

@@ -5,13 +5,11 @@ from collections.abc import Awaitable, Callable, Iterator
 from concurrent.futures import CancelledError, Future
 from contextlib import contextmanager
 from threading import Event, Lock
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 from ottla.connect.api.errors import ConnectError, TaskStopped
 from ottla.connect.api.records import Position, SourceRecord
-
-if TYPE_CHECKING:
-    from ottla.connect.api.connector import SourceTask
+from ottla.connect.api.task import SourceTask
 
 Result = TypeVar("Result")
 
@@ -30,7 +28,7 @@ class BlockingTask:
         ```
     """
 
-    def __init__(self, task: "SourceTask") -> None:
+    def __init__(self, task: SourceTask) -> None:
         self._task = task
         self._loop = running_loop()
         self._stopped = Event()

@@ -5,14 +5,12 @@ from collections.abc import Callable, Coroutine, Mapping
 from copy import deepcopy
 from dataclasses import is_dataclass
 from math import isfinite
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from ottla.connect.api.blocking import running_loop
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position, SourceRecord
-
-if TYPE_CHECKING:
-    from ottla.connect.api.connector import SourceTask
+from ottla.connect.api.task import SourceTask
 
 POSITIONS: Final = "A source partition or offset must map strings to strings, numbers, booleans or None."
 _POSITIONS_LENGTH_MAX: Final = 150_000
@@ -23,7 +21,7 @@ _SCALARS: Final = frozenset((str, bytes, int, float, bool, type(None)))
 class GuardedTask:
     """A `SourceTask` that refuses calls from other threads. Such a call could lose a record or hang."""
 
-    def __init__(self, task: "SourceTask", loop: asyncio.AbstractEventLoop | None) -> None:
+    def __init__(self, task: SourceTask, loop: asyncio.AbstractEventLoop | None) -> None:
         self._task = task
         self._loop = loop
 

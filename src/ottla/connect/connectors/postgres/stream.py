@@ -8,9 +8,9 @@ from struct import Struct
 from typing import Final
 
 from ottla.client.runtime.ports import wall_ms
-from ottla.connect.api.connector import SourceTask
 from ottla.connect.api.errors import Retry
 from ottla.connect.api.records import SourceRecord
+from ottla.connect.api.task import SourceTask
 from ottla.connect.connectors.postgres import inventory
 from ottla.connect.connectors.postgres.catalog import Catalog
 from ottla.connect.connectors.postgres.config import CaptureConfig

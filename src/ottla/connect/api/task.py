@@ -1,0 +1,126 @@
+"""The interfaces through which a connector uses its task."""
+
+from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager
+from pathlib import Path
+from typing import Protocol
+
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.records import Position, SinkRecord, SourceRecord
+
+
+class Task(Protocol):
+    """One of the tasks that share the work of a connector."""
+
+    connector: str
+    """The name of the connector."""
+    id: int
+    """The index of the task, from 0 to `count` - 1."""
+    count: int
+
+    def allows(self, path: Path) -> bool:
+        """Return whether the worker allows access to a file.
+
+        The worker has already checked all `Path` settings.
+        """
+
+
+class SourceTask(Task, Protocol):
+    """The interface through which a source writes records and reads its offsets.
+
+    Example:
+        ```python
+        async for message in subscription:
+            await self.task.send(SourceRecord(topic="alarms", value=message.body))
+            await message.acknowledge()
+        ```
+    """
+
+    @property
+    def is_exactly_once(self) -> bool:
+        """Whether records and their offsets are written in the same transaction.
+
+        If not, Kafka can have records whose offsets are not stored yet.
+        """
+
+    def offset(self, partition: Position) -> Position | None:
+        """Return the `source_offset` of the last record of a source partition, or None if it had none."""
+
+    def stored_offset(self, partition: Position) -> Position | None:
+        """Return the offset at which a new task would resume.
+
+        The source may delete data before this offset.
+        """
+
+    def offsets(self) -> list[tuple[Position, Position]]:
+        """Return all source partitions of the connector, each with its offset."""
+
+    async def enqueue(self, record: SourceRecord, on_durable: Callable[[], object] | None = None) -> None:
+        """Add a record to the buffer, and wait only if the buffer is full.
+
+        Args:
+            on_durable: Called when the record can't be lost any more, so that you can acknowledge it.
+                The calls for one source partition have the order of their records. They must not block.
+        """
+
+    async def send(self, record: SourceRecord) -> None:
+        """Write a record, and return when it is durable. Concurrent calls share requests."""
+
+    async def offer(self, record: SourceRecord) -> None:
+        """Like `send`, but raise DataError if the record is invalid, so that you can notify its sender.
+
+        The task does not store the offset of an invalid record. It applies `errors.tolerance` and writes a
+        dead letter only if the record has `original`.
+        """
+
+    async def advance(self, partition: Position, offset: Position | None) -> None:
+        """Set the offset of a source partition without writing a record.
+
+        If `offset` is None, delete the offset.
+        """
+
+    def transaction(self) -> AbstractAsyncContextManager[None]:
+        """With exactly-once delivery, write all records of the `async with` block or none.
+
+        An exception aborts the transaction, and rolls `offset` back. Use `enqueue` in the block, not `send`.
+        """
+
+
+class SinkTask(Task, Protocol):
+    """The interface through which a sink identifies its task and rejects records.
+
+    Example:
+        ```python
+        for record in records:
+            if record.key is None:
+                self.task.reject(record, "The record has no key.")
+        ```
+    """
+
+    @property
+    def cluster_id(self) -> str:
+        """The id of the Kafka cluster, from the first call of `stored_offsets` on."""
+
+    def reject(self, record: SinkRecord, reason: str) -> None:
+        """Report during `write` that the target will never take this record, as if it caused a `DataError`.
+
+        `reason` appears in logs, so it must not contain a part of the record.
+        """
+
+    def postpone(self, record: SinkRecord, reason: str | None) -> None:
+        """Report during `write` that a record was not written, because it needs another record first.
+
+        Also postpone the later records of its partition, with None as their `reason`. A later `write` gets
+        them again, and other partitions go on meanwhile. A record that still has a reason after
+        `errors.retry.timeout` is rejected. You may write later records instead, but they can repeat.
+        """
+
+    def partition_count(self, topic: str) -> int:
+        """Return the number of partitions of a consumed topic, including those of other tasks."""
+
+    def late_rejection(self, record: SinkRecord) -> Callable[[DataError], None]:
+        """During an async `write`, return a function that rejects the record after `write` has returned.
+
+        The function keeps the record in memory. Before the task stops, it calls the sink's `release`, which
+        can wait for the last responses.
+        """
