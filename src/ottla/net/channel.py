@@ -144,7 +144,7 @@ class Channel(asyncio.BufferedProtocol):
         from ottla.net.sasl_handshake import authenticate
 
         mechanism = await asyncio.to_thread(self._security.authenticate, self.host)
-        lifetime_s = await authenticate(self, mechanism) / 1000 or math.inf
+        lifetime_s = await authenticate(self.request, mechanism) / 1000 or math.inf
         self.valid_until_s = asyncio.get_running_loop().time() + _SHARE_OF_LIFETIME * lifetime_s
 
     async def request(self, request: Message, *, version: int | None = None, timeout_s: float = 30.0) -> Any:

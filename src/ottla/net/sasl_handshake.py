@@ -1,29 +1,29 @@
 """Authenticates a connection, with SaslHandshake and SaslAuthenticate requests."""
 
 import asyncio
-from typing import TYPE_CHECKING
+from collections.abc import Awaitable, Callable
+from typing import Any
 
 from ottla.net.connection_security import authentication_failed
 from ottla.net.sasl.mechanism import SaslClient
+from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 
-if TYPE_CHECKING:
-    from ottla.net.channel import Channel
 
-
-async def authenticate(channel: "Channel", mechanism: SaslClient) -> int:
+async def authenticate(request: Callable[[Message], Awaitable[Any]], mechanism: SaslClient) -> int:
     """Authenticate a connection. Returns the session lifetime in ms, or 0 if there is no limit.
 
+    `request` sends a request on the connection and returns its response.
     Raises AuthenticationFailed, Disconnected.
     """
-    handshake = await channel.request(SaslHandshakeRequest(mechanism=mechanism.name))
+    handshake = await request(SaslHandshakeRequest(mechanism=mechanism.name))
     if handshake.error_code:
         text = f"The node does not support {mechanism.name}. It supports: {', '.join(handshake.mechanisms)}"
         raise authentication_failed(text)
     message: bytes | None = mechanism.first()
     while message is not None:
-        response = await channel.request(SaslAuthenticateRequest(auth_bytes=message))
+        response = await request(SaslAuthenticateRequest(auth_bytes=message))
         if response.error_code:
             raise authentication_failed(response.error_message or "Authentication failed")
         try:
