@@ -21,7 +21,21 @@ _LISTED_OPERATIONS = re.compile(r"(?:^ {40,}\t\w+ +\n)+", re.MULTILINE)
 _ACL_ENTRIES = re.compile(r"\(principal=.*\)(?:\n\t\(principal=.*\))+")
 _ACL_RESOURCES = re.compile(r"(?:^\w+ ACLs for resource .*\n(?: ?\t.*\n)+\n)+", re.MULTILINE)
 _BLOCKS = re.compile(r"(?:.+\n)+\n")
+_HELP = re.compile(r"usage: .*^  -h, --help .*", re.DOTALL | re.MULTILINE)
+_HELP_ENTRY = re.compile(r"^  (?:-|  \w)(?:\S| (?! ))*", re.MULTILINE)
+_NAME_IN_ENTRY = re.compile(r"(?:^ +|, )([\w.-]+)")
+_USAGE_ERROR = re.compile(
+    r"usage: .*?: +error: +(.*)|Command line error: (.*)\. Type --help for help\.", re.DOTALL
+)
+_OF_THE_LIBRARY = re.compile(
+    r"ambiguous |invalid choice|(too few |unrecognized |one of the |the following )?argument"
+)
 _ALWAYS = (
+    # argparse4j justifies this line of the metadata shell's help.
+    (
+        re.compile(r"Show the contents +of +metadata +nodes +in +a tree\s+structure"),
+        "Show the contents of metadata nodes in a tree structure",
+    ),
     (re.compile(r"^\[20\d\d-[^\]]*\]", re.MULTILINE), "[TIME]"),
     (re.compile(r"^\w{3} \d+, .* org\.jline\..*\nWARNING: .*\n", re.MULTILINE), ""),
     (re.compile(r"(?<=tokenId : )[\w-]{22}|^[\w-]{22}(?= [\w+/]{86}==)", re.MULTILINE), "TOKEN-ID"),
@@ -79,8 +93,7 @@ def masked(text: str, variables: dict[str, str]) -> str:
     for path in _TOOLS.glob("*/usage.txt"):
         usage = _RANDOM_GROUP_ID.sub("perf-consumer-N", path.read_text())
         text = text.replace(usage, "<usage>\n")
-        if usage.startswith("usage: "):
-            text = text.replace(usage.partition("\n\n")[0], "<short usage>")
+    text = without_layout(text)
     for variable, value in variables.items():
         text = text.replace(value, variable)
     for pattern, name in _ALWAYS:
@@ -95,6 +108,20 @@ def masked(text: str, variables: dict[str, str]) -> str:
     text = _ACL_RESOURCES.sub(lambda match: "".join(sorted(_BLOCKS.findall(match[0]))), text)
     text = _OFFSETS.sub(lambda match: ",".join(sorted(match[0].split(","), key=int)), text)
     return _SETS.sub(_sorted, text)
+
+
+def without_layout(text: str) -> str:
+    """Reduce an output of argparse or argparse4j to what they share.
+
+    That is the names of options and commands in a help text, and the tool's own message in a usage error.
+    """
+    if _HELP.fullmatch(text):
+        names = {name for entry in _HELP_ENTRY.findall(text) for name in _NAME_IN_ENTRY.findall(entry)}
+        return f"<help> {' '.join(sorted(names))}\n"
+    if error := _USAGE_ERROR.fullmatch(text):
+        message = " ".join((error[1] or error[2]).replace("-\n", "-").split())
+        return "<usage error>\n" if _OF_THE_LIBRARY.match(message) else f"<usage error> {message}\n"
+    return text
 
 
 def with_sorted_operations(text: str) -> str:

@@ -4,13 +4,13 @@ import asyncio
 import json
 import signal
 import sys
+from argparse import Namespace
 from collections.abc import Awaitable, Iterable
 from typing import TypeVar
 
-from ottla.cli.java.argparse4j.grammar import ParsedArguments
-from ottla.cli.java.argparse4j.usage_parser import UsageParser
 from ottla.cli.java.exceptions import Failure
 from ottla.cli.shared.client_properties import read_properties
+from ottla.cli.shared.tool_parser import ToolParser, int32
 from ottla.protocol.ids import TopicPartition
 from ottla.server.runtime.loop.clock import Clock
 
@@ -54,18 +54,29 @@ def text(field: bytes | None) -> str | None:
     return None if field is None else field.decode(errors="replace")
 
 
-def command_config(parser: UsageParser, given: ParsedArguments, old: str | None = None) -> dict[str, str]:
+def client_parser(program: str, description: str) -> ToolParser:
+    """Return a parser with the options that all verifiable clients have."""
+    parser = ToolParser(program, description=description)
+    add = parser.add_argument
+    add("--bootstrap-server", required=True, help="A list of host:port pairs of brokers.")
+    add("--topic", required=True, help="The topic of the messages.")
+    add("--max-messages", type=int32, default=-1, help="Stop after this many messages. Default: -1, never.")
+    add("--command-config", metavar="FILE", help="Config properties file for the client.")
+    return parser
+
+
+def command_config(parser: ToolParser, given: Namespace, old: str | None = None) -> dict[str, str]:
     """Return the properties in the file of `--command-config`, or of its deprecated name `old`."""
-    path = given.text("command-config")
-    if old is not None and given.has(old):
+    path = given.command_config
+    if old is not None and getattr(given, old) is not None:
         if path is not None:
-            parser.refuse(f"Options --{old} and --command-config are mutually exclusive.")
+            parser.error(f"Options --{old} and --command-config are mutually exclusive.")
         sys.stdout.write(
             f"Option --{old} has been deprecated and will be removed in a future version. "
             "Use --command-config instead.\n"
         )
-        path = given.text(old)
+        path = getattr(given, old)
     try:
         return {} if path is None else read_properties(path)
     except Failure as failure:
-        parser.refuse(str(failure))
+        parser.error(str(failure))

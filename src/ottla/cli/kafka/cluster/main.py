@@ -1,129 +1,89 @@
 """`ottla cluster-tool`: show a cluster's id, endpoints and APIs, and unregister nodes (kafka-cluster.sh)."""
 
 import sys
+from argparse import Namespace
 
-from ottla.cli.java.argparse4j.grammar import Argument, Command, ExclusiveGroup, Kind, ParsedArguments
 from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, print_error
+from ottla.cli.shared.tool_parser import ToolParser, int32, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
-_PROGRAM = "kafka-cluster"
-_CONNECTION = (
-    ExclusiveGroup(
-        (
-            Argument(
-                ("--bootstrap-server", "-b"),
-                "A list of host/port pairs to use for establishing the connection to the Kafka cluster.",
-            ),
-            Argument(
-                ("--bootstrap-controller", "-C"),
-                "A list of host/port pairs to use for establishing the connection to the KRaft controllers.",
-            ),
-        ),
-        required=True,
-    ),
-    Argument(
-        ("--config",),
-        "(DEPRECATED) A property file containing configurations for the Admin client. "
-        "This option will be removed in a future version. Use --command-config instead.",
-    ),
-    Argument(("--command-config", "-c"), "Config properties file for the Admin client."),
-)
-_GRAMMAR = Command(
-    "The Kafka cluster tool.",
-    commands={
-        "cluster-id": Command("Get information about the ID of a cluster.", _CONNECTION),
-        "unregister": Command(
-            "Unregister a broker.",
-            (
-                *_CONNECTION,
-                Argument(("--id", "-i"), "The ID of the broker to unregister.", Kind.NUMBER, required=True),
-            ),
-        ),
-        "unregister-controller": Command(
-            "Unregister a controller.",
-            (
-                *_CONNECTION,
-                Argument(
-                    ("--id", "-i"), "The ID of the controller to unregister.", Kind.NUMBER, required=True
-                ),
-            ),
-        ),
-        "list-endpoints": Command(
-            "List endpoints",
-            (
-                *_CONNECTION,
-                Argument(
-                    ("--include-fenced-brokers",),
-                    "Whether to include fenced brokers when listing broker endpoints",
-                    Kind.FLAG,
-                ),
-            ),
-        ),
-        "api-versions": Command(
-            "Get information about the api versions of the brokers or controllers.", _CONNECTION
-        ),
-    },
-)
+_COMMANDS = {
+    "cluster-id": "Get information about the ID of a cluster.",
+    "unregister": "Unregister a broker.",
+    "unregister-controller": "Unregister a controller.",
+    "list-endpoints": "List endpoints",
+    "api-versions": "Get information about the api versions of the brokers or controllers.",
+}
 
 
 def run(arguments: list[str]) -> int:
-    from ottla.cli.java.argparse4j.parser import ArgumentFailure
 
     try:
-        return _run_action(_given(arguments))
+        return _run_action(_parse(arguments))
     except Ended as ended:
         return ended.code
-    except (ApiError, ArgumentFailure, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
+    except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
         print_error(error)
         return 1
 
 
-def _given(arguments: list[str]) -> ParsedArguments:
-    from ottla.cli.java.argparse4j.help_text import error_text
-    from ottla.cli.java.argparse4j.parser import ArgumentFailure, HelpAsked, parse
-
-    try:
-        given = parse(_PROGRAM, _GRAMMAR, arguments)
-    except HelpAsked as help_:
-        sys.stdout.write(str(help_))
-        raise Ended(1) from None
-    except ArgumentFailure as failure:
-        sys.stderr.write(failure.usage + error_text(_PROGRAM, str(failure), failure.suggestions))
-        raise Ended(1) from None
-    if given.has("config") and given.has("command-config"):
-        raise ArgumentFailure("--config and --command-config cannot be specified together.")
+def _parse(arguments: list[str]) -> Namespace:
+    parser = ToolParser("kafka-cluster", description="The Kafka cluster tool.")
+    subparsers = parser.add_subparsers(dest="command", required=True)
+    commands = {name: subparsers.add_parser(name, help=about) for name, about in _COMMANDS.items()}
+    for command in commands.values():
+        _add_connection_options(command)
+    for name, node in (("unregister", "broker"), ("unregister-controller", "controller")):
+        commands[name].add_argument("--id", "-i", type=int32, required=True, help=f"The ID of the {node}.")
+    commands["list-endpoints"].add_argument(
+        "--include-fenced-brokers", action="store_true", help="Also list the fenced brokers."
+    )
+    given = parser.parse(with_full_command(arguments, commands))
+    if given.config is not None and given.command_config is not None:
+        raise Failure(
+            "--config and --command-config cannot be specified together.",
+            "net.sourceforge.argparse4j.inf.ArgumentParserException",
+        )
     return given
 
 
-def _run_action(given: ParsedArguments) -> int:
+def _add_connection_options(command: ToolParser) -> None:
+    bootstrap = command.add_mutually_exclusive_group(required=True)
+    bootstrap.add_argument("--bootstrap-server", "-b", help="A list of host:port pairs of brokers.")
+    bootstrap.add_argument("--bootstrap-controller", "-C", help="A list of host:port pairs of controllers.")
+    command.add_argument("--config", help="(DEPRECATED) Use --command-config instead.")
+    command.add_argument("--command-config", "-c", help="Config properties file for the Admin client.")
+
+
+def _run_action(given: Namespace) -> int:
     from ottla.cli.kafka.cluster import report
     from ottla.cli.shared.client_properties import read_properties
     from ottla.cli.shared.cluster_connection import with_admin
 
-    if given.has("config"):
+    if given.config is not None:
         sys.stdout.write(
             "Option --config has been deprecated and will be removed in a future version. "
             "Use --command-config instead.\n"
         )
-    config = given.text("config") or given.text("command-config")
+    config = given.config or given.command_config
     properties = {} if config is None else read_properties(config)
-    controllers = given.text("bootstrap-controller")
+    controllers = given.bootstrap_controller
 
     async def run_action(cluster: Cluster) -> int:
         if given.command == "cluster-id":
             await report.print_cluster_id(cluster)
         elif given.command == "unregister":
-            await report.unregister(cluster, given.number("id") or 0)
+            await report.unregister(cluster, given.id)
         elif given.command == "unregister-controller":
-            await report.unregister(cluster, given.number("id") or 0, controller=True)
+            await report.unregister(cluster, given.id, controller=True)
         elif given.command == "api-versions":
             await report.print_api_versions(cluster)
         else:
-            fenced = given.has("include-fenced-brokers")
+            fenced = given.include_fenced_brokers
             if fenced and controllers is not None:
                 raise IllegalArgument(
                     "The option --include-fenced-brokers is only supported with --bootstrap-server option"
@@ -131,5 +91,5 @@ def _run_action(given: ParsedArguments) -> int:
             await report.list_endpoints(cluster, fenced=fenced)
         return 0
 
-    bootstrap = given.text("bootstrap-server") if controllers is None else controllers
+    bootstrap = given.bootstrap_server if controllers is None else controllers
     return with_admin(bootstrap or "", properties, run_action, uses_controllers=controllers is not None)

@@ -1,129 +1,32 @@
 """`ottla features`: show and change the feature levels of a cluster (kafka-features.sh)."""
 
 import sys
+from argparse import Namespace
 from typing import Final
 
-from ottla.cli.java.argparse4j.grammar import Argument, Command, ExclusiveGroup, Kind, ParsedArguments
 from ottla.cli.java.exceptions import Ended, Failure, execution_failure, message_of
+from ottla.cli.shared.tool_parser import ToolParser, int32, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
-_PROGRAM: Final = "kafka-features"
-_RELEASE: Final = (
-    "For example, 3.9-IV0 will set metadata.version=21 and kraft.version=1. Use the version-mapping "
-    "command to learn which features will be set for any given version."
-)
-_NODE_ID: Final = Argument(
-    ("--node-id",),
-    "The node id to which the requests should be sent. If not specified, the requests will be sent to an "
-    "arbitrary controller/broker.",
-    Kind.NUMBER,
-)
-
-
-def _change(verb: str, all_verb: str, example: str) -> tuple[Argument, ...]:
-    return (
-        Argument(
-            ("--metadata",),
-            f"DEPRECATED -- The level to which we should {verb} the metadata. For example, {example}.",
-        ),
-        Argument(("--release-version",), f"The release version to {all_verb} all features to. {_RELEASE}"),
-        Argument(
-            ("--feature",),
-            f"A feature {verb} we should perform, in feature=level format. "
-            "For example: `metadata.version=5`.",
-            Kind.LIST,
-        ),
-    )
-
-
-_UNSAFE: Final = "even if it may irreversibly destroy metadata."
-_GRAMMAR: Final = Command(
-    "This tool manages feature flags in Kafka.",
-    (
-        ExclusiveGroup(
-            (
-                Argument(
-                    ("--bootstrap-server",),
-                    "A comma-separated list of host:port pairs to use for establishing the connection to the "
-                    "Kafka cluster.",
-                ),
-                Argument(
-                    ("--bootstrap-controller",),
-                    "A comma-separated list of host:port pairs to use for establishing the connection to the "
-                    "KRaft quorum.",
-                ),
-            )
-        ),
-        Argument(("--command-config",), "Property file containing configs to be passed to Admin Client."),
-    ),
-    {
-        "describe": Command("Describes the current active feature flags.", (_NODE_ID,)),
-        "upgrade": Command(
-            "Upgrade one or more feature flags.",
-            (
-                *_change("upgrade", "update", "3.3-IV3"),
-                Argument(("--dry-run",), "Validate this upgrade, but do not perform it.", Kind.FLAG),
-            ),
-        ),
-        "downgrade": Command(
-            "Downgrade one or more feature flags.",
-            (
-                *_change("downgrade", "downgrade", "3.3-IV0"),
-                Argument(("--unsafe",), f"Perform this downgrade {_UNSAFE}", Kind.FLAG),
-                Argument(("--dry-run",), "Validate this downgrade, but do not perform it.", Kind.FLAG),
-            ),
-        ),
-        "disable": Command(
-            "Disable one or more feature flags. This is the same as downgrading the version to zero.",
-            (
-                Argument(("--feature",), "A feature flag to disable.", Kind.LIST),
-                Argument(("--unsafe",), f"Disable this feature flag {_UNSAFE}", Kind.FLAG),
-                Argument(("--dry-run",), "Perform a dry-run of this disable operation.", Kind.FLAG),
-            ),
-        ),
-        "version-mapping": Command(
-            "Look up the corresponding features for a given metadata version. Using the command with no "
-            "--release-version  argument will return the mapping for the latest stable metadata version",
-            (
-                Argument(
-                    ("--release-version",),
-                    "The release version to use for the corresponding feature mapping. The minimum is "
-                    "3.3-IV3; the default is 4.4-IV2",
-                ),
-            ),
-        ),
-        "feature-dependencies": Command(
-            "Look up dependencies for a given feature version. If the feature is not known or the version "
-            "not yet defined, an error is thrown. Multiple features can be specified.",
-            (
-                Argument(
-                    ("--feature",),
-                    "The feature and version to look up dependencies for, in feature=version format. "
-                    "For example: `metadata.version=5`.",
-                    Kind.LIST,
-                    required=True,
-                ),
-            ),
-        ),
-    },
-)
+_COMMANDS: Final = {
+    "describe": "Describes the current active feature flags.",
+    "upgrade": "Upgrade one or more feature flags.",
+    "downgrade": "Downgrade one or more feature flags.",
+    "disable": "Disable one or more feature flags. This is the same as downgrading the version to zero.",
+    "version-mapping": "Look up the corresponding features for a given metadata version.",
+    "feature-dependencies": "Look up dependencies for a given feature version.",
+}
+_FEATURE: Final = "A feature and its level, such as metadata.version=5. The option can be repeated."
 
 
 def run(arguments: list[str]) -> int:
-    from ottla.cli.java.argparse4j.parser import ArgumentFailure, HelpAsked, parse
-
+    parser = _parser()
     try:
-        return _execute(parse(_PROGRAM, _GRAMMAR, arguments))
-    except HelpAsked as help_:
-        sys.stdout.write(str(help_))
-        return 0
-    except ArgumentFailure as failure:
-        sys.stderr.write(f"Command line error: {failure}. Type --help for help.")
-        return 1
+        return _execute(parser, parser.parse(with_full_command(arguments, _COMMANDS), help_code=0))
     except Ended as ended:
         return ended.code
     except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
@@ -131,39 +34,77 @@ def run(arguments: list[str]) -> int:
         return 1
 
 
-def _execute(given: ParsedArguments) -> int:
+def _parser() -> ToolParser:
+    parser = ToolParser("kafka-features", description="This tool manages feature flags in Kafka.")
+    bootstrap = parser.add_mutually_exclusive_group()
+    bootstrap.add_argument("--bootstrap-server", help="A list of host:port pairs of brokers.")
+    bootstrap.add_argument("--bootstrap-controller", help="A list of host:port pairs of controllers.")
+    parser.add_argument("--command-config", help="Config properties file for the Admin client.")
+    subparsers = parser.add_subparsers(dest="command", required=True)
+    commands = {name: subparsers.add_parser(name, help=about) for name, about in _COMMANDS.items()}
+
+    commands["describe"].add_argument(
+        "--node-id", type=int32, help="The node to ask. Default: any broker or controller."
+    )
+    for verb in ("upgrade", "downgrade"):
+        commands[verb].add_argument(
+            "--metadata", help=f"(DEPRECATED) The level to {verb} the metadata to, such as 3.3-IV3."
+        )
+        commands[verb].add_argument(
+            "--release-version",
+            help=f"The release to {verb} all features to, such as 3.9-IV0. See version-mapping.",
+        )
+        commands[verb].add_argument("--feature", action="append", default=[], help=_FEATURE)
+    commands["disable"].add_argument(
+        "--feature", action="append", default=[], help="A feature flag to disable."
+    )
+    for verb in ("downgrade", "disable"):
+        commands[verb].add_argument(
+            "--unsafe", action="store_true", help="Proceed even if it may destroy metadata forever."
+        )
+    for verb in ("upgrade", "downgrade", "disable"):
+        commands[verb].add_argument(
+            "--dry-run", action="store_true", help="Validate the change, but do not perform it."
+        )
+    commands["version-mapping"].add_argument(
+        "--release-version", help="3.3-IV3 or later. Default: the latest stable one."
+    )
+    commands["feature-dependencies"].add_argument("--feature", action="append", required=True, help=_FEATURE)
+    return parser
+
+
+def _execute(parser: ToolParser, given: Namespace) -> int:
     from ottla.cli.kafka.features.tables import dependency_lines, mapping_lines
 
     if given.command == "version-mapping":
-        sys.stdout.writelines(f"{line}\n" for line in mapping_lines(given.text("release-version")))
+        sys.stdout.writelines(f"{line}\n" for line in mapping_lines(given.release_version))
         return 0
     if given.command == "feature-dependencies":
-        for feature in given.texts("feature"):
+        for feature in given.feature:
             sys.stdout.writelines(f"{line}\n" for line in dependency_lines(feature))
         return 0
-    return _run_action(given)
+    return _run_action(parser, given)
 
 
-def _run_action(given: ParsedArguments) -> int:
-    from ottla.cli.java.argparse4j.parser import ArgumentFailure
+def _run_action(parser: ToolParser, given: Namespace) -> int:
     from ottla.cli.kafka.features.report import describe
     from ottla.cli.kafka.features.update import update
     from ottla.cli.shared.client_properties import read_properties
     from ottla.cli.shared.cluster_connection import with_admin
 
-    config = given.text("command-config")
+    config = given.command_config
     properties = {} if config is None else read_properties(config)
-    controllers = given.text("bootstrap-controller")
-    bootstrap = given.text("bootstrap-server") if controllers is None else controllers
+    controllers = given.bootstrap_controller
+    bootstrap = given.bootstrap_server if controllers is None else controllers
     if bootstrap is None:
-        raise ArgumentFailure("You must specify either --bootstrap-controller or --bootstrap-server.")
+        parser.error("You must specify either --bootstrap-controller or --bootstrap-server.")
 
     async def run_action(cluster: Cluster) -> int:
         if given.command != "describe":
             await update(cluster, given)
             return 0
         try:
-            await describe(cluster, given.number("node-id"))
+            await describe(cluster, given.node_id)
         except (ApiError, CallTimedOut, UnsupportedVersion) as error:
             raise execution_failure(error) from error
         return 0

@@ -1,9 +1,9 @@
 """`kafka-features upgrade`, `downgrade` and `disable`."""
 
 import sys
+from argparse import Namespace
 from collections.abc import Mapping
 
-from ottla.cli.java.argparse4j.grammar import ParsedArguments
 from ottla.cli.java.exceptions import Failure, message_of
 from ottla.cli.kafka.features.tables import default_levels, name_and_level
 from ottla.client.connecting.attempt import CallTimedOut
@@ -17,7 +17,7 @@ from ottla.server.core.metadata import metadata_version
 Outcome = Mapping[str, ApiError | CallTimedOut | UnsupportedVersion | None]
 
 
-async def update(cluster: Cluster, given: ParsedArguments) -> None:
+async def update(cluster: Cluster, given: Namespace) -> None:
     """Change feature levels and print the results. Raises Failure for invalid or refused levels."""
     levels = _levels(given)
     if not levels:
@@ -30,9 +30,9 @@ async def update(cluster: Cluster, given: ParsedArguments) -> None:
         raise Failure(f"{failed} out of {len(levels)} operation(s) failed.")
 
 
-async def _outcome(cluster: Cluster, given: ParsedArguments, levels: dict[str, int]) -> Outcome:
+async def _outcome(cluster: Cluster, given: Namespace, levels: dict[str, int]) -> Outcome:
     ordered = {feature: levels[feature] for feature in hash_order(levels)}
-    call = update_features(ordered, _direction(given), validate_only=given.has("dry-run"))
+    call = update_features(ordered, _direction(given), validate_only=given.dry_run)
     try:
         outcome = await cluster.call(call)
     except (CallTimedOut, UnsupportedVersion) as error:
@@ -40,18 +40,18 @@ async def _outcome(cluster: Cluster, given: ParsedArguments, levels: dict[str, i
     return dict(outcome)
 
 
-def _direction(given: ParsedArguments) -> Direction:
+def _direction(given: Namespace) -> Direction:
     if given.command == "upgrade":
         return Direction.UPGRADE
-    return Direction.UNSAFE_DOWNGRADE if given.has("unsafe") else Direction.SAFE_DOWNGRADE
+    return Direction.UNSAFE_DOWNGRADE if given.unsafe else Direction.SAFE_DOWNGRADE
 
 
-def _levels(given: ParsedArguments) -> dict[str, int]:
-    features = given.texts("feature")
+def _levels(given: Namespace) -> dict[str, int]:
+    features = given.feature
     if given.command == "disable":
         return _distinct([(feature, 0) for feature in features])
-    release = given.text("release-version")
-    metadata = given.text("metadata")
+    release = given.release_version
+    metadata = given.metadata
     if release is not None:
         if metadata is not None or features:
             raise Failure("Can not specify `release-version` with other feature flags.")
@@ -73,8 +73,8 @@ def _distinct(pairs: list[tuple[str, int]]) -> dict[str, int]:
     return levels
 
 
-def _result_text(given: ParsedArguments, feature: str, level: int, error: Exception | None) -> str:
-    dry = given.has("dry-run")
+def _result_text(given: Namespace, feature: str, level: int, error: Exception | None) -> str:
+    dry = given.dry_run
     verb = given.command
     if error is None:
         done = "disabled" if verb == "disable" else f"{verb}d to {level}"

@@ -1,119 +1,23 @@
 """`ottla metadata-quorum`: show and change the controller quorum (kafka-metadata-quorum.sh)."""
 
 import sys
+from argparse import Namespace
 from pathlib import Path
-from typing import Final
 
-from ottla.cli.java.argparse4j.grammar import (
-    Argument,
-    ArgumentGroup,
-    Command,
-    ExclusiveGroup,
-    Kind,
-    ParsedArguments,
-)
-from ottla.cli.java.exceptions import Failure, TerseFailure, execution_failure, print_error
+from ottla.cli.java.exceptions import Ended, Failure, TerseFailure, execution_failure, print_error
+from ottla.cli.shared.tool_parser import ToolParser, int32, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
-_PROGRAM: Final = "kafka-metadata-quorum"
-_DRY_RUN: Final = Argument(
-    ("--dry-run",), "True if we should print what would be done, but not do it.", Kind.FLAG
-)
-_GRAMMAR: Final = Command(
-    "This tool describes kraft metadata quorum status.",
-    (
-        ExclusiveGroup(
-            (
-                Argument(
-                    ("--bootstrap-server",),
-                    "A comma-separated list of host:port pairs to use for establishing the connection to the "
-                    "Kafka cluster.",
-                ),
-                Argument(
-                    ("--bootstrap-controller",),
-                    "A comma-separated list of host:port pairs to use for establishing the connection to the "
-                    "Kafka controllers.",
-                ),
-            ),
-            required=True,
-        ),
-        Argument(
-            ("--command-config",),
-            "Property file containing configs to be passed to Admin Client. For add-controller, the file is "
-            "used to specify the controller properties as well.",
-        ),
-    ),
-    {
-        "describe": Command(
-            "Describe the metadata quorum info",
-            (
-                ArgumentGroup(
-                    "Status",
-                    (
-                        Argument(
-                            ("--status",),
-                            "A short summary of the quorum status and the other provides detailed "
-                            "information about the status of replication.",
-                            Kind.FLAG,
-                        ),
-                    ),
-                ),
-                ArgumentGroup(
-                    "Replication",
-                    (
-                        Argument(
-                            ("--replication",),
-                            "Detailed information about the status of replication",
-                            Kind.FLAG,
-                        ),
-                        Argument(("--human-readable",), "Human-readable output", Kind.FLAG),
-                    ),
-                ),
-            ),
-        ),
-        "add-controller": Command("Add a controller to the KRaft controller cluster", (_DRY_RUN,)),
-        "remove-controller": Command(
-            "Remove a controller from the KRaft controller cluster",
-            (
-                Argument(
-                    ("--controller-id", "-i"),
-                    "The id of the controller to remove.",
-                    Kind.NUMBER,
-                    required=True,
-                ),
-                Argument(
-                    ("--controller-directory-id", "-d"),
-                    "The directory ID of the controller to remove.",
-                    required=True,
-                ),
-                _DRY_RUN,
-                Argument(
-                    ("--unregister",),
-                    "If set, also unregister the controller after successfully removing it from the voter "
-                    "set.",
-                    Kind.FLAG,
-                ),
-            ),
-        ),
-    },
-)
-
 
 def run(arguments: list[str]) -> int:
-    from ottla.cli.java.argparse4j.help_text import error_text
-    from ottla.cli.java.argparse4j.parser import ArgumentFailure, HelpAsked, parse
-
     try:
-        _run_action(parse(_PROGRAM, _GRAMMAR, arguments))
-    except HelpAsked as help_:
-        sys.stdout.write(str(help_))
-    except ArgumentFailure as failure:
-        sys.stderr.write(failure.usage + error_text(_PROGRAM, str(failure), failure.suggestions))
-        return 1
+        _run_action(_parse(arguments))
+    except Ended as ended:
+        return ended.code
     except TerseFailure as refusal:
         sys.stderr.write(f"{refusal}\n")
         return 1
@@ -123,26 +27,59 @@ def run(arguments: list[str]) -> int:
     return 0
 
 
-def _run_action(given: ParsedArguments) -> None:
+def _parse(arguments: list[str]) -> Namespace:
+    parser = ToolParser(
+        "kafka-metadata-quorum", description="This tool describes kraft metadata quorum status."
+    )
+    bootstrap = parser.add_mutually_exclusive_group(required=True)
+    bootstrap.add_argument("--bootstrap-server", help="A list of host:port pairs of brokers.")
+    bootstrap.add_argument("--bootstrap-controller", help="A list of host:port pairs of controllers.")
+    parser.add_argument(
+        "--command-config",
+        help="Config properties file for the Admin client. For add-controller, it also has the properties "
+        "of the controller.",
+    )
+    commands = parser.add_subparsers(dest="command", required=True)
+
+    describe = commands.add_parser("describe", help="Describe the metadata quorum info")
+    describe.add_argument("--status", action="store_true", help="A short summary of the quorum status.")
+    describe.add_argument("--replication", action="store_true", help="The status of each replica.")
+    describe.add_argument("--human-readable", action="store_true", help="Human-readable output.")
+
+    add = commands.add_parser("add-controller", help="Add a controller to the KRaft controller cluster")
+    remove = commands.add_parser(
+        "remove-controller", help="Remove a controller from the KRaft controller cluster"
+    )
+    remove.add_argument("--controller-id", "-i", type=int32, required=True, help="The id of the controller.")
+    remove.add_argument("--controller-directory-id", "-d", required=True, help="Its directory ID.")
+    remove.add_argument("--unregister", action="store_true", help="Also unregister it after the removal.")
+    for command in (add, remove):
+        command.add_argument("--dry-run", action="store_true", help="Only print what would be done.")
+    return parser.parse(with_full_command(arguments, commands.choices), help_code=0)
+
+
+def _run_action(given: Namespace) -> None:
     from ottla.cli.kafka.metadata_quorum.report import print_replication, print_status
     from ottla.cli.kafka.metadata_quorum.voters import NewController, add, remove
     from ottla.cli.shared.cluster_connection import with_admin
 
     properties = _properties(given)
     _check(given)
-    controllers = given.text("bootstrap-controller")
-    dry_run = given.has("dry-run")
+    controllers = given.bootstrap_controller
 
     async def run_action(cluster: Cluster) -> None:
         if given.command == "add-controller":
-            await add(cluster, NewController(properties), dry_run=dry_run)
+            await add(cluster, NewController(properties), dry_run=given.dry_run)
         elif given.command == "remove-controller":
-            directory = given.text("controller-directory-id") or ""
-            unregister = given.has("unregister")
-            id_ = given.number("controller-id") or 0
-            await remove(cluster, id_, directory, dry_run=dry_run, unregister=unregister)
-        elif given.has("replication"):
-            await print_replication(cluster, human_readable=given.has("human-readable"))
+            await remove(
+                cluster,
+                given.controller_id,
+                given.controller_directory_id,
+                dry_run=given.dry_run,
+                unregister=given.unregister,
+            )
+        elif given.replication:
+            await print_replication(cluster, human_readable=given.human_readable)
         else:
             await print_status(cluster)
 
@@ -152,14 +89,14 @@ def _run_action(given: ParsedArguments) -> None:
         except (ApiError, CallTimedOut, UnsupportedVersion) as error:
             raise execution_failure(error) from error
 
-    bootstrap = given.text("bootstrap-server") if controllers is None else controllers
+    bootstrap = given.bootstrap_server if controllers is None else controllers
     with_admin(bootstrap or "", properties, run_or_fail, uses_controllers=controllers is not None)
 
 
-def _properties(given: ParsedArguments) -> dict[str, str]:
+def _properties(given: Namespace) -> dict[str, str]:
     from ottla.cli.shared.client_properties import read_properties
 
-    path = given.text("command-config")
+    path = given.command_config
     if path is None:
         return {}
     if not Path(path).exists():
@@ -167,20 +104,20 @@ def _properties(given: ParsedArguments) -> dict[str, str]:
     return read_properties(path)
 
 
-def _check(given: ParsedArguments) -> None:
-    """Check rules that the grammar cannot express."""
-    if given.command == "add-controller" and not given.has("command-config"):
+def _check(given: Namespace) -> None:
+    """Check rules that the parser cannot express."""
+    if given.command == "add-controller" and given.command_config is None:
         raise TerseFailure(
             "You must supply the configuration file of the controller you are adding when using "
             "add-controller."
         )
     if given.command != "describe":
         return
-    if given.has("status") and given.has("replication"):
+    if given.status and given.replication:
         raise TerseFailure(
             "Only one of --status or --replication should be specified with describe sub-command"
         )
-    if given.has("status") and given.has("human-readable"):
+    if given.status and given.human_readable:
         raise TerseFailure("The option --human-readable is only supported along with --replication")
-    if not (given.has("status") or given.has("replication")):
+    if not (given.status or given.replication):
         raise TerseFailure("One of --status or --replication must be specified with describe sub-command")

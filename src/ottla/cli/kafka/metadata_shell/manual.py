@@ -3,12 +3,9 @@
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from ottla.cli.java.argparse4j.justify import justify
-
 if TYPE_CHECKING:
     from ottla.cli.kafka.metadata_shell.commands import Command
 
-_WIDTH = 75
 _COLUMN = 25
 
 
@@ -41,4 +38,4 @@ def manual(name: str, command: "Command") -> str:
 
 
 def _entry(head: str, text: str) -> str:
-    return head.ljust(_COLUMN) + justify(text, _WIDTH, _COLUMN, _COLUMN)
+    return head.ljust(_COLUMN) + text

@@ -2,12 +2,12 @@
 
 import asyncio
 import sys
+from argparse import Namespace
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import TYPE_CHECKING, Any, Final, NoReturn
 
-from ottla.cli.java.argparse4j.grammar import Kind, ParsedArguments
-from ottla.cli.java.argparse4j.usage_parser import UsageParser
 from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, stack_trace
+from ottla.cli.shared.tool_parser import ToolParser, int32, int64
 from ottla.config.config_exception import ConfigException
 from ottla.host.entropy import SystemEntropy
 from ottla.protocol.uuid import uuid_text
@@ -17,16 +17,6 @@ if TYPE_CHECKING:
 
     from ottla.cli.kafka.producer_perf_test.sending import Test
 
-_KINDS: Final = {
-    "num-records": Kind.LONG,
-    "random-seed": Kind.LONG,
-    "record-key-range": Kind.NUMBER,
-    "record-size": Kind.NUMBER,
-    "reporting-interval": Kind.LONG,
-    "throughput": Kind.DECIMAL,
-    "transaction-duration-ms": Kind.LONG,
-    "warmup-records": Kind.LONG,
-}
 _SOURCES: Final = (
     "bootstrap-server",
     "command-property",
@@ -35,21 +25,19 @@ _SOURCES: Final = (
     "command-config",
 )
 _TOGETHER: Final = (("command-property", "producer-props"), ("command-config", "producer.config"))
-_KEY_DISTRIBUTIONS: Final = ("none", "range", "random")
-_INTERVAL_MS: Final = 5_000
 _TRANSACTION_MS: Final = 3_000
 
 
 def run(arguments: list[str]) -> int:
     from ottla.cli.kafka.producer_perf_test.sending import measure
 
+    parser = _parser()
+    if not arguments:
+        parser.print_help()
+        return 0
     try:
-        described = UsageParser(__file__, _KINDS)
-        if not arguments:
-            sys.stdout.write(described.help)
-            return 0
-        given = described.parse(arguments)
-        _check(described, given)
+        given = parser.parse(arguments)
+        _check(parser, given)
         asyncio.run(measure(_test(given)))
     except Ended as ended:
         return ended.code
@@ -59,52 +47,92 @@ def run(arguments: list[str]) -> int:
     return 0
 
 
-def _check(described: UsageParser, given: ParsedArguments) -> None:
-    distribution = given.text("key-distribution") or "none"
-    if distribution not in _KEY_DISTRIBUTIONS:
-        choices = ",".join(_KEY_DISTRIBUTIONS)
-        described.refuse(
-            f"argument --key-distribution: invalid choice: '{distribution}' (choose from {{{choices}}})"
-        )
-    records = given.number("num-records") or 0
-    warmup = given.number("warmup-records") or 0
-    if records <= 0:
-        described.refuse("--num-records should be greater than zero.")
-    if warmup >= records:
-        described.refuse(
+def _parser() -> ToolParser:
+    parser = ToolParser(
+        "kafka-producer-perf-test",
+        description="This tool is used to verify the producer performance. To enable transactions, specify a "
+        "transactional id or --transaction-duration-ms.",
+    )
+    add = parser.add_argument
+    add("--bootstrap-server", help="The brokers to connect to. Overrides bootstrap.servers.")
+    add("--topic", required=True, help="Produce records to this topic.")
+    add("--num-records", type=int64, required=True, help="Number of records to produce.")
+    add("--throughput", type=float, required=True, help="At most so many records/sec, or -1 for no limit.")
+    add(
+        "--command-property",
+        action="extend",
+        nargs="+",
+        metavar="NAME=VALUE",
+        help="Producer properties. They override those of --command-config.",
+    )
+    add("--producer-props", action="extend", nargs="+", help="(DEPRECATED) Use --command-property instead.")
+    add("--command-config", metavar="FILE", help="Producer config properties file.")
+    add("--producer.config", dest="producer_config", help="(DEPRECATED) Use --command-config instead.")
+    add("--print-metrics", action="store_true", help="Not supported.")
+    add("--transactional-id", help="Overrides transactional.id. Default with a duration: a random id.")
+    add(
+        "--transaction-duration-ms",
+        type=int64,
+        help="Commit each transaction after this time. Default: 3000.",
+    )
+    add("--warmup-records", type=int64, default=0, help="Records to leave out of the steady-state summary.")
+    add("--reporting-interval", type=int64, default=5000, help="Time between reports in ms. Default: 5000.")
+    add(
+        "--key-distribution",
+        choices=("none", "range", "random"),
+        default="none",
+        help="Null keys (the default), round-robin keys, or random keys.",
+    )
+    add("--record-key-range", type=int32, help="Keys are integers from 0 up to this number (exclusive).")
+    add("--random-seed", type=int64, default=0, help="The seed of random keys and payloads. Default: 0.")
+    add("--payload-delimiter", help="The delimiter of the payloads in --payload-file. Default: a newline.")
+    add = parser.add_mutually_exclusive_group(required=True).add_argument
+    add("--record-size", type=int32, help="Record size in bytes.")
+    add("--payload-file", help="A UTF-8 file with payloads, of which each record gets a random one.")
+    add("--payload-monotonic", action="store_true", help="The payload is an increasing integer.")
+    return parser
+
+
+def _check(parser: ToolParser, given: Namespace) -> None:
+    if given.num_records <= 0:
+        parser.error("--num-records should be greater than zero.")
+    if given.warmup_records >= given.num_records:
+        parser.error(
             "The value for --warmup-records must be strictly fewer than the number of records in the test, "
             "--num-records."
         )
-    _check_positive(described, given, "record-size")
-    if not any(given.has(name) for name in _SOURCES):
+    _check_positive(parser, given, "record-size")
+    if not any(_value(given, name) is not None for name in _SOURCES):
         *most, last = (f"--{name}" for name in _SOURCES)
-        described.refuse(f"At least one of {', '.join(most)} or {last} must be specified.")
+        parser.error(f"At least one of {', '.join(most)} or {last} must be specified.")
     for new, old in _TOGETHER:
-        if given.has(new) and given.has(old):
-            described.refuse(f"--{new} and --{old} cannot be specified together.")
-    _check_positive(described, given, "transaction-duration-ms")
-    _check_positive(described, given, "reporting-interval")
-    _check_keys(described, given)
-    if given.has("print-metrics"):
+        if _value(given, new) is not None and _value(given, old) is not None:
+            parser.error(f"--{new} and --{old} cannot be specified together.")
+    _check_positive(parser, given, "transaction-duration-ms")
+    _check_positive(parser, given, "reporting-interval")
+    _check_keys(parser, given)
+    if given.print_metrics:
         _unsupported("--print-metrics", "its client sends metrics to brokers only")
 
 
-def _check_keys(described: UsageParser, given: ParsedArguments) -> None:
-    _check_positive(described, given, "record-key-range")
-    has_keys = given.text("key-distribution") not in (None, "none")
-    has_range = given.has("record-key-range")
+def _check_keys(parser: ToolParser, given: Namespace) -> None:
+    _check_positive(parser, given, "record-key-range")
+    has_keys = given.key_distribution != "none"
+    has_range = given.record_key_range is not None
     if has_keys and not has_range:
-        described.refuse("--record-key-range is required when --key-distribution is 'range' or 'random'.")
+        parser.error("--record-key-range is required when --key-distribution is 'range' or 'random'.")
     if has_range and not has_keys:
-        described.refuse(
-            "--key-distribution must be 'range' or 'random' when --record-key-range is specified."
-        )
+        parser.error("--key-distribution must be 'range' or 'random' when --record-key-range is specified.")
 
 
-def _check_positive(described: UsageParser, given: ParsedArguments, name: str) -> None:
-    number = given.number(name)
+def _check_positive(parser: ToolParser, given: Namespace, name: str) -> None:
+    number = _value(given, name)
     if number is not None and number <= 0:
-        described.refuse(f"--{name} should be greater than zero.")
+        parser.error(f"--{name} should be greater than zero.")
+
+
+def _value(given: Namespace, option: str) -> Any:
+    return getattr(given, option.replace("-", "_").replace(".", "_"))
 
 
 def _unsupported(what: str, why: str) -> NoReturn:
@@ -112,32 +140,32 @@ def _unsupported(what: str, why: str) -> NoReturn:
     raise Ended(1)
 
 
-def _test(given: ParsedArguments) -> "Test":
+def _test(given: Namespace) -> "Test":
     from random import Random
 
     from ottla.cli.kafka.producer_perf_test.payloads import keys
     from ottla.cli.kafka.producer_perf_test.sending import Test
 
-    random = Random(given.number("random-seed") or 0)  # noqa: S311  # the same records in each run
+    random = Random(given.random_seed)  # noqa: S311  # the same records in each run
     payloads = _payloads(given, random)
     properties = _properties(given)
     return Test(
-        topic=given.text("topic") or "",
-        records=given.number("num-records") or 0,
-        warmup=max(0, given.number("warmup-records") or 0),
-        rate=float(given.text("throughput") or -1),
-        interval_ms=given.number("reporting-interval") or _INTERVAL_MS,
+        topic=given.topic,
+        records=given.num_records,
+        warmup=max(0, given.warmup_records),
+        rate=given.throughput,
+        interval_ms=given.reporting_interval,
         payloads=payloads,
-        keys=keys(given.text("key-distribution") or "none", given.number("record-key-range") or 0, random),
+        keys=keys(given.key_distribution, given.record_key_range or 0, random),
         properties=properties,
         transaction_ms=_transaction_ms(given, properties),
     )
 
 
-def _transaction_ms(given: ParsedArguments, properties: dict[str, str]) -> int | None:
+def _transaction_ms(given: Namespace, properties: dict[str, str]) -> int | None:
     """Return how long each transaction lasts, or None without transactions. Completes `properties`."""
-    duration_ms = given.number("transaction-duration-ms")
-    transactional_id = given.text("transactional-id")
+    duration_ms = given.transaction_duration_ms
+    transactional_id = given.transactional_id
     if transactional_id is not None:
         properties["transactional.id"] = transactional_id
     elif duration_ms is not None:
@@ -147,35 +175,35 @@ def _transaction_ms(given: ParsedArguments, properties: dict[str, str]) -> int |
     return duration_ms or _TRANSACTION_MS
 
 
-def _payloads(given: ParsedArguments, random: "Random") -> Iterator[bytes]:
+def _payloads(given: Namespace, random: "Random") -> Iterator[bytes]:
     from ottla.cli.kafka.producer_perf_test import payloads
 
-    path = given.text("payload-file")
-    size = given.number("record-size")
+    path = given.payload_file
+    size = given.record_size
     if path is not None:
-        delimiter = given.text("payload-delimiter") or "\\n"
+        delimiter = given.payload_delimiter or "\\n"
         return payloads.chosen_from(path, "\n" if delimiter == "\\n" else delimiter, random)
     return payloads.numbers() if size is None else payloads.random_letters(size, random.randbytes)
 
 
-def _properties(given: ParsedArguments) -> dict[str, str]:
+def _properties(given: Namespace) -> dict[str, str]:
     from ottla.cli.shared.client_properties import read_properties
 
-    words = given.texts("command-property")
-    if given.has("producer-props"):
+    words = given.command_property or []
+    if given.producer_props:
         _warn("producer-props", "command-property")
-        words = given.texts("producer-props")
-    config = given.text("command-config")
-    if given.has("producer.config"):
+        words = given.producer_props
+    config = given.command_config
+    if given.producer_config is not None:
         _warn("producer.config", "command-config")
-        config = given.text("producer.config")
+        config = given.producer_config
     properties = {} if config is None else read_properties(config)
     for word in words:
         pieces = word.split("=")
         if len(pieces) != 2 or not pieces[1]:
             raise IllegalArgument(f"Invalid property: {word}")
         properties[pieces[0]] = pieces[1]
-    bootstrap = given.text("bootstrap-server")
+    bootstrap = given.bootstrap_server
     return properties if bootstrap is None else properties | {"bootstrap.servers": bootstrap}
 
 

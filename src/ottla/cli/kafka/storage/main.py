@@ -1,11 +1,10 @@
 """`ottla storage`: format log directories and show their state (kafka-storage.sh)."""
 
 import sys
-from typing import Final
+from argparse import Namespace
 
-from ottla.cli.java.argparse4j.grammar import Argument, Command, ExclusiveGroup, Kind, ParsedArguments
-from ottla.cli.java.argparse4j.help_text import error_text
-from ottla.cli.java.argparse4j.parser import ArgumentFailure, HelpAsked, parse
+from ottla.cli.java.exceptions import Ended
+from ottla.cli.shared.tool_parser import ToolParser, with_full_command
 from ottla.config.config_exception import ConfigException
 from ottla.host.entropy import SystemEntropy
 from ottla.protocol.uuid import uuid_text
@@ -18,52 +17,13 @@ from ottla.server.node.storage.storage_info import storage_info
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.loop.clock import Clock
 
-_PROGRAM: Final = "kafka-storage"
-_CONFIG: Final = Argument(("--config", "-c"), "The Kafka configuration file.", required=True)
-_RELEASE = ("--release-version", "-r")
-_FEATURE = ("--feature", "-f")
-_FORMAT: Final = (
-    _CONFIG,
-    Argument(("--cluster-id", "-t"), "The id of the cluster, as random-uuid prints one.", required=True),
-    Argument(("--add-scram", "-S"), "Credentials of an initial user.", Kind.LIST),
-    Argument(("--ignore-formatted", "-g"), "Skip directories that are formatted.", Kind.FLAG),
-    Argument(_RELEASE, "The release whose metadata.version the cluster starts with."),
-    Argument(_FEATURE, "The level of one feature: feature=level.", Kind.LIST),
-    ExclusiveGroup(
-        (
-            Argument(("--standalone", "-s"), "This controller is the only initial voter.", Kind.FLAG),
-            Argument(("--no-initial-controllers", "-N"), "This node joins a quorum later.", Kind.FLAG),
-            Argument(("--initial-controllers", "-I"), "The quorum: id@host:port:directory, and so on."),
-        )
-    ),
-)
-_GRAMMAR: Final = Command(
-    "The Kafka storage tool.",
-    commands={
-        "info": Command("Show the state of this node's log directories.", (_CONFIG,)),
-        "format": Command("Prepare the log directories of this node for their first use.", _FORMAT),
-        "version-mapping": Command(
-            "Show the levels of all features in a release.",
-            (Argument(_RELEASE, "The release, or its metadata.version."),),
-        ),
-        "feature-dependencies": Command(
-            "Show what levels of features depend on.",
-            (Argument(_FEATURE, "A feature and its level: feature=level.", Kind.LIST, required=True),),
-        ),
-        "random-uuid": Command("Print an id for a new cluster."),
-    },
-)
-
 
 def run(arguments: list[str]) -> int:
     """Return 0, or 1 for errors and problems, like Kafka's tool."""
     try:
-        return _run(parse(_PROGRAM, _GRAMMAR, arguments))
-    except HelpAsked as help_:
-        sys.stdout.write(str(help_))
-        return 0
-    except ArgumentFailure as failure:
-        sys.stderr.write(failure.usage + error_text(_PROGRAM, str(failure), failure.suggestions))
+        return _run(_parse(arguments))
+    except Ended as ended:
+        return ended.code
     except StorageError as error:
         sys.stderr.write(f"{error}\n")
     except ConfigException as error:
@@ -73,19 +33,52 @@ def run(arguments: list[str]) -> int:
     return 1
 
 
-def _run(given: ParsedArguments) -> int:
+def _parse(arguments: list[str]) -> Namespace:
+    parser = ToolParser("kafka-storage", description="The Kafka storage tool.")
+    commands = parser.add_subparsers(dest="command", required=True)
+    info = commands.add_parser("info", help="Show the state of this node's log directories.")
+    format_ = commands.add_parser(
+        "format", help="Prepare the log directories of this node for their first use."
+    )
+    for command in (info, format_):
+        command.add_argument("--config", "-c", required=True, help="The Kafka configuration file.")
+    _add_format_options(format_)
+    mapping = commands.add_parser("version-mapping", help="Show the levels of all features in a release.")
+    mapping.add_argument("--release-version", "-r", help="The release, or its metadata.version.")
+    depends = commands.add_parser("feature-dependencies", help="Show what levels of features depend on.")
+    depends.add_argument(
+        "--feature", "-f", action="append", required=True, help="A feature and its level: feature=level."
+    )
+    commands.add_parser("random-uuid", help="Print an id for a new cluster.")
+    return parser.parse(with_full_command(arguments, commands.choices), help_code=0)
+
+
+def _add_format_options(command: ToolParser) -> None:
+    add = command.add_argument
+    add("--cluster-id", "-t", required=True, help="The id of the cluster, as random-uuid prints one.")
+    add("--add-scram", "-S", action="append", default=[], help="Credentials of an initial user.")
+    add("--ignore-formatted", "-g", action="store_true", help="Skip directories that are formatted.")
+    add("--release-version", "-r", help="The release whose metadata.version the cluster starts with.")
+    add("--feature", "-f", action="append", default=[], help="The level of one feature: feature=level.")
+    add = command.add_mutually_exclusive_group().add_argument
+    add("--standalone", "-s", action="store_true", help="This controller is the only initial voter.")
+    add("--no-initial-controllers", "-N", action="store_true", help="This node joins a quorum later.")
+    add("--initial-controllers", "-I", help="The quorum: id@host:port:directory, and so on.")
+
+
+def _run(given: Namespace) -> int:
     match given.command:
         case "random-uuid":
             _print_line(uuid_text(SystemEntropy().uuid()))
         case "version-mapping":
             from ottla.cli.kafka.storage.feature_tables import version_mapping
 
-            for line in version_mapping(given.text("release-version")):
+            for line in version_mapping(given.release_version):
                 _print_line(line)
         case "feature-dependencies":
             from ottla.cli.kafka.storage.feature_tables import dependencies
 
-            for argument in given.texts("feature"):
+            for argument in given.feature:
                 for line in dependencies(argument):
                     _print_line(line)
         case "info":
@@ -97,24 +90,22 @@ def _run(given: ParsedArguments) -> int:
     return 0
 
 
-def _format(given: ParsedArguments, config: NodeConfig) -> None:
+def _format(given: Namespace, config: NodeConfig) -> None:
     options = FormatOptions(
-        cluster_id=given.text("cluster-id") or "",
-        standalone=given.has("standalone"),
-        initial_controllers=given.text("initial-controllers"),
-        no_initial_controllers=given.has("no-initial-controllers"),
-        ignore_formatted=given.has("ignore-formatted"),
-        release_version=given.text("release-version"),
-        features=given.texts("feature"),
-        add_scram=given.texts("add-scram"),
+        cluster_id=given.cluster_id,
+        standalone=given.standalone,
+        initial_controllers=given.initial_controllers,
+        no_initial_controllers=given.no_initial_controllers,
+        ignore_formatted=given.ignore_formatted,
+        release_version=given.release_version,
+        features=given.feature,
+        add_scram=given.add_scram,
     )
     format_node(config, options, _disk(), SystemEntropy(), Clock().now().wall_ms, _print_line)
 
 
-def _config(given: ParsedArguments) -> NodeConfig:
-    path = given.text("config")
-    assert path is not None, "the command line requires it"
-    return node_config(file_properties(path))
+def _config(given: Namespace) -> NodeConfig:
+    return node_config(file_properties(given.config))
 
 
 def _disk() -> LocalDisk:

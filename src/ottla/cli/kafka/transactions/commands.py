@@ -1,10 +1,10 @@
 """The subcommands of kafka-transactions.sh, with Kafka's output."""
 
 import time
+from argparse import Namespace
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Final
 
-from ottla.cli.java.argparse4j.grammar import ParsedArguments
 from ottla.cli.java.exceptions import message_of
 from ottla.cli.kafka.transactions.hanging import find_hanging_transactions
 from ottla.cli.shared.pretty_table import pretty_table
@@ -34,13 +34,13 @@ def failed(what: str, error: Exception) -> Refused:
 _Errors = (ApiError, CallTimedOut, UnsupportedVersion)
 
 
-async def _list(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
-    duration = given.number("duration-filter")
+async def _list(cluster: Cluster, given: Namespace) -> Iterable[str]:
+    duration = given.duration_filter
     try:
         listed = await all_transactions(
             cluster,
             running_longer_than_ms=-1 if duration is None else duration,
-            id_pattern=given.text("transactional-id-pattern"),
+            id_pattern=given.transactional_id_pattern,
         )
     except _Errors as error:
         raise failed("Failed to list transactions", error) from error
@@ -51,8 +51,8 @@ async def _list(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
     return pretty_table(("TransactionalId", "Coordinator", "ProducerId", "TransactionState"), rows)
 
 
-async def _describe(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
-    transactional_id = given.text("transactional-id") or ""
+async def _describe(cluster: Cluster, given: Namespace) -> Iterable[str]:
+    transactional_id = given.transactional_id
     try:
         found = await cluster.call(describe_transaction(transactional_id))
         coordinators = {
@@ -86,9 +86,9 @@ async def _describe(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
     return pretty_table(headers, [row])
 
 
-async def _describe_producers(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
+async def _describe_producers(cluster: Cluster, given: Namespace) -> Iterable[str]:
     partition = _partition(given)
-    broker = given.number("broker-id")
+    broker = given.broker_id
     try:
         producers = (await producers_of(cluster, [partition], broker))[partition]
     except _Errors as error:
@@ -116,9 +116,9 @@ async def _describe_producers(cluster: Cluster, given: ParsedArguments) -> Itera
     return pretty_table(headers, rows)
 
 
-async def _abort(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
+async def _abort(cluster: Cluster, given: Namespace) -> Iterable[str]:
     partition = _partition(given)
-    start = given.number("start-offset")
+    start = given.start_offset
     producer, epoch = _given_producer(given) if start is None else await _open(cluster, partition, start)
     try:
         view = await cluster.refresh([partition.topic])
@@ -135,19 +135,22 @@ async def _abort(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
     return ()
 
 
-def _given_producer(given: ParsedArguments) -> tuple[ProducerIdAndEpoch, int]:
+def _given_producer(given: Namespace) -> tuple[ProducerIdAndEpoch, int]:
     """Return the producer and its coordinator's epoch from the command line."""
-    producer_id = given.number("producer-id")
+    producer_id = given.producer_id
     if producer_id is None:
         raise Refused(
             "The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or "
             "above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)"
         )
-    for name in ("producer-epoch", "coordinator-epoch"):
-        if not given.has(name):
+    for name, epoch in (
+        ("producer-epoch", given.producer_epoch),
+        ("coordinator-epoch", given.coordinator_epoch),
+    ):
+        if epoch is None:
             raise Refused(f"Missing required argument --{name}")
-    producer = ProducerIdAndEpoch(producer_id, given.number("producer-epoch") or 0)
-    return producer, max(0, given.number("coordinator-epoch") or 0)
+    producer = ProducerIdAndEpoch(producer_id, given.producer_epoch)
+    return producer, max(0, given.coordinator_epoch)
 
 
 async def _open(cluster: Cluster, partition: TopicPartition, start: int) -> tuple[ProducerIdAndEpoch, int]:
@@ -162,24 +165,23 @@ async def _open(cluster: Cluster, partition: TopicPartition, start: int) -> tupl
     raise Refused(f"Could not find any open transactions starting at offset {start} on partition {partition}")
 
 
-async def _find_hanging(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
-    topic = given.text("topic")
-    broker = given.number("broker-id")
+async def _find_hanging(cluster: Cluster, given: Namespace) -> Iterable[str]:
+    topic = given.topic
+    broker = given.broker_id
     if topic is None and broker is None:
         raise Refused(
             "The `find-hanging` command requires either --topic or --broker-id to limit the scope of the "
             "search"
         )
-    if given.has("partition") and topic is None:
+    if given.partition is not None and topic is None:
         raise Refused("The --partition argument requires --topic to be provided")
-    minutes = given.number("max-transaction-timeout")
     try:
         hanging = await find_hanging_transactions(
             cluster,
             topic,
-            given.number("partition"),
+            given.partition,
             broker,
-            older_than_ms=_now_ms() - (15 if minutes is None else minutes) * 60_000,
+            older_than_ms=_now_ms() - given.max_transaction_timeout * 60_000,
         )
     except _Errors as error:
         raise failed("Failed to find hanging transactions", error) from error
@@ -207,8 +209,8 @@ async def _find_hanging(cluster: Cluster, given: ParsedArguments) -> Iterable[st
     return pretty_table(headers, rows)
 
 
-async def _force_terminate(cluster: Cluster, given: ParsedArguments) -> Iterable[str]:
-    transactional_id = given.text("transactionalId") or ""
+async def _force_terminate(cluster: Cluster, given: Namespace) -> Iterable[str]:
+    transactional_id = given.transactional_id
     try:
         await cluster.call(fence_producer(transactional_id))
     except _Errors as error:
@@ -217,7 +219,7 @@ async def _force_terminate(cluster: Cluster, given: ParsedArguments) -> Iterable
     return ()
 
 
-COMMANDS: Final[Mapping[str, Callable[[Cluster, ParsedArguments], Awaitable[Iterable[str]]]]] = {
+COMMANDS: Final[Mapping[str, Callable[[Cluster, Namespace], Awaitable[Iterable[str]]]]] = {
     "list": _list,
     "describe": _describe,
     "describe-producers": _describe_producers,
@@ -227,8 +229,8 @@ COMMANDS: Final[Mapping[str, Callable[[Cluster, ParsedArguments], Awaitable[Iter
 }
 
 
-def _partition(given: ParsedArguments) -> TopicPartition:
-    return TopicPartition(given.text("topic") or "", given.number("partition") or 0)
+def _partition(given: Namespace) -> TopicPartition:
+    return TopicPartition(given.topic, given.partition)
 
 
 def _now_ms() -> int:

@@ -1,130 +1,44 @@
 """`ottla transactions-tool`: analyze transactions and abort hanging ones (kafka-transactions.sh)."""
 
 import sys
+from argparse import Action, Namespace
 from pathlib import Path
-from typing import Final
+from typing import Final, NoReturn
 
-from ottla.cli.java.argparse4j.grammar import Argument, ArgumentGroup, Command, Kind, ParsedArguments
-from ottla.cli.java.exceptions import Failure, print_error
+from ottla import KAFKA_VERSION
+from ottla.cli.java.exceptions import Ended, Failure, print_error
+from ottla.cli.shared.tool_parser import ToolParser, int32, int64, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
-_PROGRAM: Final = "kafka-transactions.sh"
-_TOPIC: Final = Argument(("--topic",), "topic name", required=True)
-_PARTITION: Final = Argument(("--partition",), "partition number", Kind.NUMBER, required=True)
-_GRAMMAR: Final = Command(
-    "This tool is used to analyze the transactional state of producers in the cluster. It can be used to "
-    "detect and recover from hanging transactions.",
-    (
-        Argument(("-v", "--version"), "show the version of this Kafka distribution and exit", Kind.VERSION),
-        Argument(
-            ("--command-config",),
-            "property file containing configs to be passed to admin client",
-            metavar="FILE",
-        ),
-        Argument(
-            ("--bootstrap-server",),
-            "hostname and port for the broker to connect to, in the form `host:port`  (multiple "
-            "comma-separated entries can be given)",
-            required=True,
-            metavar="host:port",
-        ),
-    ),
-    {
-        "list": Command(
-            "list transactions",
-            (
-                Argument(
-                    ("--duration-filter",),
-                    "Duration (in millis) to filter by: if < 0, all transactions will be returned; "
-                    "otherwise, only transactions running longer than this duration will be returned",
-                    Kind.LONG,
-                ),
-                Argument(
-                    ("--transactional-id-pattern",),
-                    "Transactional id regular expression pattern to filter by",
-                ),
-            ),
-        ),
-        "describe": Command(
-            "describe the state of an active transactional-id",
-            (Argument(("--transactional-id",), "transactional id", required=True),),
-            description="Describe the state of an active transactional-id.",
-        ),
-        "describe-producers": Command(
-            "describe the states of active producers for a topic partition",
-            (
-                Argument(
-                    ("--broker-id",),
-                    "optional broker id to describe the producer state on a specific replica",
-                    Kind.NUMBER,
-                ),
-                _TOPIC,
-                _PARTITION,
-            ),
-        ),
-        "abort": Command(
-            "abort a hanging transaction (requires administrative privileges)",
-            (
-                _TOPIC,
-                _PARTITION,
-                ArgumentGroup(
-                    "Brokers on versions 3.0 and above",
-                    (Argument(("--start-offset",), "start offset of the transaction to abort", Kind.LONG),),
-                    "For newer brokers, only the start offset of the transaction to be aborted is required",
-                ),
-                ArgumentGroup(
-                    "Brokers on versions older than 3.0",
-                    (
-                        Argument(("--producer-id",), "producer id", Kind.LONG),
-                        Argument(("--producer-epoch",), "producer epoch", Kind.NUMBER),
-                        Argument(("--coordinator-epoch",), "coordinator epoch", Kind.NUMBER),
-                    ),
-                    "For older brokers, you must provide all of these arguments",
-                ),
-            ),
-        ),
-        "find-hanging": Command(
-            "find hanging transactions",
-            (
-                Argument(("--broker-id",), "broker id to search for hanging transactions", Kind.NUMBER),
-                Argument(
-                    ("--max-transaction-timeout",),
-                    "maximum transaction timeout in minutes to limit the scope of the search (15 minutes by "
-                    "default)",
-                    Kind.NUMBER,
-                ),
-                Argument(
-                    ("--topic",), "topic name to limit search to (required if --partition is specified)"
-                ),
-                Argument(("--partition",), "partition number", Kind.NUMBER),
-            ),
-        ),
-        "forceTerminateTransaction": Command(
-            "Force abort an ongoing transaction on transactionalId (requires administrative privileges)",
-            (Argument(("--transactionalId",), "transactional id", required=True),),
-        ),
-    },
-    metavar="COMMAND",
-)
+_COMMANDS: Final = {
+    "list": "list transactions",
+    "describe": "describe the state of an active transactional-id",
+    "describe-producers": "describe the states of active producers for a topic partition",
+    "abort": "abort a hanging transaction (requires administrative privileges)",
+    "find-hanging": "find hanging transactions",
+    "forceTerminateTransaction": "abort an ongoing transaction (requires administrative privileges)",
+}
+
+
+class _PrintVersion(Action):
+    """The option `--version`. It has the exit code 0, unlike `--help`."""
+
+    def __call__(self, *_: object, **__: object) -> NoReturn:
+        sys.stdout.write(f"{KAFKA_VERSION} (Commit:unknown)\n")
+        raise Ended(0)
 
 
 def run(arguments: list[str]) -> int:
-    from ottla.cli.java.argparse4j.help_text import error_text
-    from ottla.cli.java.argparse4j.parser import ArgumentFailure, HelpAsked, parse
     from ottla.cli.kafka.transactions.commands import Refused
 
     try:
-        _run_action(parse(_PROGRAM, _GRAMMAR, arguments))
-    except HelpAsked as help_:
-        sys.stdout.write(str(help_))
-        return help_.code
-    except ArgumentFailure as failure:
-        sys.stderr.write(failure.usage + error_text(_PROGRAM, str(failure), failure.suggestions))
-        return 1
+        _run_action(_parser().parse(with_full_command(arguments, _COMMANDS)))
+    except Ended as ended:
+        return ended.code
     except Refused as refusal:
         sys.stderr.write(f"{refusal}\n")
         return 1
@@ -134,12 +48,54 @@ def run(arguments: list[str]) -> int:
     return 0
 
 
-def _run_action(given: ParsedArguments) -> None:
+def _parser() -> ToolParser:
+    parser = ToolParser(
+        "kafka-transactions.sh",
+        description="This tool is used to analyze the transactional state of producers in the cluster. It "
+        "can be used to detect and recover from hanging transactions.",
+    )
+    add = parser.add_argument
+    add("-v", "--version", action=_PrintVersion, nargs=0, help="show the version of Kafka and exit")
+    add("--command-config", metavar="FILE", help="config properties file for the admin client")
+    add("--bootstrap-server", metavar="host:port", required=True, help="brokers, separated by commas")
+    subparsers = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
+    commands = {name: subparsers.add_parser(name, help=about) for name, about in _COMMANDS.items()}
+
+    add = commands["list"].add_argument
+    add("--duration-filter", type=int64, help="only transactions that run longer (in ms); all if negative")
+    add("--transactional-id-pattern", help="only transactional ids that match this regular expression")
+
+    commands["describe"].add_argument("--transactional-id", required=True, help="transactional id")
+    commands["forceTerminateTransaction"].add_argument(
+        "--transactionalId", dest="transactional_id", required=True, help="transactional id"
+    )
+
+    for name in ("describe-producers", "abort"):
+        commands[name].add_argument("--topic", required=True, help="topic name")
+        commands[name].add_argument("--partition", type=int32, required=True, help="partition number")
+    commands["describe-producers"].add_argument("--broker-id", type=int32, help="the replica to ask")
+
+    add = commands["abort"].add_argument_group("For brokers on versions 3.0 and above").add_argument
+    add("--start-offset", type=int64, help="start offset of the transaction to abort")
+    add = commands["abort"].add_argument_group("For older brokers, all of these").add_argument
+    add("--producer-id", type=int64, help="producer id")
+    add("--producer-epoch", type=int32, help="producer epoch")
+    add("--coordinator-epoch", type=int32, help="coordinator epoch")
+
+    add = commands["find-hanging"].add_argument
+    add("--broker-id", type=int32, help="broker id to search for hanging transactions")
+    add("--max-transaction-timeout", type=int32, default=15, help="in minutes (default: 15)")
+    add("--topic", help="topic name to limit search to (required if --partition is specified)")
+    add("--partition", type=int32, help="partition number")
+    return parser
+
+
+def _run_action(given: Namespace) -> None:
     from ottla.cli.kafka.transactions.commands import COMMANDS, Refused
     from ottla.cli.shared.client_properties import read_properties
     from ottla.cli.shared.cluster_connection import with_admin
 
-    config = given.text("command-config")
+    config = given.command_config
     if config is not None and not Path(config).exists():
         raise Refused("Failed to load admin client properties")
 
@@ -147,4 +103,4 @@ def _run_action(given: ParsedArguments) -> None:
         sys.stdout.writelines(await COMMANDS[given.command](cluster, given))
 
     properties = {} if config is None else read_properties(config)
-    with_admin(given.text("bootstrap-server") or "", properties, run_action)
+    with_admin(given.bootstrap_server, properties, run_action)

@@ -2,41 +2,34 @@
 
 import asyncio
 import sys
+from argparse import Namespace
 from typing import Final
 
-from ottla.cli.java.argparse4j.grammar import Kind, ParsedArguments
-from ottla.cli.java.argparse4j.usage_parser import UsageParser
 from ottla.cli.java.exceptions import Ended, Failure, stack_trace
-from ottla.cli.shared.verifiable_clients import command_config
+from ottla.cli.shared.tool_parser import ToolParser, int32
+from ottla.cli.shared.verifiable_clients import client_parser, command_config
 from ottla.config.config_exception import ConfigException
 
-_KINDS: Final = {
-    "close-timeout": Kind.NUMBER,
-    "max-messages": Kind.NUMBER,
-    "session-timeout": Kind.NUMBER,
-}
-_CLOSE_TIMEOUT_MS: Final = 30_000
 _RANGE: Final = "org.apache.kafka.clients.consumer.RangeAssignor"
 
 
 def run(arguments: list[str]) -> int:
     from ottla.cli.kafka.verifiable_consumer.consuming import Task, consume
 
+    parser = _parser()
+    if not arguments:
+        parser.print_help()
+        return 0
     try:
-        described = UsageParser(__file__, _KINDS)
-        if not arguments:
-            sys.stdout.write(described.help)
-            return 0
-        given = described.parse(arguments)
-        records, close_timeout_ms = given.number("max-messages"), given.number("close-timeout")
+        given = parser.parse(arguments)
         task = Task(
-            topic=given.text("topic") or "",
-            records=-1 if records is None else records,
-            commits=not given.has("enable-autocommit"),
-            verbose=given.has("verbose"),
-            close_timeout_s=(_CLOSE_TIMEOUT_MS if close_timeout_ms is None else close_timeout_ms) / 1000,
+            topic=given.topic,
+            records=given.max_messages,
+            commits=not given.enable_autocommit,
+            verbose=given.verbose,
+            close_timeout_s=given.close_timeout / 1000,
         )
-        properties = command_config(described, given, "consumer.config") | _properties(given)
+        properties = command_config(parser, given, "consumer.config") | _properties(given)
         asyncio.run(consume(task, properties))
     except Ended as ended:
         return ended.code
@@ -46,20 +39,38 @@ def run(arguments: list[str]) -> int:
     return 0
 
 
-def _properties(given: ParsedArguments) -> dict[str, str]:
+def _parser() -> ToolParser:
+    parser = client_parser(
+        "verifiable-consumer",
+        "This tool consumes messages from a topic, and prints events as JSON: group rebalances, received "
+        "messages and committed offsets.",
+    )
+    add = parser.add_argument
+    add("--group-protocol", help="classic (the default) or consumer.")
+    add("--group-remote-assignor", help="Group remote assignor; only used if the group protocol is consumer.")
+    add("--group-id", required=True, help="The group id of the consumer group.")
+    add("--group-instance-id", help="A unique identifier of the consumer instance.")
+    add("--session-timeout", type=int32, help="In ms. Not supported if the group protocol is consumer.")
+    add("--verbose", action="store_true", help="Print each consumed record.")
+    add("--enable-autocommit", action="store_true", help="Commit offsets automatically.")
+    add("--close-timeout", type=int32, default=30_000, help="Timeout for closing in ms. Default: 30000.")
+    add("--reset-policy", help="earliest (the default), latest or none.")
+    add("--assignment-strategy", help=f"Only used if the group protocol is classic. Default: {_RANGE}.")
+    add("--consumer.config", metavar="FILE", help="(DEPRECATED) Use --command-config instead.")
+    return parser
+
+
+def _properties(given: Namespace) -> dict[str, str]:
     properties = {
-        "bootstrap.servers": given.text("bootstrap-server") or "",
-        "group.id": given.text("group-id") or "",
-        "group.protocol": given.text("group-protocol") or "classic",
-        "enable.auto.commit": str(given.has("enable-autocommit")).lower(),
-        "auto.offset.reset": given.text("reset-policy") or "earliest",
-        "partition.assignment.strategy": given.text("assignment-strategy") or _RANGE,
+        "bootstrap.servers": given.bootstrap_server,
+        "group.id": given.group_id,
+        "group.protocol": given.group_protocol or "classic",
+        "enable.auto.commit": str(given.enable_autocommit).lower(),
+        "auto.offset.reset": given.reset_policy or "earliest",
+        "partition.assignment.strategy": given.assignment_strategy or _RANGE,
     }
-    for name, option in (
-        ("group.instance.id", "group-instance-id"),
-        ("session.timeout.ms", "session-timeout"),
-    ):
-        value = given.text(option)
-        if value is not None:
-            properties[name] = value
+    if given.group_instance_id is not None:
+        properties["group.instance.id"] = given.group_instance_id
+    if given.session_timeout is not None:
+        properties["session.timeout.ms"] = str(given.session_timeout)
     return properties

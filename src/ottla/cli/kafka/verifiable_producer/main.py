@@ -2,44 +2,32 @@
 
 import asyncio
 import sys
-from typing import TYPE_CHECKING, Final
+from argparse import Namespace
+from typing import TYPE_CHECKING
 
-from ottla.cli.java.argparse4j.grammar import Kind, ParsedArguments
-from ottla.cli.java.argparse4j.usage_parser import UsageParser
 from ottla.cli.java.exceptions import Ended, Failure, stack_trace
-from ottla.cli.shared.verifiable_clients import command_config
+from ottla.cli.shared.tool_parser import ToolParser, int32, int64
+from ottla.cli.shared.verifiable_clients import client_parser, command_config
 from ottla.config.config_exception import ConfigException
 
 if TYPE_CHECKING:
     from ottla.cli.kafka.verifiable_producer.sending import Task
 
-_KINDS: Final = {
-    "max-messages": Kind.NUMBER,
-    "throughput": Kind.NUMBER,
-    "acks": Kind.NUMBER,
-    "message-create-time": Kind.LONG,
-    "value-prefix": Kind.NUMBER,
-    "repeating-keys": Kind.NUMBER,
-}
-
 
 def run(arguments: list[str]) -> int:
     from ottla.cli.kafka.verifiable_producer.sending import send_numbers
 
+    parser = _parser()
+    if not arguments:
+        parser.print_help()
+        return 0
     try:
-        described = UsageParser(__file__, _KINDS)
-        if not arguments:
-            sys.stdout.write(described.help)
-            return 0
-        given = described.parse(arguments)
-        acks = given.text("acks") or "-1"
-        if acks not in ("0", "1", "-1"):
-            described.refuse(f"argument --acks: invalid choice: '{acks}' (choose from {{0,1,-1}})")
+        given = parser.parse(arguments)
         properties = {
-            "bootstrap.servers": given.text("bootstrap-server") or "",
-            "acks": acks,
+            "bootstrap.servers": given.bootstrap_server,
+            "acks": given.acks,
             "retries": "0",
-            **command_config(described, given, "producer.config"),
+            **command_config(parser, given, "producer.config"),
         }
         asyncio.run(send_numbers(_task(given), properties))
     except Ended as ended:
@@ -50,21 +38,31 @@ def run(arguments: list[str]) -> int:
     return 0
 
 
-def _task(given: ParsedArguments) -> "Task":
+def _parser() -> ToolParser:
+    parser = client_parser(
+        "verifiable-producer",
+        "This tool produces increasing integers to a topic, and prints as JSON which messages have been "
+        "acknowledged and which have not.",
+    )
+    add = parser.add_argument
+    add("--throughput", type=int32, default=-1, help="At most so many messages/sec. Default: -1, no limit.")
+    add("--acks", choices=("0", "1", "-1"), default="-1", help="Acks required on each message. Default: -1.")
+    add("--producer.config", metavar="FILE", help="(DEPRECATED) Use --command-config instead.")
+    add("--message-create-time", type=int64, default=-1, help="The first timestamp, in ms since the epoch.")
+    add("--value-prefix", type=int32, help="Each value begins with this number and a dot.")
+    add("--repeating-keys", type=int32, help="Keys count from 0 up to this number (exclusive), and repeat.")
+    return parser
+
+
+def _task(given: Namespace) -> "Task":
     from ottla.cli.kafka.verifiable_producer.sending import Task
 
-    stamp_ms = _number(given, "message-create-time")
+    stamp_ms = given.message_create_time
     return Task(
-        topic=given.text("topic") or "",
-        records=_number(given, "max-messages"),
-        rate=_number(given, "throughput"),
+        topic=given.topic,
+        records=given.max_messages,
+        rate=given.throughput,
         first_stamp_ms=None if stamp_ms == -1 else stamp_ms,
-        value_prefix=given.number("value-prefix"),
-        repeating_keys=given.number("repeating-keys"),
+        value_prefix=given.value_prefix,
+        repeating_keys=given.repeating_keys,
     )
-
-
-def _number(given: ParsedArguments, name: str) -> int:
-    """Return the number, or -1 if the option is missing."""
-    number = given.number(name)
-    return -1 if number is None else number

@@ -4,10 +4,9 @@ import asyncio
 import sys
 from typing import Final
 
-from ottla.cli.java.argparse4j.grammar import Kind
-from ottla.cli.java.argparse4j.usage_parser import UsageParser
 from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, stack_trace
-from ottla.cli.shared.verifiable_clients import command_config
+from ottla.cli.shared.tool_parser import ToolParser
+from ottla.cli.shared.verifiable_clients import client_parser, command_config
 from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.config.config_exception import ConfigException
 
@@ -20,26 +19,25 @@ _TYPES: Final = ("ACCEPT", "RELEASE", "REJECT", "RENEW")
 def run(arguments: list[str]) -> int:
     from ottla.cli.kafka.verifiable_share_consumer.consuming import Task, consume
 
+    parser = _parser()
+    if not arguments:
+        parser.print_help()
+        return 0
     try:
-        described = UsageParser(__file__, {"max-messages": Kind.NUMBER})
-        if not arguments:
-            sys.stdout.write(described.help)
-            return 0
-        given = described.parse(arguments)
-        mode = _choice(given.text("acknowledgement-mode") or "auto", _MODES, _MODE_CLASS)
-        pattern = _pattern(described, given.text("ack-pattern") or "", mode)
-        records = given.number("max-messages")
+        given = parser.parse(arguments)
+        mode = _choice(given.acknowledgement_mode or "auto", _MODES, _MODE_CLASS)
+        pattern = _pattern(parser, given.ack_pattern, mode)
         task = Task(
-            topic=given.text("topic") or "",
-            records=-1 if records is None else records,
+            topic=given.topic,
+            records=given.max_messages,
             commits=mode != "AUTO",
-            verbose=given.has("verbose"),
-            offset_reset=(given.text("offset-reset-strategy") or "").lower(),
+            verbose=given.verbose,
+            offset_reset=given.offset_reset_strategy.lower(),
             pattern=pattern,
         )
-        properties = command_config(described, given) | {
-            "group.id": given.text("group-id") or "",
-            "bootstrap.servers": given.text("bootstrap-server") or "",
+        properties = command_config(parser, given) | {
+            "group.id": given.group_id,
+            "bootstrap.servers": given.bootstrap_server,
         }
         asyncio.run(consume(task, properties))
     except Ended as ended:
@@ -50,14 +48,34 @@ def run(arguments: list[str]) -> int:
     return 0
 
 
-def _pattern(described: UsageParser, text: str, mode: str) -> list[Acknowledgement]:
+def _parser() -> ToolParser:
+    parser = client_parser(
+        "verifiable-share-consumer",
+        "This tool consumes messages from a topic in a share group, and prints events as JSON.",
+    )
+    add = parser.add_argument
+    add("--group-id", required=True, help="The group id of the share group.")
+    add("--verbose", action="store_true", help="Print each consumed record.")
+    add("--acknowledgement-mode", help="auto (the default), sync or async.")
+    add(
+        "--ack-pattern",
+        default="",
+        help="A comma-separated cycle of accept, release, reject and renew. A record's offset modulo the "
+        "length of the cycle selects its entry. After renew, the next delivery takes the following entry. "
+        "Requires the acknowledgement mode sync or async.",
+    )
+    add("--offset-reset-strategy", default="", help="earliest or latest.")
+    return parser
+
+
+def _pattern(parser: ToolParser, text: str, mode: str) -> list[Acknowledgement]:
     """Parse `--ack-pattern`. Exit if the pattern would never finish a record."""
     words = text.split(",") if text else []
     kinds = [Acknowledgement[_choice(word.strip(), _TYPES, _TYPE_CLASS)] for word in words]
     if kinds and mode == "AUTO":
-        described.refuse("--ack-pattern requires --acknowledgement-mode to be 'sync' or 'async', not 'auto'")
+        parser.error("--ack-pattern requires --acknowledgement-mode to be 'sync' or 'async', not 'auto'")
     if kinds and set(kinds) == {Acknowledgement.RENEW}:
-        described.refuse(
+        parser.error(
             "--ack-pattern must contain at least one non-RENEW type; a pattern of only 'renew' would "
             "re-deliver every record indefinitely without ever resolving it"
         )

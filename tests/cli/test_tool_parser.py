@@ -1,0 +1,26 @@
+"""What Kafka's tools with subcommands accept beyond argparse. `kafka/test_golden.py` tests their options."""
+
+import pytest
+
+from ottla import KAFKA_VERSION
+from ottla.cli.main import run
+from ottla.cli.shared.tool_parser import with_full_command
+
+
+@pytest.mark.parametrize(
+    ("given", "expanded"),
+    [
+        ("li --topic li", "list --topic li"),
+        ("--config li --server=a li", "--config li --server=a list"),
+        ("describe", "describe"),
+        ("desc", "desc"),
+        ("--config", "--config"),
+    ],
+)
+def test_only_a_unique_prefix_of_a_command_is_expanded(given: str, expanded: str) -> None:
+    assert with_full_command(given.split(), ["list", "describe", "describe-producers"]) == expanded.split()
+
+
+def test_the_version_needs_no_other_option(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["transactions-tool", "--version"]) == 0
+    assert capsys.readouterr().out.startswith(KAFKA_VERSION)
