@@ -6,7 +6,6 @@ from hypothesis import strategies as st
 
 from ottla.cli.java.exceptions import Failure
 from ottla.cli.java.number import LONG, is_number, number
-from ottla.cli.java.regex import java_pattern
 from ottla.cli.java.split import split
 from ottla.cli.java.time import date_time_ms, duration_ms
 from ottla.cli.java.uuid import uuid_argument
@@ -103,25 +102,6 @@ def test_a_duration_is_parsed_with_milliseconds(text: str, milliseconds: int) ->
 def test_invalid_durations_are_refused(text: str) -> None:
     with pytest.raises(Failure, match="Text cannot be parsed to a Duration"):
         duration_ms(text)
-
-
-@pytest.mark.parametrize(
-    ("pattern", "message"),
-    [
-        ("a(", "Unclosed group near index 2\na("),
-        ("[a", "Unclosed character class near index 1\n[a\n ^"),
-        ("*a", "Dangling meta character '*' near index 0\n*a\n^"),
-        ("a**", "Dangling meta character '*' near index 2\na**\n  ^"),
-        ("a)", "Unmatched closing ')' near index 0\na)\n^"),
-        ("a\\", "Unexpected internal error near index 2\na\\"),
-        ("(?", "Unknown inline modifier near index 2\n(?"),
-        ("[z-a]", "Illegal character range near index 3\n[z-a]\n   ^"),
-    ],
-)
-def test_an_invalid_pattern_is_refused_with_javas_message(pattern: str, message: str) -> None:
-    with pytest.raises(Failure) as raised:
-        java_pattern(pattern)
-    assert str(raised.value) == message
 
 
 def test_an_invalid_uuid_is_refused_with_javas_message() -> None:

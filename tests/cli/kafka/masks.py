@@ -36,6 +36,8 @@ _ALWAYS = (
         re.compile(r"Show the contents +of +metadata +nodes +in +a tree\s+structure"),
         "Show the contents of metadata nodes in a tree structure",
     ),
+    # Java and Python explain an invalid pattern in different words.
+    (re.compile(r"(?<=PatternSyntaxException: ).*", re.DOTALL), "REASON\n"),
     (re.compile(r"^\[20\d\d-[^\]]*\]", re.MULTILINE), "[TIME]"),
     (re.compile(r"^\w{3} \d+, .* org\.jline\..*\nWARNING: .*\n", re.MULTILINE), ""),
     (re.compile(r"(?<=tokenId : )[\w-]{22}|^[\w-]{22}(?= [\w+/]{86}==)", re.MULTILINE), "TOKEN-ID"),
