@@ -64,11 +64,12 @@ def test_a_key_store_as_trust_store_admits_its_own_key_but_no_other_client_of_it
     assert (admits(server, NODE), admits(server, EVE)) == (True, False)
 
 
-def test_a_key_store_with_old_encryption_is_a_trust_store_too(tmp_path: Path) -> None:
+def test_a_key_store_with_old_encryption_is_refused_as_trust_store_with_advice(tmp_path: Path) -> None:
     builder = PrivateFormat.PKCS12.encryption_builder()
     old = builder.key_cert_algorithm(pkcs12.PBES.PBESv1SHA1And3KeyTripleDESCBC).build(b"secret")
     server = trusting_file(write_store(tmp_path / "store", NODE, AUTHORITY, encryption=old))
-    assert (admits(server, NODE), admits(server, EVE)) == (True, False)
+    with pytest.raises(TlsError, match="keytool -importkeystore"):
+        check_start(server)
 
 
 @pytest.fixture(scope="module")

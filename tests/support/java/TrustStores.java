@@ -8,7 +8,7 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 
 /**
- * Writes stores with the key of `source.p12` to the current directory, as keytool does, also with old encryption.
+ * Writes stores with the key of `source.p12` to the current directory, as keytool does.
  * Prints the name of each file, and the subjects that Java trusts if the file is a trust store.
  */
 public class TrustStores {
@@ -20,18 +20,11 @@ public class TrustStores {
         print("source.p12", source);
         var key = (PrivateKey) source.getKey("node", PASSWORD);
         Certificate[] chain = source.getCertificateChain("node");
-        for (String type : new String[] {"JKS", "PKCS12", "RC2_40", "RC2_128", "DESede", "RC4_40", "RC4_128"}) {
-            boolean isOld = !type.equals("JKS") && !type.equals("PKCS12");
-            if (isOld) {
-                System.setProperty("keystore.pkcs12.certProtectionAlgorithm", "PBEWithSHA1And" + type);
-                System.setProperty("keystore.pkcs12.keyProtectionAlgorithm", "PBEWithSHA1AndDESede");
-                System.setProperty("keystore.pkcs12.macAlgorithm", "HmacPBESHA1");
-                System.setProperty("keystore.pkcs12.certPbeIterationCount", "100");
-            }
-            for (int length = isOld ? chain.length : 0; length <= chain.length; length++) {
+        for (String type : new String[] {"JKS", "PKCS12"}) {
+            for (int length = 0; length <= chain.length; length++) {
                 for (boolean hasEntry : new boolean[] {false, true}) {
                     if (length == 0 && !hasEntry) continue;
-                    var store = KeyStore.getInstance(isOld ? "PKCS12" : type);
+                    var store = KeyStore.getInstance(type);
                     store.load(null, null);
                     if (length > 0) store.setKeyEntry("node", key, PASSWORD, Arrays.copyOf(chain, length));
                     if (hasEntry) store.setCertificateEntry("CARoot", chain[1]);

@@ -7,10 +7,8 @@ certificates, and `cryptography` does not return these attributes.
 import hashlib
 from collections.abc import Iterator
 
-from cryptography.hazmat.decrepit.ciphers.algorithms import ARC4, TripleDES
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
-from ottla.net.tls import rc2
 from ottla.net.tls.der import Element, elements
 
 _ENCRYPTED_DATA = "1.2.840.113549.1.7.6"
@@ -27,21 +25,9 @@ _DIGESTS = {
     "1.2.840.113549.2.11": "sha512",
 }
 _SEQUENCE_TAG = 0x30
-_OLD_SCHEMES = {
-    "1.2.840.113549.1.12.1.1": ("RC4", 16),
-    "1.2.840.113549.1.12.1.2": ("RC4", 5),
-    "1.2.840.113549.1.12.1.3": ("3DES", 24),
-    "1.2.840.113549.1.12.1.5": ("RC2", 16),
-    "1.2.840.113549.1.12.1.6": ("RC2", 5),
-}
-"""The ciphers with their key sizes in bytes."""
-_FOR_KEY = 1
-_FOR_VECTOR = 2
-_VECTOR_BYTES = 8
-_SHA1_BLOCK_BYTES = 64
 _UNKNOWN_ENCRYPTION = (
-    "It has a private key and an unknown encryption, so its trusted certificates can't be distinguished "
-    "from the others. Copy it with `keytool -importkeystore`, or use a separate trust store"
+    "It has a private key and an encryption other than AES, so its trusted certificates can't be "
+    "distinguished from the others. Copy it with `keytool -importkeystore`, or use a separate trust store"
 )
 
 
@@ -76,43 +62,10 @@ def _open_safe(safe: Element, password: str) -> Element:
 
 def _decrypt(encryption: Element, password: str, data: bytes) -> bytes:
     scheme, parameters = encryption.parts()
-    if scheme.identifier() == _PBES2:
-        return _unpadded(_aes(parameters, password).decryptor().update(data))
-    if scheme.identifier() not in _OLD_SCHEMES:
+    if scheme.identifier() != _PBES2:
         raise ValueError(_UNKNOWN_ENCRYPTION)
-    cipher, key_size = _OLD_SCHEMES[scheme.identifier()]
-    key = _derive(_FOR_KEY, password, parameters, key_size)
-    if cipher == "RC4":
-        return Cipher(ARC4(key), None).decryptor().update(data)
-    vector = _derive(_FOR_VECTOR, password, parameters, _VECTOR_BYTES)
-    if cipher == "RC2":
-        return _unpadded(rc2.decrypt_cbc(key, vector, data))
-    return _unpadded(Cipher(TripleDES(key), modes.CBC(vector)).decryptor().update(data))
-
-
-def _unpadded(data: bytes) -> bytes:
-    return data[: -data[-1]]
-
-
-def _derive(purpose: int, password: str, parameters: Element, size: int) -> bytes:
-    """Return `size` bytes of a key or IV for one of the old schemes (RFC 7292 §B.2)."""
-    salt, iterations = parameters.parts()
-    blocks = [*_filled_blocks(salt.content), *_filled_blocks(f"{password}\0".encode("utf-16-be"))]
-    derived = b""
-    while len(derived) < size:
-        digest = bytes([purpose]) * _SHA1_BLOCK_BYTES + b"".join(blocks)
-        for _ in range(iterations.number()):
-            digest = hashlib.sha1(digest, usedforsecurity=False).digest()
-        derived += digest
-        added = int.from_bytes(_filled_blocks(digest)[0]) + 1
-        blocks = [(int.from_bytes(block) + added).to_bytes(_SHA1_BLOCK_BYTES + 1)[1:] for block in blocks]
-    return derived[:size]
-
-
-def _filled_blocks(data: bytes) -> list[bytes]:
-    """Split `data` into blocks of the SHA-1 block size. The last block is padded by repeating `data`."""
-    repeated = data * _SHA1_BLOCK_BYTES
-    return [repeated[at : at + _SHA1_BLOCK_BYTES] for at in range(0, len(data), _SHA1_BLOCK_BYTES)]
+    padded = _aes(parameters, password).decryptor().update(data)
+    return padded[: -padded[-1]]
 
 
 def _aes(parameters: Element, password: str) -> "Cipher[modes.CBC]":
