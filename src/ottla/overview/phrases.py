@@ -27,6 +27,12 @@ def one_of(names: Iterable[object]) -> str:
 
 def duration_text(duration_ms: int) -> str:
     """Format a duration with the largest unit that fits, such as `5 min`."""
+    amount, unit = in_largest_unit(duration_ms)
+    return f"{amount:.1f} {unit}" if unit == "s" and amount < 10 else f"{amount:.0f} {unit}"
+
+
+def in_largest_unit(duration_ms: float) -> tuple[float, str]:
+    """Convert a duration to the largest unit of which it has at least two, or else to seconds."""
     amount = duration_ms / 1000
     unit = "s"
     for factor, larger in ((60, "min"), (60, "h"), (24, "d")):
@@ -34,7 +40,7 @@ def duration_text(duration_ms: int) -> str:
             break
         amount = amount / factor
         unit = larger
-    return f"{amount:.1f} {unit}" if unit == "s" and amount < 10 else f"{amount:.0f} {unit}"
+    return amount, unit
 
 
 def joined(first: Text, *others: Text) -> Text:

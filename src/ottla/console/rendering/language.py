@@ -9,6 +9,7 @@ from typing import Final
 
 from markupsafe import Markup
 
+from ottla.overview.phrases import in_largest_unit
 from ottla.overview.text import Text, fill
 
 NAMES: Final = {"en": "English", "es": "Español"}
@@ -67,13 +68,7 @@ class Language:
         """Format a duration with the largest unit that fits, such as `5 min`."""
         if duration_ms is None:
             return UNKNOWN
-        amount = duration_ms / 1000
-        unit = "s"
-        for factor, larger in ((60, "min"), (60, "h"), (24, "d")):
-            if amount < 2 * factor:
-                break
-            amount = amount / factor
-            unit = larger
+        amount, unit = in_largest_unit(duration_ms)
         return f"{self._digits(amount, int(unit == 's' and 0 < amount < 10))}\N{NO-BREAK SPACE}{unit}"
 
     def time(self, at_ms: int | None) -> str:
