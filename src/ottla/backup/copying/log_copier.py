@@ -17,6 +17,7 @@ from ottla.client.core.admin.offsets import EARLIEST
 from ottla.client.core.call import error_code
 from ottla.client.core.consumer.protocol import by_topic
 from ottla.client.runtime.ports import wall_ms
+from ottla.overview.topic_names import is_repartition_topic
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import BatchHeader, batches, validate
@@ -197,8 +198,7 @@ class LogCopier:
         copy.start_offset = max(copy.start_offset, start)
         if start < copy.end_offset:
             return
-        # Streams deletes the records of repartition topics as soon as it has processed them.
-        is_expected = not self._manifest.point_count or partition.topic.endswith("-repartition")
+        is_expected = not self._manifest.point_count or is_repartition_topic(partition.topic)
         if start > copy.end_offset and not is_expected:
             gap = Gap(partition, copy.end_offset, start)
             _log.warning("%s", gap)

@@ -1,7 +1,6 @@
 """The map: which producers, groups, applications and connectors write and read which topics."""
 
 import asyncio
-import re
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
@@ -15,13 +14,12 @@ from ottla.console.watching.snapshot import Snapshot
 from ottla.overview.flows import Application, Writer, fetch_application, fetch_writers
 from ottla.overview.groups import GroupProgress
 from ottla.overview.text import Text
+from ottla.overview.topic_names import holds_program_state
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
 _TOPICS_MAX: Final = 30
 _PARTIES_MAX: Final = 60
-_INTERNAL: Final = re.compile(r"_.*|.*connect.*[._-](configs?|offsets?|status(es)?)")
-"""Matches the conventional names of Kafka's and Connect's internal topics."""
 _CONNECT_S: Final = 1
 """Timeout for Connect. After it, the map appears without connectors."""
 
@@ -48,7 +46,7 @@ async def show_map(request: ConsoleRequest) -> Response:
     parties, internal = await _named_parties(request, snapshot)
     parties.sort(key=lambda party: (not party.matches(wanted), not party.is_running))
     of_wanted = {name for party in parties if party.matches(wanted) for name in party.topics}
-    public = [name for name in snapshot.topics if not _INTERNAL.fullmatch(name) and name not in internal]
+    public = [name for name in snapshot.topics if not holds_program_state(name) and name not in internal]
     matching = [name for name in public if wanted in name.casefold() or name in of_wanted]
     active = {name for name in matching if request.watcher.history.latest("rate", name)}
     matching.sort(key=lambda name: (name not in active, name not in of_wanted))

@@ -19,7 +19,7 @@ from ottla.client.serdes.serde import RegistryError
 from ottla.operations.apply.change import Change, Refused, difference, naming
 from ottla.operations.apply.declarations import SchemaDeclaration
 from ottla.operations.apply.files import read_text
-from ottla.operations.apply.topics import OF_A_PROGRAM
+from ottla.overview.topic_names import holds_program_state
 from ottla.schemas.errors import Code, Refusal
 from ottla.schemas.schema import LATEST, Reference, SchemaDefinition
 
@@ -149,7 +149,7 @@ class SchemaPlanner:
 
 def _subjects(registry: RestClient) -> list[str]:
     subjects = registry.call("GET", "/subjects", list[str])
-    return [name for name in sorted(subjects) if not OF_A_PROGRAM.search(re.sub("-(key|value)$", "", name))]
+    return [name for name in sorted(subjects) if not holds_program_state(re.sub("-(key|value)$", "", name))]
 
 
 def _own_rules(registry: RestClient, subject: str) -> dict[str, Any]:

@@ -1,6 +1,5 @@
 """Topics."""
 
-import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from functools import partial
 from typing import Final
@@ -24,16 +23,12 @@ from ottla.operations.mover.fetching import fetch_layout
 from ottla.operations.planner.layout import Goal, Impossible
 from ottla.operations.planner.plan import plan_moves
 from ottla.overview.cluster.fetching import all_topics
+from ottla.overview.topic_names import holds_program_state
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import AuthorizationFailed
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import collision_key
 
-OF_A_PROGRAM: Final = re.compile(
-    r"^_|^mm2-|(-changelog|-repartition|-subscription-\w+-topic|\.replay-state|\.internal)$"
-    r"|(^|[-._])connect[-._].*(config|offset|status)"
-)
-"""Matches the topics that brokers, Streams, Connect and Ottla's services create for their own state."""
 _MIN_ISR: Final = "min.insync.replicas"
 MoveReplicas = Callable[[Goal], Awaitable[None]]
 
@@ -42,7 +37,7 @@ async def export_topics(cluster: Cluster) -> dict[str, TopicDeclaration]:
     topics = {
         topic.name: topic
         for topic in await _topics_after_moves(cluster)
-        if not OF_A_PROGRAM.search(topic.name)
+        if not holds_program_state(topic.name)
     }
     return {
         name: TopicDeclaration(
@@ -81,7 +76,7 @@ async def plan_topics(
             for change in changes:
                 yield change
     for name in sorted(existing.keys() - wanted):
-        if not OF_A_PROGRAM.search(name):
+        if not holds_program_state(name):
             delete = partial(cluster.call, delete_topics([name]))
             yield Change(
                 "delete", f"topic {name}", delete, warnings=["Loses data: all its records are deleted."]
