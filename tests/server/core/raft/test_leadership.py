@@ -25,7 +25,7 @@ from ottla.server.core.raft.roles.follower import Follower
 from ottla.server.core.raft.roles.prospective import Prospective
 from ottla.server.core.raft.roles.resigned import Resigned
 from ottla.server.core.raft.roles.unattached import Unattached
-from ottla.server.core.raft.rpcs.end_quorum_epoch import election_backoff_ms
+from ottla.server.core.raft.rpcs.quorum_epoch import election_backoff_ms
 from ottla.server.core.raft.transitions import become_follower, maybe_transition
 from ottla.server.core.raft.voters import Address, ReplicaKey
 from tests.server.core.raft.replica_in_memory import (

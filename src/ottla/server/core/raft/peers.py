@@ -34,17 +34,17 @@ class Peers:
 
     def announce_leader(self, voters: Iterable[ReplicaKey]) -> int | None:
         """Send BeginQuorumEpoch to `voters`, because this replica leads."""
-        from ottla.server.core.raft.rpcs import begin_quorum_epoch
+        from ottla.server.core.raft.rpcs import quorum_epoch
 
         return self._send_to_voters(
-            voters, lambda voter: begin_quorum_epoch.build_request(self._replica, voter)
+            voters, lambda voter: quorum_epoch.build_begin_request(self._replica, voter)
         )
 
     def announce_resignation(self, voters: Iterable[ReplicaKey], resigned: Resigned) -> int | None:
         """Send EndQuorumEpoch to `voters`, because this replica has resigned."""
-        from ottla.server.core.raft.rpcs import end_quorum_epoch
+        from ottla.server.core.raft.rpcs import quorum_epoch
 
-        return self._send_to_voters(voters, lambda _: end_quorum_epoch.build_request(self._replica, resigned))
+        return self._send_to_voters(voters, lambda _: quorum_epoch.build_end_request(self._replica, resigned))
 
     # Replication
 

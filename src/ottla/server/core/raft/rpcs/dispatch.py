@@ -26,14 +26,10 @@ def handle_request(replica: Replica, event: RequestReceived) -> None:
             from ottla.server.core.raft.rpcs import vote
 
             vote.handle_request(replica, event)
-        case "BeginQuorumEpochRequest":
-            from ottla.server.core.raft.rpcs import begin_quorum_epoch
+        case "BeginQuorumEpochRequest" | "EndQuorumEpochRequest":
+            from ottla.server.core.raft.rpcs import quorum_epoch
 
-            begin_quorum_epoch.handle_request(replica, event)
-        case "EndQuorumEpochRequest":
-            from ottla.server.core.raft.rpcs import end_quorum_epoch
-
-            end_quorum_epoch.handle_request(replica, event)
+            quorum_epoch.handle_request(replica, event)
         case "DescribeQuorumRequest":
             from ottla.server.core.raft.rpcs import describe_quorum
 
@@ -132,14 +128,10 @@ def _handle(replica: Replica, peer: int, response: Message) -> bool:
             from ottla.server.core.raft.rpcs import vote
 
             return vote.handle_response(replica, peer, response)
-        case "BeginQuorumEpochResponse":
-            from ottla.server.core.raft.rpcs import begin_quorum_epoch
+        case "BeginQuorumEpochResponse" | "EndQuorumEpochResponse":
+            from ottla.server.core.raft.rpcs import quorum_epoch
 
-            return begin_quorum_epoch.handle_response(replica, peer, response)
-        case "EndQuorumEpochResponse":
-            from ottla.server.core.raft.rpcs import end_quorum_epoch
-
-            return end_quorum_epoch.handle_response(replica, peer, response)
+            return quorum_epoch.handle_response(replica, peer, response)
         case "FetchSnapshotResponse":
             from ottla.server.core.raft.rpcs import snapshot_download
 

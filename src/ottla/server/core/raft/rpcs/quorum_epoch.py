@@ -1,16 +1,28 @@
-"""EndQuorumEpoch (54), versions 0-1: announces that a leader resigns, with its successors (KIP-595)."""
+"""The announcements of a leader to the voters (KIP-595, KIP-853).
+
+BeginQuorumEpoch (53) announces a new leader. EndQuorumEpoch (54) announces that a leader resigns, and names
+its successors. Both have the versions 0-1, and their responses have the same fields.
+"""
 
 from collections.abc import Sequence
+from types import ModuleType
+from typing import Any
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.uuid import Uuid
 from ottla.protocol.wire.message import Message
-from ottla.protocol.wire.messages import end_quorum_epoch_request, end_quorum_epoch_response
+from ottla.protocol.wire.messages import (
+    begin_quorum_epoch_request,
+    begin_quorum_epoch_response,
+    end_quorum_epoch_request,
+    end_quorum_epoch_response,
+)
 from ottla.server.core.raft.effects import LogMessage, Respond
 from ottla.server.core.raft.events import RequestReceived
 from ottla.server.core.raft.replica import Replica
 from ottla.server.core.raft.roles.follower import Follower
+from ottla.server.core.raft.roles.leader import Leader
 from ottla.server.core.raft.roles.resigned import Resigned
 from ottla.server.core.raft.rpcs.envelope import (
     PARTITION,
@@ -18,6 +30,7 @@ from ottla.server.core.raft.rpcs.envelope import (
     handle_common_response,
     handle_top_level_error,
     has_valid_cluster_id,
+    is_for_this_replica,
     leader_id_or_none,
     leader_nodes,
     leadership_in,
@@ -28,8 +41,33 @@ from ottla.server.core.raft.rpcs.envelope import (
 from ottla.server.core.raft.transitions import maybe_transition
 from ottla.server.core.raft.voters import ReplicaKey
 
+_Request = begin_quorum_epoch_request.BeginQuorumEpochRequest | end_quorum_epoch_request.EndQuorumEpochRequest
+_Response = (
+    begin_quorum_epoch_response.BeginQuorumEpochResponse | end_quorum_epoch_response.EndQuorumEpochResponse
+)
 
-def build_request(replica: Replica, resigned: Resigned) -> end_quorum_epoch_request.EndQuorumEpochRequest:
+
+def build_begin_request(
+    replica: Replica, voter: ReplicaKey
+) -> begin_quorum_epoch_request.BeginQuorumEpochRequest:
+    partition = begin_quorum_epoch_request.PartitionData(
+        partition_index=PARTITION,
+        voter_directory_id=voter.directory_id,
+        leader_id=replica.node_id,
+        leader_epoch=replica.state.epoch,
+    )
+    return begin_quorum_epoch_request.BeginQuorumEpochRequest(
+        cluster_id=replica.identity.cluster_id,
+        voter_id=voter.node_id,
+        topics=[begin_quorum_epoch_request.TopicData(topic_name=METADATA_TOPIC, partitions=[partition])],
+        leader_endpoints=[
+            begin_quorum_epoch_request.LeaderEndpoint(name=name, host=address.host, port=address.port)
+            for name, address in replica.identity.endpoints.items()
+        ],
+    )
+
+
+def build_end_request(replica: Replica, resigned: Resigned) -> end_quorum_epoch_request.EndQuorumEpochRequest:
     successors = resigned.preferred_successors
     partition = end_quorum_epoch_request.PartitionData(
         partition_index=PARTITION,
@@ -51,36 +89,19 @@ def build_request(replica: Replica, resigned: Resigned) -> end_quorum_epoch_requ
 
 def handle_request(replica: Replica, event: RequestReceived) -> None:
     request = event.request
-    assert isinstance(request, end_quorum_epoch_request.EndQuorumEpochRequest), (
-        "messages are dispatched by type"
-    )
-    if not has_valid_cluster_id(replica, request.cluster_id):
-        _send_top_level_error(replica, event, ErrorCode.INCONSISTENT_CLUSTER_ID)
-        return
-    partition = only_partition(request.topics)
-    if partition is None:
-        _send_top_level_error(replica, event, ErrorCode.INVALID_REQUEST)
-        return
-    error = _handle_resignation(replica, request, partition)
-    result = end_quorum_epoch_response.PartitionData(
-        partition_index=PARTITION,
-        error_code=error,
-        leader_id=leader_id_or_none(replica),
-        leader_epoch=replica.state.epoch,
-    )
-    response = end_quorum_epoch_response.EndQuorumEpochResponse(
-        topics=[end_quorum_epoch_response.TopicData(topic_name=METADATA_TOPIC, partitions=[result])],
-        node_endpoints=leader_nodes(
-            replica, event.listener, end_quorum_epoch_response.NodeEndpoint, is_supported=event.version >= 1
-        ),
-    )
+    response: Message
+    if isinstance(request, begin_quorum_epoch_request.BeginQuorumEpochRequest):
+        fields = _handle_announcement(replica, event, request, begin_quorum_epoch_response)
+        response = begin_quorum_epoch_response.BeginQuorumEpochResponse(**fields)
+    else:
+        assert isinstance(request, end_quorum_epoch_request.EndQuorumEpochRequest), "dispatched by type"
+        fields = _handle_announcement(replica, event, request, end_quorum_epoch_response)
+        response = end_quorum_epoch_response.EndQuorumEpochResponse(**fields)
     replica.emit(Respond(event.ticket, response))
 
 
 def handle_response(replica: Replica, node_id: int, response: Message) -> bool:
-    assert isinstance(response, end_quorum_epoch_response.EndQuorumEpochResponse), (
-        "messages are dispatched by type"
-    )
+    assert isinstance(response, _Response), "messages are dispatched by type"
     top_level = error_of(response.error_code)
     if top_level is not ErrorCode.NONE:
         return handle_top_level_error(replica, top_level, response)
@@ -93,8 +114,12 @@ def handle_response(replica: Replica, node_id: int, response: Message) -> bool:
         return handled
     if partition.error_code != ErrorCode.NONE:
         return False
-    if isinstance(replica.state, Resigned):
-        replica.state.unacknowledged.discard(node_id)
+    state = replica.state
+    if isinstance(response, begin_quorum_epoch_response.BeginQuorumEpochResponse):
+        if isinstance(state, Leader) and node_id in state.voters:
+            state.voters[node_id].has_acknowledged = True
+    elif isinstance(state, Resigned):
+        state.unacknowledged.discard(node_id)
     return True
 
 
@@ -115,16 +140,45 @@ def _is_own(key: ReplicaKey, own: ReplicaKey) -> bool:
     return key in (own, ReplicaKey(own.node_id))
 
 
-def _handle_resignation(
-    replica: Replica,
-    request: end_quorum_epoch_request.EndQuorumEpochRequest,
-    partition: end_quorum_epoch_request.PartitionData,
-) -> ErrorCode:
+def _handle_announcement(
+    replica: Replica, event: RequestReceived, request: _Request, messages: ModuleType
+) -> dict[str, Any]:
+    """Return the fields of the response. `messages` is the module with the classes of the response."""
+    if not has_valid_cluster_id(replica, request.cluster_id):
+        return {"error_code": ErrorCode.INCONSISTENT_CLUSTER_ID}
+    partition = only_partition(request.topics)
+    if partition is None:
+        return {"error_code": ErrorCode.INVALID_REQUEST}
+    error = _follow(replica, request, partition)
+    result = messages.PartitionData(
+        partition_index=PARTITION,
+        error_code=error,
+        leader_id=leader_id_or_none(replica),
+        leader_epoch=replica.state.epoch,
+    )
+    return {
+        "topics": [messages.TopicData(topic_name=METADATA_TOPIC, partitions=[result])],
+        "node_endpoints": leader_nodes(
+            replica, event.listener, messages.NodeEndpoint, is_supported=event.version >= 1
+        ),
+    }
+
+
+def _follow(replica: Replica, request: _Request, partition: Any) -> ErrorCode:
+    """Follow the leader that sent the request, if its claim is valid."""
     refused = validate_claimed_leadership(replica, partition.leader_id, partition.leader_epoch)
     if refused is not None:
         return refused
     endpoints = named_endpoints(request.leader_endpoints) or replica.voter_set.endpoints(partition.leader_id)
     maybe_transition(replica, partition.leader_id, partition.leader_epoch, endpoints)
+    if isinstance(request, end_quorum_epoch_request.EndQuorumEpochRequest):
+        _schedule_election(replica, partition)
+    elif not is_for_this_replica(replica, request.voter_id, partition.voter_directory_id):
+        return ErrorCode.INVALID_VOTER_KEY
+    return ErrorCode.NONE
+
+
+def _schedule_election(replica: Replica, partition: end_quorum_epoch_request.PartitionData) -> None:
     state = replica.state
     if isinstance(state, Follower) and state.leader_id == partition.leader_id:
         backoff_ms = election_backoff_ms(
@@ -134,7 +188,6 @@ def _handle_resignation(
         leader = f"leader {state.leader_id} in epoch {state.epoch}"
         overriding = f"Overriding follower fetch timeout to {backoff_ms}"
         replica.emit(LogMessage(f"{overriding} after receiving EndQuorumEpoch request from {leader}"))
-    return ErrorCode.NONE
 
 
 def _successors(partition: end_quorum_epoch_request.PartitionData) -> list[ReplicaKey]:
@@ -144,8 +197,3 @@ def _successors(partition: end_quorum_epoch_request.PartitionData) -> list[Repli
             for info in partition.preferred_candidates
         ]
     return [ReplicaKey(node_id) for node_id in partition.preferred_successors]
-
-
-def _send_top_level_error(replica: Replica, event: RequestReceived, error: ErrorCode) -> None:
-    response = end_quorum_epoch_response.EndQuorumEpochResponse(error_code=error)
-    replica.emit(Respond(event.ticket, response))
