@@ -48,21 +48,25 @@ from ottla.server.core.groups.modern.member_assignment import (
     by_topic,
 )
 from ottla.server.core.groups.records import GroupRecord
-from ottla.server.core.groups.types.classic import GroupMetadata, Protocol
+from ottla.server.core.groups.types.classic import Protocol
 from ottla.server.core.groups.types.consumer import (
     ClassicMetadata,
     Consumer,
     ConsumerGroup,
     ResolvedExpression,
 )
-from ottla.server.core.state_machine.decision import IllegalReplay
+from ottla.server.core.groups.types.modern_records import (
+    apply_epoch,
+    apply_target,
+    apply_target_epoch,
+    replay_as,
+    signed_hash,
+)
 from ottla.server.core.state_machine.maps import PersistentMap
-
-_SIGNED: Final = 2**63
 
 
 def epoch_record(group_id: str, epoch: int, topic_hash: int) -> GroupRecord:
-    value = ConsumerGroupMetadataValue(epoch=epoch, metadata_hash=(topic_hash + _SIGNED) % 2**64 - _SIGNED)
+    value = ConsumerGroupMetadataValue(epoch=epoch, metadata_hash=signed_hash(topic_hash))
     return GroupRecord(ConsumerGroupMetadataKey(group_id=group_id), value)
 
 
@@ -147,23 +151,9 @@ def apply_record(group: ConsumerGroup, record: GroupRecord) -> ConsumerGroup:
 
 def replay(groups: PersistentMap[str, Any], record: GroupRecord) -> PersistentMap[str, Any]:
     """Apply one record to all groups. Raises IllegalReplay if the group has another type."""
-    key: Any = record.key
-    group = groups.get(key.group_id)
-    if not isinstance(group, ConsumerGroup):
-        if record.value is None:
-            return groups  # the group is already deleted
-        # If offset commits were replayed before the group's own records, they have created a simple
-        # (memberless classic) group with this id.
-        if group is not None and not (isinstance(group, GroupMetadata) and group.is_simple):
-            raise IllegalReplay(f"Group {key.group_id} is not a consumer group")
-        group = ConsumerGroup()
-    if record.value is None and key.KEY == ConsumerGroupMetadataKey.KEY:
-        return groups.remove(key.group_id)
-    return groups.set(key.group_id, apply_record(group, record))
-
-
-def _epoch(group: ConsumerGroup, key: Any, value: Any) -> ConsumerGroup:
-    return group.with_epoch(value.epoch, value.metadata_hash % 2**64)
+    return replay_as(
+        ConsumerGroup, groups, record, apply_record=apply_record, metadata_key=ConsumerGroupMetadataKey.KEY
+    )
 
 
 def _old_metadata(group: ConsumerGroup, key: Any, value: Any) -> ConsumerGroup:
@@ -172,27 +162,6 @@ def _old_metadata(group: ConsumerGroup, key: Any, value: Any) -> ConsumerGroup:
 
 def _member(group: ConsumerGroup, key: Any, value: Any) -> ConsumerGroup:
     return group.with_member(key.member_id, None if value is None else _consumer(value))
-
-
-def _target_epoch(group: ConsumerGroup, key: Any, value: Any) -> ConsumerGroup:
-    if value is None:
-        return group.with_target_epoch(ConsumerGroup().target_epoch, 0)
-    return group.with_target_epoch(value.assignment_epoch, value.assignment_timestamp)
-
-
-def _target(group: ConsumerGroup, key: Any, value: Any) -> ConsumerGroup:
-    return group.with_target(
-        key.member_id,
-        None
-        if value is None
-        else frozenset(
-            [
-                TopicIdPartition(topic.topic_id, index)
-                for topic in value.topic_partitions
-                for index in topic.partitions
-            ]
-        ),
-    )
 
 
 def _assignment(group: ConsumerGroup, key: Any, value: Any) -> ConsumerGroup:
@@ -255,11 +224,11 @@ def _consumer(value: ConsumerGroupMemberMetadataValue) -> Consumer:
 
 
 _APPLY: Final[Mapping[int, Callable[[ConsumerGroup, Any, Any], ConsumerGroup]]] = {
-    ConsumerGroupMetadataKey.KEY: _epoch,
+    ConsumerGroupMetadataKey.KEY: apply_epoch,
     ConsumerGroupPartitionMetadataKey.KEY: _old_metadata,
     ConsumerGroupMemberMetadataKey.KEY: _member,
-    ConsumerGroupTargetAssignmentMetadataKey.KEY: _target_epoch,
-    ConsumerGroupTargetAssignmentMemberKey.KEY: _target,
+    ConsumerGroupTargetAssignmentMetadataKey.KEY: apply_target_epoch,
+    ConsumerGroupTargetAssignmentMemberKey.KEY: apply_target,
     ConsumerGroupCurrentMemberAssignmentKey.KEY: _assignment,
     ConsumerGroupRegularExpressionKey.KEY: _expression,
 }

@@ -1,9 +1,8 @@
 """The records of share groups in `__consumer_offsets`."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from ottla.protocol.ids import TopicIdPartition
 from ottla.protocol.wire.messages.share_group_current_member_assignment_key import (
     ShareGroupCurrentMemberAssignmentKey,
 )
@@ -43,16 +42,20 @@ from ottla.server.core.groups.modern.member_assignment import (
     by_topic,
 )
 from ottla.server.core.groups.records import GroupRecord
-from ottla.server.core.groups.types.classic import GroupMetadata
+from ottla.server.core.groups.types.modern_records import (
+    apply_epoch,
+    apply_target,
+    apply_target_epoch,
+    partitions_of,
+    replay_as,
+    signed_hash,
+)
 from ottla.server.core.groups.types.share import InitializedTopic, ShareGroup, ShareMember
-from ottla.server.core.state_machine.decision import IllegalReplay
 from ottla.server.core.state_machine.maps import PersistentMap
-
-_SIGNED: Final = 2**63
 
 
 def epoch_record(group_id: str, epoch: int, topic_hash: int) -> GroupRecord:
-    value = ShareGroupMetadataValue(epoch=epoch, metadata_hash=(topic_hash + _SIGNED) % 2**64 - _SIGNED)
+    value = ShareGroupMetadataValue(epoch=epoch, metadata_hash=signed_hash(topic_hash))
     return GroupRecord(ShareGroupMetadataKey(group_id=group_id), value)
 
 
@@ -123,23 +126,9 @@ def apply_record(group: ShareGroup, record: GroupRecord) -> ShareGroup:
 
 def replay(groups: PersistentMap[str, Any], record: GroupRecord) -> PersistentMap[str, Any]:
     """Apply one record to all groups. Raises IllegalReplay if the group has another type."""
-    key: Any = record.key
-    group = groups.get(key.group_id)
-    if not isinstance(group, ShareGroup):
-        if record.value is None:
-            return groups  # the group is already deleted
-        # If offset commits were replayed before the group's own records, they have created a simple
-        # (memberless classic) group with this id.
-        if group is not None and not (isinstance(group, GroupMetadata) and group.is_simple):
-            raise IllegalReplay(f"Group {key.group_id} is not a share group")
-        group = ShareGroup()
-    if record.value is None and key.KEY == ShareGroupMetadataKey.KEY:
-        return groups.remove(key.group_id)
-    return groups.set(key.group_id, apply_record(group, record))
-
-
-def _epoch(group: ShareGroup, key: Any, value: Any) -> ShareGroup:
-    return group.with_epoch(value.epoch, value.metadata_hash % 2**64)
+    return replay_as(
+        ShareGroup, groups, record, apply_record=apply_record, metadata_key=ShareGroupMetadataKey.KEY
+    )
 
 
 def _member(group: ShareGroup, key: Any, value: Any) -> ShareGroup:
@@ -150,21 +139,11 @@ def _member(group: ShareGroup, key: Any, value: Any) -> ShareGroup:
     return group.with_member(key.member_id, member)
 
 
-def _target_epoch(group: ShareGroup, key: Any, value: Any) -> ShareGroup:
-    if value is None:
-        return group.with_target_epoch(ShareGroup().target_epoch, 0)
-    return group.with_target_epoch(value.assignment_epoch, value.assignment_timestamp)
-
-
-def _target(group: ShareGroup, key: Any, value: Any) -> ShareGroup:
-    return group.with_target(key.member_id, None if value is None else _partitions(value.topic_partitions))
-
-
 def _assignment(group: ShareGroup, key: Any, value: Any) -> ShareGroup:
     if value is None:
         return group.with_assignment(key.member_id, None)
     epoch = value.member_epoch
-    assigned = dict.fromkeys(_partitions(value.assigned_partitions), epoch)
+    assigned = dict.fromkeys(partitions_of(value.assigned_partitions), epoch)
     assignment = MemberAssignment(epoch, value.previous_member_epoch, MemberState(value.state), assigned)
     return group.with_assignment(key.member_id, assignment)
 
@@ -181,17 +160,11 @@ def _initialized(group: ShareGroup, key: Any, value: Any) -> ShareGroup:
     )
 
 
-def _partitions(topics: Iterable[TopicPartition | TopicPartitions]) -> Partitions:
-    return frozenset(
-        [TopicIdPartition(topic.topic_id, index) for topic in topics for index in topic.partitions]
-    )
-
-
 _APPLY: Final[Mapping[int, Callable[[ShareGroup, Any, Any], ShareGroup]]] = {
-    ShareGroupMetadataKey.KEY: _epoch,
+    ShareGroupMetadataKey.KEY: apply_epoch,
     ShareGroupMemberMetadataKey.KEY: _member,
-    ShareGroupTargetAssignmentMetadataKey.KEY: _target_epoch,
-    ShareGroupTargetAssignmentMemberKey.KEY: _target,
+    ShareGroupTargetAssignmentMetadataKey.KEY: apply_target_epoch,
+    ShareGroupTargetAssignmentMemberKey.KEY: apply_target,
     ShareGroupCurrentMemberAssignmentKey.KEY: _assignment,
     ShareGroupStatePartitionMetadataKey.KEY: _initialized,
 }

@@ -49,19 +49,19 @@ from ottla.server.core.groups.tasks.task import (
     by_subtopology,
 )
 from ottla.server.core.groups.tasks.topology import InternalTopic, Topology, topology_of
-from ottla.server.core.groups.types.classic import GroupMetadata
+from ottla.server.core.groups.types.modern_records import (
+    replay_as,
+    signed_hash,
+)
 from ottla.server.core.groups.types.streams import Epochs, StreamsGroup, StreamsMember
-from ottla.server.core.state_machine.decision import IllegalReplay
 from ottla.server.core.state_machine.maps import PersistentMap
-
-_SIGNED: Final = 2**63
 
 
 def epoch_record(group_id: str, epoch: int, epochs: Epochs) -> GroupRecord:
     configs = [LastAssignmentConfig(key=key, value=value) for key, value in epochs.assignment_configs]
     value = StreamsGroupMetadataValue(
         epoch=epoch,
-        metadata_hash=(epochs.topic_hash + _SIGNED) % 2**64 - _SIGNED,
+        metadata_hash=signed_hash(epochs.topic_hash),
         validated_topology_epoch=epochs.validated_topology,
         last_assignment_configs=configs,
         stored_description_topology_epoch=epochs.stored_description,
@@ -190,19 +190,9 @@ def apply_record(group: StreamsGroup, record: GroupRecord) -> StreamsGroup:
 
 def replay(groups: PersistentMap[str, Any], record: GroupRecord) -> PersistentMap[str, Any]:
     """Apply one record to all groups. Raises IllegalReplay if the group has another type."""
-    key: Any = record.key
-    group = groups.get(key.group_id)
-    if not isinstance(group, StreamsGroup):
-        if record.value is None:
-            return groups  # the group is already deleted
-        # If offset commits were replayed before the group's own records, they have created a simple
-        # (memberless classic) group with this id.
-        if group is not None and not (isinstance(group, GroupMetadata) and group.is_simple):
-            raise IllegalReplay(f"Group {key.group_id} is not a streams group")
-        group = StreamsGroup()
-    if record.value is None and key.KEY == StreamsGroupMetadataKey.KEY:
-        return groups.remove(key.group_id)
-    return groups.set(key.group_id, apply_record(group, record))
+    return replay_as(
+        StreamsGroup, groups, record, apply_record=apply_record, metadata_key=StreamsGroupMetadataKey.KEY
+    )
 
 
 def _epoch(group: StreamsGroup, key: Any, value: Any) -> StreamsGroup:
