@@ -8,8 +8,6 @@ Permissions: DESCRIBE on the group and on all topics in its assignments.
 
 from collections.abc import Iterable
 
-from ottla.protocol.authorization import Operation, Resource, ResourceType
-from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicIdPartition
 from ottla.protocol.wire.messages.consumer_group_describe_request import ConsumerGroupDescribeRequest
 from ottla.protocol.wire.messages.consumer_group_describe_response import (
@@ -23,12 +21,11 @@ from ottla.server.core.groups.consumer.describe import DescribeConsumerGroup
 from ottla.server.core.groups.consumer.target import preferred_assignor
 from ottla.server.core.groups.modern.member_assignment import by_topic
 from ottla.server.core.groups.types.consumer import ConsumerGroup
-from ottla.server.core.state_machine.decision import Refused
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
+from ottla.server.requests.group_descriptions import describe_each, with_permissions
 from ottla.server.requests.group_protocols import supports_consumer_protocol
-from ottla.server.requests.permissions import authorized_operations, permitted_topics
-from ottla.server.requests.steps import Steps, map_in_steps
+from ottla.server.requests.steps import Steps
 
 _CLASSIC = 0
 _CONSUMER = 1
@@ -38,33 +35,27 @@ _CONSUMER = 1
 def consumer_group_describe(
     request: ConsumerGroupDescribeRequest, context: RequestContext
 ) -> Steps[Deferred[ConsumerGroupDescribeResponse]]:
-    described = yield from map_in_steps(
-        lambda group_id: _describe(group_id, request, context), request.group_ids
+    def describe(group_id: str, group: ConsumerGroup) -> DescribedGroup:
+        entry = _group(group_id, group, context)
+        topics = {
+            topic.topic_name
+            for member in entry.members
+            for assignment in (member.assignment, member.target_assignment)
+            for topic in assignment.topic_partitions
+        }
+        return with_permissions(
+            entry, topics, context, include_operations=request.include_authorized_operations
+        )
+
+    entries = yield from describe_each(
+        request.group_ids,
+        context,
+        is_supported=supports_consumer_protocol(context),
+        command=DescribeConsumerGroup,
+        entry_class=DescribedGroup,
+        describe=describe,
     )
-    return all_of(described).then(lambda groups: ConsumerGroupDescribeResponse(groups=groups))
-
-
-def _describe(
-    group_id: str, request: ConsumerGroupDescribeRequest, context: RequestContext
-) -> Deferred[DescribedGroup]:
-    def translate(response: ConsumerGroup | Refused) -> DescribedGroup:
-        if isinstance(response, Refused):
-            return DescribedGroup(
-                group_id=group_id, error_code=response.error, error_message=response.message
-            )
-        group = _group(group_id, response, context)
-        if request.include_authorized_operations:
-            resource = Resource(ResourceType.GROUP, group_id)
-            group.authorized_operations = authorized_operations(resource, context)
-        return _without_hidden_topics(group, context)
-
-    if not supports_consumer_protocol(context):
-        return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.UNSUPPORTED_VERSION))
-    if not context.authorize_group(Operation.DESCRIBE, group_id):
-        return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
-    if not group_id:
-        return settled(DescribedGroup(error_code=ErrorCode.INVALID_GROUP_ID))
-    return context.broker.groups.read(group_id, DescribeConsumerGroup(group_id)).then(translate)
+    return entries.then(lambda groups: ConsumerGroupDescribeResponse(groups=groups))
 
 
 def _group(group_id: str, group: ConsumerGroup, context: RequestContext) -> DescribedGroup:
@@ -105,21 +96,4 @@ def _assignment(partitions: Iterable[TopicIdPartition], context: RequestContext)
             for topic_id, indexes in by_topic(partitions)
             if (topic := topics.by_id(topic_id)) is not None
         ]
-    )
-
-
-def _without_hidden_topics(group: DescribedGroup, context: RequestContext) -> DescribedGroup:
-    """Replace the group by an error if it has topics that the client may not describe."""
-    names = {
-        topic.topic_name
-        for member in group.members
-        for assignment in (member.assignment, member.target_assignment)
-        for topic in assignment.topic_partitions
-    }
-    if permitted_topics(Operation.DESCRIBE, names, context) == names:
-        return group
-    return DescribedGroup(
-        group_id=group.group_id,
-        error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-        error_message="The group has described topic(s) that the client is not authorized to describe.",
     )

@@ -31,31 +31,18 @@ from ottla.server.core.groups.streams.describe import DescribedStreamsGroup, Des
 from ottla.server.core.groups.tasks.progress import NO_REPORT
 from ottla.server.core.groups.tasks.task import TaskId, Tasks, by_subtopology
 from ottla.server.core.groups.tasks.topology import InternalTopic, Topology
-from ottla.server.core.state_machine.decision import Refused
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
+from ottla.server.requests.group_descriptions import describe_each
 from ottla.server.requests.group_protocols import supports_streams_protocol
 from ottla.server.requests.permissions import authorized_operations, permitted_topics
-from ottla.server.requests.steps import Steps, map_in_steps
+from ottla.server.requests.steps import Steps
 
 
 def streams_group_describe(
     request: StreamsGroupDescribeRequest, context: RequestContext
 ) -> Steps[Deferred[StreamsGroupDescribeResponse]]:
-    described = yield from map_in_steps(
-        lambda group_id: _describe(group_id, request, context), request.group_ids
-    )
-    return all_of(described).then(lambda groups: StreamsGroupDescribeResponse(groups=groups))
-
-
-def _describe(
-    group_id: str, request: StreamsGroupDescribeRequest, context: RequestContext
-) -> Deferred[DescribedGroup]:
-    def translate(response: DescribedStreamsGroup | Refused) -> DescribedGroup:
-        if isinstance(response, Refused):
-            return DescribedGroup(
-                group_id=group_id, error_code=response.error, error_message=response.message
-            )
+    def describe(group_id: str, response: DescribedStreamsGroup) -> DescribedGroup:
         topology = response.group.topology
         names = set() if topology is None else topology.used_topics
         if permitted_topics(Operation.DESCRIBE, names, context) != names:
@@ -74,13 +61,15 @@ def _describe(
             group.authorized_operations = authorized_operations(resource, context)
         return group
 
-    if not supports_streams_protocol(context):
-        return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.UNSUPPORTED_VERSION))
-    if not context.authorize_group(Operation.DESCRIBE, group_id):
-        return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
-    if not group_id:
-        return settled(DescribedGroup(error_code=ErrorCode.INVALID_GROUP_ID))
-    return context.broker.groups.read(group_id, DescribeStreamsGroup(group_id)).then(translate)
+    entries = yield from describe_each(
+        request.group_ids,
+        context,
+        is_supported=supports_streams_protocol(context),
+        command=DescribeStreamsGroup,
+        entry_class=DescribedGroup,
+        describe=describe,
+    )
+    return entries.then(lambda groups: StreamsGroupDescribeResponse(groups=groups))
 
 
 def _group(group_id: str, described: DescribedStreamsGroup, context: RequestContext) -> DescribedGroup:

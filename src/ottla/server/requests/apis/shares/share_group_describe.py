@@ -6,8 +6,6 @@ INVALID_GROUP_ID, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_C
 Permissions: DESCRIBE on the group and on all topics in its assignments.
 """
 
-from ottla.protocol.authorization import Operation, Resource, ResourceType
-from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.share_group_describe_request import ShareGroupDescribeRequest
 from ottla.protocol.wire.messages.share_group_describe_response import (
     Assignment,
@@ -20,43 +18,33 @@ from ottla.server.core.groups.modern.member_assignment import by_topic
 from ottla.server.core.groups.share.describe import DescribeShareGroup
 from ottla.server.core.groups.types.share import ShareGroup
 from ottla.server.core.metadata.features import SHARE_VERSION
-from ottla.server.core.state_machine.decision import Refused
-from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
+from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.permissions import authorized_operations, permitted_topics
-from ottla.server.requests.steps import Steps, map_in_steps
+from ottla.server.requests.group_descriptions import describe_each, with_permissions
+from ottla.server.requests.steps import Steps
 
 
 def share_group_describe(
     request: ShareGroupDescribeRequest, context: RequestContext
 ) -> Steps[Deferred[ShareGroupDescribeResponse]]:
-    described = yield from map_in_steps(
-        lambda group_id: _describe(group_id, request, context), request.group_ids
+    def describe(group_id: str, group: ShareGroup) -> DescribedGroup:
+        entry = _group(group_id, group, context)
+        topics = {
+            topic.topic_name for member in entry.members for topic in member.assignment.topic_partitions
+        }
+        return with_permissions(
+            entry, topics, context, include_operations=request.include_authorized_operations
+        )
+
+    entries = yield from describe_each(
+        request.group_ids,
+        context,
+        is_supported=bool(context.image.features.get(SHARE_VERSION)),
+        command=DescribeShareGroup,
+        entry_class=DescribedGroup,
+        describe=describe,
     )
-    return all_of(described).then(lambda groups: ShareGroupDescribeResponse(groups=groups))
-
-
-def _describe(
-    group_id: str, request: ShareGroupDescribeRequest, context: RequestContext
-) -> Deferred[DescribedGroup]:
-    def translate(response: ShareGroup | Refused) -> DescribedGroup:
-        if isinstance(response, Refused):
-            return DescribedGroup(
-                group_id=group_id, error_code=response.error, error_message=response.message
-            )
-        group = _group(group_id, response, context)
-        if request.include_authorized_operations:
-            resource = Resource(ResourceType.GROUP, group_id)
-            group.authorized_operations = authorized_operations(resource, context)
-        return _without_hidden_topics(group, context)
-
-    if not context.image.features.get(SHARE_VERSION):
-        return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.UNSUPPORTED_VERSION))
-    if not context.authorize_group(Operation.DESCRIBE, group_id):
-        return settled(DescribedGroup(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
-    if not group_id:
-        return settled(DescribedGroup(error_code=ErrorCode.INVALID_GROUP_ID))
-    return context.broker.groups.read(group_id, DescribeShareGroup(group_id)).then(translate)
+    return entries.then(lambda groups: ShareGroupDescribeResponse(groups=groups))
 
 
 def _group(group_id: str, group: ShareGroup, context: RequestContext) -> DescribedGroup:
@@ -87,16 +75,4 @@ def _member(group: ShareGroup, member_id: str, context: RequestContext) -> Membe
                 if (topic := context.image.topics.by_id(topic_id)) is not None
             ]
         ),
-    )
-
-
-def _without_hidden_topics(group: DescribedGroup, context: RequestContext) -> DescribedGroup:
-    """Replace the group by an error if it has topics that the client may not describe."""
-    names = {topic.topic_name for member in group.members for topic in member.assignment.topic_partitions}
-    if permitted_topics(Operation.DESCRIBE, names, context) == names:
-        return group
-    return DescribedGroup(
-        group_id=group.group_id,
-        error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-        error_message="The group has described topic(s) that the client is not authorized to describe.",
     )
