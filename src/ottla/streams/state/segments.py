@@ -92,9 +92,12 @@ class Segments:
 class JoinedSegments(Segments):
     """The windows of a table that is joined with other windowed tables, which can lag without limit.
 
-    An entry is needed until it is older than the retention in all joined tables. Only the active task knows
-    the progress of these tables. So entries do not expire: the task deletes them, and writes tombstones to
-    the changelog.
+    An entry is needed until it is older than the retention in all joined tables. For example, with a
+    retention of 1 hour, if this table is at 12:00 and the other at 9:00, the entries from 8:00 on are needed.
+
+    Only the active task knows the progress of the other tables. So entries never expire by themselves:
+    `first_live_ms` stays 0. Instead the task deletes them in `log_and_clean`, and writes tombstones to the
+    changelog.
     """
 
     def __init__(self, storage: Storage, retention_ms: int, log: ChangelogWriter) -> None:
@@ -106,9 +109,11 @@ class JoinedSegments(Segments):
     def reload(self) -> None:
         super().reload()
         self._deleted_before = self._prefix(0)
+        """All entries before this storage key are deleted."""
         self.first_live_ms = 0
 
     def put(self, time_ms: int, key: bytes, value: bytes | None) -> None:
+        """Set or delete a value. The latest time advances here, so that `Segments.put` expires nothing."""
         if time_ms > self._latest_ms:
             self._latest_ms = time_ms
             self._storage.put(_LATEST, time_ms.to_bytes(8))
@@ -119,11 +124,11 @@ class JoinedSegments(Segments):
         self._log(key, value, timestamp)
         end = self._prefix(min(segments.first_needed_ms for segments in self.joined))
         if self._deleted_before < end:
-            old = list(islice(self._storage.range(self._deleted_before, end), _DELETIONS_PER_CHANGE))
-            for key_bytes, _ in old:
+            unneeded = list(islice(self._storage.range(self._deleted_before, end), _DELETIONS_PER_CHANGE))
+            for key_bytes, _ in unneeded:
                 self._storage.delete(key_bytes)
                 self._log(key_bytes[_SEGMENT.size :], None, timestamp)
-            self._deleted_before = old[-1][0] if old else end
+            self._deleted_before = unneeded[-1][0] if unneeded else end
 
     def _starts(self, first_ms: int, last_ms: int) -> Iterator[int]:
         """Return the start times of the non-empty segments only.

@@ -85,7 +85,11 @@ class ResponseSerde:
 
 
 class SubscriptionStore(LoggedStore):
-    """Subscriptions, indexed by foreign key and then by the left table's key."""
+    """Subscriptions, indexed by foreign key and then by the left table's key.
+
+    A stored key is the length of the foreign key, the foreign key, and the left key. So all subscriptions
+    of a foreign key have the same prefix. A stored value is a timestamp and the subscription.
+    """
 
     def __init__(
         self, foreign_key: Serde[Any], key: Serde[Any], storage: Storage, log: ChangelogWriter
@@ -96,10 +100,12 @@ class SubscriptionStore(LoggedStore):
         super().__init__(storage, log)
 
     def put(self, foreign_key: Any, subscription: Subscription, timestamp: int) -> None:
-        """Add a subscription, or delete it if its instruction is to delete."""
+        """Apply a message of the left table: its key subscribes to `foreign_key`, or unsubscribes from it."""
         key_bytes = self._prefix(foreign_key) + (self._key.serialize(subscription.key) or b"")
-        data = None if subscription.instruction.deletes else self._serde.serialize(subscription)
-        self._change(key_bytes, data, timestamp)
+        if subscription.instruction.deletes:
+            self._change(key_bytes, None, timestamp)
+        else:
+            self._change(key_bytes, self._serde.serialize(subscription), timestamp)
 
     def of(self, foreign_key: Any) -> Iterator[Subscription]:
         """Iterate over the subscriptions for a foreign key."""
@@ -107,7 +113,7 @@ class SubscriptionStore(LoggedStore):
         for key_bytes, value in self._storage.range(prefix):
             if not key_bytes.startswith(prefix):
                 return
-            yield self._serde.deserialize(value[8:])
+            yield self._serde.deserialize(value[TIMESTAMP.size :])
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
         """Apply a record of the changelog."""

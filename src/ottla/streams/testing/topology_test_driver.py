@@ -161,7 +161,7 @@ class TopologyTestDriver(Driver):
         self.now_ms += milliseconds(duration)
         for task in self._tasks:
             self._in_loop(partial(task.advance, self.now_ms, caught_up_ms=self.now_ms))
-            self._process(self._results(task))
+            self._process(self._commit(task))
 
     def _write(self, record: Output) -> None:
         self._process([record])
@@ -178,21 +178,23 @@ class TopologyTestDriver(Driver):
                 task = self._readers[record.topic]
                 with _discarding_results_on_error(task):
                     self._in_loop(partial(task.process, (record,), self.now_ms))
-                waiting.extend(self._results(task))
+                waiting.extend(self._commit(task))
                 task.offsets[TopicPartition(record.topic, 0)] = record.offset + 1
 
-    def _results(self, task: Task) -> list[Output]:
-        """Commit a task. As in Java, this follows each record, and empties the record cache."""
+    def _commit(self, task: Task) -> list[Output]:
+        """Commit a task, and return the records that it writes: its outputs, then those of its changelogs.
+
+        As in Java's test driver, a commit follows each record. So the record cache holds nothing back.
+        """
         with _discarding_results_on_error(task):
             self._finish_calls(task)
             if task.cache.bytes_max:
-                self._in_loop(partial(task.evict, 0))
-                self._finish_calls(task)
+                self._in_loop(partial(task.evict, 0))  # passes on all cached changes
+                self._finish_calls(task)  # these changes may have started further calls
         outputs, changes = task.take_results()
         task.state.commit({})
-        return [*map(Output._make, outputs)] + [
-            Output(partition.topic, 0, key, value, time) for partition, key, value, time in changes
-        ]
+        changelog = [Output(partition.topic, 0, key, value, time) for partition, key, value, time in changes]
+        return [*map(Output._make, outputs), *changelog]
 
     @cached_property
     def _loop(self) -> asyncio.AbstractEventLoop:

@@ -49,12 +49,13 @@ class OffsetMetadata(NamedTuple):
     def with_formats(self, formats: Mapping[str, str]) -> "OffsetMetadata":
         """Return the metadata for a version of the application whose task has these stores.
 
-        Old entries named `store/aggregation` are dropped. An aggregation that was removed misses the store's
-        changes, so it must not count as up to date if it is added again.
+        The formats of removed stores are kept, because their changelogs still exist. The entries of removed
+        aggregations, named `store/aggregation`, are dropped: such an aggregation misses the store's changes,
+        so it must not count as up to date if it is added again.
         """
-        known = self.all_formats.items()
-        former = {name: format_ for name, format_ in known if name not in formats and "/" not in name}
-        return self._replace(formats=formats, former_formats=former)
+        removed = {name: format_ for name, format_ in self.all_formats.items() if name not in formats}
+        removed_stores = {name: format_ for name, format_ in removed.items() if "/" not in name}
+        return self._replace(formats=formats, former_formats=removed_stores)
 
     def times_of(self, stores: Collection[str]) -> dict[str, int]:
         """Return the saved times that belong to these stores.

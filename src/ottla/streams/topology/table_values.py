@@ -124,7 +124,11 @@ class ComputedValues:
 
 
 class SuppressedValues:
-    """The values of a parent table, without the changes that the store `pending` still holds back."""
+    """The values of a table after `suppress`: for each key, the value that was passed on last.
+
+    If the parent's value goes from 1 to 2 and the store `pending` holds this change back, the value is 1.
+    For a key without a pending change, it is the parent's value.
+    """
 
     is_versioned = False
 
@@ -148,7 +152,10 @@ class SuppressedValues:
             change = pending.get(key)
             if change is None:
                 return get_from_parent(key)
-            return None if change.old is None else Timestamped(pending.serdes[1].deserialize(change.old), -1)
+            if change.old is None:  # the key's first value is still held back
+                return None
+            _, value_serde = pending.serdes
+            return Timestamped(value_serde.deserialize(change.old), timestamp=-1)  # the store lacks its time
 
         return get
 
