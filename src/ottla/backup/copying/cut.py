@@ -31,15 +31,43 @@ async def read_cut(
 ) -> Cut:
     """Read a cut of `partitions`.
 
-    One sample has all partitions. For `sampling_s`, more samples are taken of the `busy` partitions, which
-    had transactions recently. These requests are small, so they fit between two commits of a fast producer.
+    The readings have this order:
+
+    1. the topics with the positions of groups,
+    2. the samples, which show between which offsets each transaction was committed,
+    3. the ends of all data partitions.
     """
     states = [partition for partition in partitions if partition.topic == TRANSACTION_STATE_TOPIC]
     data = [partition for partition in partitions if partition.topic != TRANSACTION_STATE_TOPIC]
-    busy_states = [partition for partition in states if partition in busy]
-    busy_data = [partition for partition in data if partition in busy]
 
     positions = await leaders.offsets(partition for partition in data if partition.topic in POSITION_TOPICS)
+    samples, state_ends = await _read_samples(
+        leaders, states=states, data=data, busy=busy, sampling_s=sampling_s
+    )
+    ends = dict(state_ends)
+    for _, stage in groupby(sorted(data, key=_stage), _stage):
+        ends |= await leaders.offsets(stage)
+    time_ms = wall_ms()
+    await leaders.confirm()
+    return Cut(positions, samples, ends, time_ms)
+
+
+async def _read_samples(
+    leaders: Leaders,
+    *,
+    states: list[TopicPartition],
+    data: list[TopicPartition],
+    busy: Collection[TopicPartition],
+    sampling_s: float,
+) -> tuple[list[Sample], Offsets]:
+    """Read the ends of `states` and of `data` in turn. Return the samples, and the last ends of `states`.
+
+    The first sample has all partitions. For `sampling_s`, more samples are taken of the `busy` partitions,
+    which had transactions recently. These requests are small, so they fit between two commits of a fast
+    producer.
+    """
+    busy_states = [partition for partition in states if partition in busy]
+    busy_data = [partition for partition in data if partition in busy]
     state_readings = [await leaders.offsets(states)]
     data_readings = [await leaders.offsets(data)]
     loop = asyncio.get_running_loop()
@@ -48,17 +76,15 @@ async def read_cut(
         state_readings.append(await leaders.offsets(busy_states))
         data_readings.append(await leaders.offsets(busy_data))
     state_readings.append(await leaders.offsets(states))
-    ends = dict(state_readings[-1])
-    for _, stage in groupby(sorted(data, key=_stage), _stage):
-        ends |= await leaders.offsets(stage)
-    time_ms = wall_ms()
-    await leaders.confirm()
 
+    # Only the first and the last reading have all of `states`. They fill the gaps of those between them.
+    first = state_readings[0]
+    last = state_readings[-1]
     samples = [
-        Sample(state_readings[0] | before, reading, state_readings[-1] | after)
+        Sample(first | before, reading, last | after)
         for before, reading, after in zip(state_readings, data_readings, state_readings[1:], strict=False)
     ]
-    return Cut(positions, samples, ends, time_ms)
+    return samples, last
 
 
 def _stage(partition: TopicPartition) -> int:
