@@ -1,4 +1,12 @@
-"""Equates the ways in which `protoc` and Java's libraries write the same file."""
+"""Recognizes a `.proto` file as the same schema after Java's libraries have rewritten it.
+
+A Java client does not register the text that its author wrote. It prints the compiled schema again, with
+these differences:
+
+- A `map<K, V>` field becomes a nested message with `option map_entry = true`. `protoc` refuses this option,
+  so `mark_map_entries` hides it before the compilation, and `restore_map_entries` sets it afterwards.
+- Imports, extensions, oneofs and nested messages can have another order. `canonical` sorts them.
+"""
 
 import re
 from collections.abc import Iterator
@@ -30,22 +38,31 @@ def canonical(file: Any, *, normalizes: bool) -> Any:
     order, because a record identifies its message type by index.
     """
     copy = FileDescriptorProto.FromString(file.SerializeToString())
-    for index in copy.public_dependency:
-        copy.dependency[index] = f"public {copy.dependency[index]}"
-    copy.ClearField("public_dependency")
-    copy.dependency.sort(key=lambda name: name if normalizes else name.startswith("public "))
+    _order_imports(copy, normalizes=normalizes)
     copy.extension.sort(key=lambda field: (field.extendee, field.number))
     for message in _messages(copy.message_type):
         _order_fields(message, normalizes=normalizes)
+        # Map entries go last, by name. The sort is stable, so the other messages keep their order.
         message.nested_type.sort(key=lambda nested: nested.name if nested.options.map_entry else "")
     for method in (method for service in copy.service for method in service.method):
-        if not method.options.ByteSize():
+        if not method.options.ByteSize():  # `rpc … {}` equals `rpc …;`
             method.ClearField("options")
     return copy
 
 
+def _order_imports(file: Any, *, normalizes: bool) -> None:
+    """Move public imports after the others. They are marked in their names, because their indexes change."""
+    for index in file.public_dependency:
+        file.dependency[index] = f"public {file.dependency[index]}"
+    file.ClearField("public_dependency")
+    file.dependency.sort(key=lambda name: name if normalizes else name.startswith("public "))
+
+
 def _order_fields(message: Any, *, normalizes: bool) -> None:
-    """Java writes oneofs after the other fields, and once wrote `optional name` as the oneof `_name`."""
+    """Move the fields of oneofs after the other fields, as Java writes them.
+
+    Old Java libraries write `optional name` as the oneof `_name`, so these two forms become equal.
+    """
     oneofs = {
         field.name: message.oneof_decl[field.oneof_index].name
         for field in message.field
