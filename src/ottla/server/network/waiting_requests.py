@@ -51,8 +51,12 @@ class WaitingRequests:
         return buffer[self.size :]
 
     def release_if_complete(self, session: Session) -> None:
-        """Stop counting the first frame against the client's memory limit, because it is about to start."""
-        if self.size > SMALL_BYTES_MAX and _is_complete(self.data):
+        """Stop counting the first frame against the client's memory limit, if all of it has arrived.
+
+        `keep` counts only large frames, and only while they are incomplete.
+        """
+        is_large = self.size > SMALL_BYTES_MAX
+        if is_large and _is_complete(self.data):
             self._memory.release(session, self.transport)
 
     def keep(self, data: memoryview, start: int, session: Session, *, may_start: bool) -> None:

@@ -8,7 +8,10 @@ from ottla.server.core.raft.snapshots import parse_snapshot_name
 
 
 class InconsistentSnapshots(Exception):
-    """No snapshot ends at the start of the log, so records are lost. The node must not start."""
+    """The first records of the metadata log are deleted, and no snapshot contains them.
+
+    For example, the log starts at offset 500, and the latest snapshot ends at 300. The node must not start.
+    """
 
 
 class RecoveredSnapshots(NamedTuple):
