@@ -13,8 +13,8 @@ from sqlalchemy import exc
 
 from ottla.config.config_exception import invalid
 from ottla.config.settings import HIDDEN, Configurable, Secret, setting
-from ottla.connect.api.connector import Task
 from ottla.connect.api.errors import ConnectError, DataError, Retry
+from ottla.connect.api.task import Task
 from ottla.connect.connectors.sql import mysql_session
 from ottla.connect.connectors.sql.errors import translated
 from ottla.connect.connectors.sql.libpq import connection_error, connection_options

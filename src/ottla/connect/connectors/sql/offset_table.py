@@ -7,8 +7,8 @@ import sqlalchemy as sa
 from sqlalchemy import exc
 
 from ottla.client.consuming.restored_offsets import StoredOffset
-from ottla.connect.api.connector import SinkTask
 from ottla.connect.api.errors import ConnectError, Retry
+from ottla.connect.api.task import SinkTask
 from ottla.connect.connectors.sql.database import Database
 from ottla.connect.connectors.sql.tables import TableName, reflect
 from ottla.protocol.ids import TopicPartition
