@@ -1,19 +1,10 @@
 """Generates docs/server/configuration.md from the tables of the broker."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Final, NamedTuple
 
 import click
-from tests.server.config.effects import (
-    AUTHORIZER_EFFECTS,
-    BROKER_EFFECTS,
-    DYNAMIC_EFFECTS,
-    GROUP_EFFECTS,
-    OWN_EFFECTS,
-    TOPIC_EFFECTS,
-    Effects,
-)
 
 from ottla.cli.commands import start
 from ottla.server.config import support
@@ -43,7 +34,7 @@ class Kind(NamedTuple):
 
     title: str
     definitions: Definitions
-    effects: Effects
+    supported: Collection[str]
     meanings: Mapping[str, str]
     unsupported: Reasons
     ignored: Reasons
@@ -56,22 +47,30 @@ def configuration_page() -> str:
 
 def _kinds() -> tuple[Kind, ...]:
     described = meanings()
-    broker = described["broker"]
     return (
-        Kind("Brokers", BROKER, BROKER_EFFECTS, broker, support.BROKER_UNSUPPORTED, support.BROKER_IGNORED),
-        Kind("Keys that only Ottla has", OWN_BROKER, OWN_EFFECTS, described["own"], {}, {}),
-        Kind("Brokers with an authorizer", AUTHORIZER, AUTHORIZER_EFFECTS, described["authorizer"], {}, {}),
-        Kind("Brokers, only dynamic", DYNAMIC_BROKER, DYNAMIC_EFFECTS, described["dynamic"], {}, {}),
+        Kind(
+            "Brokers",
+            BROKER,
+            support.BROKER_SUPPORTED,
+            described["broker"],
+            support.BROKER_UNSUPPORTED,
+            support.BROKER_IGNORED,
+        ),
+        Kind("Keys that only Ottla has", OWN_BROKER, OWN_BROKER.names(), described["own"], {}, {}),
+        Kind("Brokers with an authorizer", AUTHORIZER, AUTHORIZER.names(), described["authorizer"], {}, {}),
+        Kind(
+            "Brokers, only dynamic", DYNAMIC_BROKER, support.DYNAMIC_SUPPORTED, described["dynamic"], {}, {}
+        ),
         Kind(
             "Topics",
             TOPIC,
-            TOPIC_EFFECTS,
+            support.TOPIC_SUPPORTED,
             described["topic"],
             support.TOPIC_UNSUPPORTED,
             support.TOPIC_IGNORED,
         ),
-        Kind("Groups", GROUP, GROUP_EFFECTS, described["group"], {}, support.GROUP_IGNORED),
-        Kind("Client metrics", CLIENT_METRICS, {}, {}, {}, support.CLIENT_METRICS_IGNORED),
+        Kind("Groups", GROUP, support.GROUP_SUPPORTED, described["group"], {}, support.GROUP_IGNORED),
+        Kind("Client metrics", CLIENT_METRICS, (), {}, {}, support.CLIENT_METRICS_IGNORED),
     )
 
 
@@ -94,19 +93,16 @@ def _head() -> str:
 
 def _section(kind: Kind) -> Iterator[str]:
     yield f"\n## {kind.title}"
-    if kind.effects:
-        yield from _table(kind, "Supported", ("What it sets", "Test"), _supported(kind))
+    if kind.supported:
+        yield from _table(kind, "Supported", ("What it sets",), _supported(kind))
     for title, reasons in (("Not supported yet", kind.unsupported), ("Ignored", kind.ignored)):
         if reasons:
             yield from _table(kind, title, ("Reason",), _with_reasons(kind, reasons))
 
 
 def _supported(kind: Kind) -> Iterator[str]:
-    for test, names in kind.effects.items():
-        file, name = test.split("::")
-        test_link = f"[{name.removeprefix('test_').replace('_', ' ')}](../../tests/{file})"
-        for key in names:
-            yield _row(*_properties(kind, key), kind.meanings[key], test_link)
+    for key in kind.supported:
+        yield _row(*_properties(kind, key), kind.meanings[key])
 
 
 def _with_reasons(kind: Kind, reasons: Reasons) -> Iterator[str]:

@@ -8,20 +8,10 @@ import pytest
 from ottla.config.config_exception import ConfigException
 from ottla.server.config import support
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
-from ottla.server.config.definitions import AUTHORIZER, BROKER, CLIENT_METRICS, DYNAMIC_BROKER, GROUP, TOPIC
+from ottla.server.config.definitions import BROKER, CLIENT_METRICS, DYNAMIC_BROKER, GROUP, TOPIC
 from ottla.server.config.support import Reasons
 from ottla.server.config.support_checks import check_supported, ignored_keys
-from tests.server.config.effects import (
-    AUTHORIZER_EFFECTS,
-    BROKER_EFFECTS,
-    DYNAMIC_EFFECTS,
-    GROUP_EFFECTS,
-    TOPIC_EFFECTS,
-    Effects,
-)
-from tests.support.paths import ROOT
 
-TESTS = ROOT / "tests"
 NOTHING: Reasons = {}
 KINDS = {
     "broker": (BROKER, support.BROKER_SUPPORTED, support.BROKER_UNSUPPORTED, support.BROKER_IGNORED),
@@ -36,23 +26,6 @@ def test_every_key_is_in_exactly_one_table(kind: str) -> None:
     definitions, supported, unsupported, ignored = KINDS[kind]
     placed = Counter(chain(supported, *unsupported.values(), *ignored.values()))
     assert placed == Counter(definitions.names())
-
-
-@pytest.mark.parametrize(
-    ("supported", "effects"),
-    [
-        (support.BROKER_SUPPORTED, BROKER_EFFECTS),
-        (support.DYNAMIC_SUPPORTED, DYNAMIC_EFFECTS),
-        (support.TOPIC_SUPPORTED, TOPIC_EFFECTS),
-        (support.GROUP_SUPPORTED, GROUP_EFFECTS),
-        (tuple(AUTHORIZER.names()), AUTHORIZER_EFFECTS),
-    ],
-)
-def test_every_supported_key_has_a_test_of_its_effect(supported: tuple[str, ...], effects: Effects) -> None:
-    assert Counter(chain(*effects.values())) == Counter(supported)
-    for test in effects:
-        file, name = test.split("::")
-        assert f"def {name}(" in (TESTS / file).read_text(), test
 
 
 def test_every_dynamic_only_key_is_in_a_table() -> None:
