@@ -1,4 +1,4 @@
-"""Simulations of nodes and clusters, including all seeds that have ever failed."""
+"""Simulations of nodes and clusters, including seeds that have failed before."""
 
 import tomllib
 from pathlib import Path
