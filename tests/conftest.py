@@ -16,11 +16,12 @@ import signal
 import subprocess
 import tempfile
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from contextlib import ExitStack
 from enum import Enum
 from functools import cache
 from pathlib import Path
+from random import Random
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -93,6 +94,10 @@ def pytest_configure(config: pytest.Config) -> None:
         "ottla", max_examples=examples, deadline=None, suppress_health_check=[HealthCheck.too_slow]
     )
     settings.load_profile("ottla")
+    if not config.getoption("--slow"):
+        # Hypothesis parses all of Ottla for constants to use in examples. That takes seconds in each worker.
+        patch = pytest.MonkeyPatch()
+        patch.setattr("hypothesis.internal.conjecture.providers.is_local_module_file", lambda _: False)
     # `nohup` and `&` ignore these signals. The processes of tests would inherit that, but not a handler.
     for number in (signal.SIGHUP, signal.SIGINT):
         if signal.getsignal(number) == signal.SIG_IGN:
@@ -124,9 +129,22 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     return None
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(
+    collector: pytest.Collector,
+) -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
+    """Let each worker import the files in another order, so that it finds the bytecode of the others."""
+    report = yield
+    if isinstance(collector, pytest.Directory) and (worker := os.environ.get("PYTEST_XDIST_WORKER")):
+        Random(worker).shuffle(report.result)
+    return report
+
+
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     selected = _selected_suites(config)
     items[:] = [item for item in items if _suite(item) in selected]
+    items.sort(key=lambda item: item.path)  # all workers must have the same order
     for item in items:
         item.add_marker(pytest.mark.timeout(_suite(item).value * config.getoption("--timeout-factor")))
         needs = (need for marker in item.iter_markers("needs") for need in marker.args)

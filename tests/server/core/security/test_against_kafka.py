@@ -14,7 +14,6 @@ from tests.support.oracle.apache_kafka import java
 from tests.support.paths import ROOT
 
 pytestmark = [pytest.mark.needs("kafka"), pytest.mark.slow]
-SCENARIOS = [random_scenario(seed) for seed in range(3_000)]
 LOG4J = """Configuration:
   Appenders: {Console: {name: out, PatternLayout: {pattern: "%m%n"}}}
   Loggers:
@@ -24,9 +23,10 @@ LOG4J = """Configuration:
 
 
 def test_decisions_and_rules_are_those_of_kafka(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    scenarios = [random_scenario(seed) for seed in range(3_000)]
     (tmp_path / "log4j2.yaml").write_text(LOG4J)
     flags = ("-Xmx256m", f"-Dlog4j2.configurationFile={tmp_path / 'log4j2.yaml'}")
-    commands = "".join(f"{line}\n" for scenario in SCENARIOS for line in _commands(scenario))
+    commands = "".join(f"{line}\n" for scenario in scenarios for line in _commands(scenario))
     completed = subprocess.run(
         java(str(ROOT / "tests/support/java/AuthorizerDecisions.java"), flags=flags),
         input=commands,
@@ -35,7 +35,7 @@ def test_decisions_and_rules_are_those_of_kafka(tmp_path: Path, caplog: pytest.L
         check=True,
     )
     theirs = [line for line in completed.stdout.splitlines() if ":hardcode for" not in line]
-    assert [line for scenario in SCENARIOS for line in _our_answers(scenario, caplog)] == theirs
+    assert [line for scenario in scenarios for line in _our_answers(scenario, caplog)] == theirs
 
 
 def _commands(scenario: Scenario) -> Iterator[str]:
