@@ -29,8 +29,8 @@ from ottla.protocol.wire.messages.produce_request import (
     ProduceRequest,
     TopicProduceData,
 )
-from tests.cli.test_start import started
 from tests.server.requests.configs.conversation import TOPIC, describe
+from tests.support.nodes.start_command import started
 from tests.support.oracle.ports import free_ports
 
 

@@ -10,9 +10,9 @@ from ottla.cli.commands.start import StartArguments, _metrics_port, command
 from ottla.server.node.configuration.node_config import node_config
 from ottla.server.node.first_start.quick_start import metrics_line
 from ottla.server.node.local_cluster.configuration import local_nodes
-from tests.cli.test_start import refused, started
 from tests.docs.test_pages import consecutive_free_ports
 from tests.support.nodes.ottla_node import OttlaNode
+from tests.support.nodes.start_command import refused, started
 from tests.support.oracle.ports import free_ports
 from tests.support.scraping import Scrape, get
 from tests.support.waiting import wait_until

@@ -13,8 +13,8 @@ import pytest
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDirsRequest
-from tests.cli.test_start import environment
 from tests.support.nodes.served import Served, serving
+from tests.support.nodes.start_command import environment
 from tests.support.waiting import wait_until
 
 BIG, LIMIT = 300_000, 200_000

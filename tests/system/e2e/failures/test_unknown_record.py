@@ -9,8 +9,8 @@ from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.records import Record
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
 from ottla.protocol.wire.messages.offset_fetch_request import OffsetFetchRequest
-from tests.cli.test_start import started
 from tests.support.nodes.served import serving
+from tests.support.nodes.start_command import started
 from tests.support.waiting import wait_until
 
 GROUP_KEY_OF_TYPE_99 = b"\x00\x63\x00\x02g"

@@ -11,8 +11,8 @@ from statistics import quantiles
 import pytest
 from bench.frames import produce_frame
 
-from tests.cli.test_start import environment
 from tests.support.nodes.served import Served, serving
+from tests.support.nodes.start_command import environment
 from tests.support.paths import ROOT
 from tests.system.differential.recorder import Connection
 

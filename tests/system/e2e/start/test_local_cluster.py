@@ -13,7 +13,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.server.core.raft.election_state import ElectionState, encode_quorum_state
 from ottla.server.node.configuration.files import file_properties
 from ottla.server.node.local_cluster.configuration import LocalNode, local_nodes, prepare
-from tests.cli.test_start import refused, started, stop
+from tests.support.nodes.start_command import refused, started, stop
 from tests.support.waiting import wait_until
 
 

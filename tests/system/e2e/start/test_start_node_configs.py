@@ -14,9 +14,9 @@ from ottla.protocol.wire.messages.describe_topic_partitions_request import (
     TopicRequest,
 )
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
-from tests.cli.test_start import refused, started, stop
 from tests.server.requests.configs.conversation import BROKER, SET, change
 from tests.support.nodes.served import Served, serving
+from tests.support.nodes.start_command import refused, started, stop
 from tests.support.waiting import wait_until
 
 _SOON_S = 15

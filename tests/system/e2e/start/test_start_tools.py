@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.kafka.server_stop.main import RunningNode, properties_of, running_nodes
-from tests.cli.test_start import STARTED, properties, refused, started, stop
+from tests.support.nodes.start_command import STARTED, properties, refused
 from tests.support.oracle.apache_kafka import run_tool
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
