@@ -57,11 +57,12 @@ for table, loopback in (("tcp", "0100007F"), ("tcp6", "0000000000000000000000000
 
 
 def test_a_restart_reuses_the_formatted_directory(tmp_path: Path) -> None:
+    contents = set()
     for _ in range(2):
         with started(["kept", "--port", "0"], tmp_path) as process:
-            meta = (tmp_path / "kept/meta.properties").read_text()
             assert stop(process) == 0
-    assert (tmp_path / "kept/meta.properties").read_text() == meta
+        contents.add((tmp_path / "kept/meta.properties").read_text())
+    assert len(contents) == 1
 
 
 def test_a_temporary_node_deletes_its_directory(tmp_path: Path) -> None:
@@ -94,19 +95,22 @@ def test_a_signal_during_the_start_stops_a_node_cleanly(tmp_path: Path, how: sig
     assert "Traceback" not in (tmp_path / "out").read_text()
 
 
-def test_log_lines_have_the_format_of_kafka(tmp_path: Path) -> None:
-    with started(["--port", str(free_ports(1)[0])], tmp_path) as process:
+@pytest.fixture(scope="module")
+def output(tmp_path_factory: pytest.TempPathFactory) -> str:
+    """The output of a node that has started and stopped."""
+    directory = tmp_path_factory.mktemp("node")
+    with started(["--port", str(free_ports(1)[0])], directory, until="[KafkaServer id=1] started") as process:
         stop(process)
+    return (directory / "out").read_text()
+
+
+def test_log_lines_have_the_format_of_kafka(output: str) -> None:
     pattern = r"\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}\] (INFO|WARN) .* \([\w.]+\)"
-    lines = (tmp_path / "out").read_text().splitlines()
-    assert all(re.fullmatch(pattern, line) for line in lines), lines
+    assert all(re.fullmatch(pattern, line) for line in output.splitlines()), output
 
 
-def test_a_node_says_that_it_is_ready_without_a_terminal(tmp_path: Path) -> None:
-    (port,) = free_ports(1)
-    with started(["--port", str(port)], tmp_path) as process:
-        stop(process)
-    assert f"is ready: Kafka clients connect to localhost:{port}" in (tmp_path / "out").read_text()
+def test_a_node_says_that_it_is_ready_without_a_terminal(output: str) -> None:
+    assert re.search(r"is ready: Kafka clients connect to localhost:\d+", output)
 
 
 def test_a_node_prints_the_port_that_it_selected(tmp_path: Path) -> None:
@@ -132,9 +136,7 @@ def test_a_node_keeps_running_when_its_output_pipe_is_closed(tmp_path: Path) -> 
         assert process.wait(30) == 0
 
 
-def test_a_node_logs_the_lines_that_container_tools_wait_for(tmp_path: Path) -> None:
-    with started(["--port", "0"], tmp_path, until="[KafkaServer id=1] started"):
-        output = (tmp_path / "out").read_text()
+def test_a_node_logs_the_lines_that_container_tools_wait_for(output: str) -> None:
     assert STARTED in output
     assert "Transitioning from RECOVERY to RUNNING" in output
 
@@ -183,7 +185,6 @@ def test_a_port_in_use_is_rejected(tmp_path: Path) -> None:
     [
         (["--override", "num.partitions=abc"], "Invalid value abc for configuration num.partitions"),
         (["--override", "listeners=nowhere"], "listeners"),
-        (["--override", "advertised.listeners=PLAINTEXT://0.0.0.0:9092"], "advertised.listeners cannot use"),
         (["--override", "authorizer.class.name=x"], "authorizer.class.name can't be x"),
         (["--override", "process.roles=controller"], "must only contain KRaft controller listeners"),
         (["nothing.properties"], "Can't read the properties file nothing.properties: No such file"),

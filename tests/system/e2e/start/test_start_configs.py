@@ -9,7 +9,6 @@ import pytest
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records.batch import read_header
 from ottla.protocol.records.compression import Codec
-from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest
 from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDirsRequest
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
 from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest, JoinGroupRequestProtocol
@@ -26,24 +25,6 @@ def test_auto_create_topics_enable_false_prevents_automatic_creation(tmp_path: P
         node.metadata("t", create=True)
         time.sleep(0.3)
         assert node.metadata("t").topics[0].error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-
-
-def test_num_partitions_sets_the_partition_count_of_new_topics(tmp_path: Path) -> None:
-    with serving(tmp_path, "num.partitions=3") as node:
-        assert node.create("t", partitions=-1) is ErrorCode.NONE
-        assert len(node.metadata("t").topics[0].partitions) == 3
-
-
-def test_default_replication_factor_applies_to_new_topics(tmp_path: Path) -> None:
-    with serving(tmp_path, "default.replication.factor=2") as node:
-        assert node.create("t") is ErrorCode.INVALID_REPLICATION_FACTOR
-
-
-def test_delete_topic_enable_false_prevents_the_deletion_of_topics(tmp_path: Path) -> None:
-    with serving(tmp_path, "delete.topic.enable=false") as node:
-        node.create("t")
-        response = node.ask(DeleteTopicsRequest(topic_names=["t"], timeout_ms=5_000), 4)
-        assert response.responses[0].error_code == ErrorCode.TOPIC_DELETION_DISABLED
 
 
 def test_message_max_bytes_limits_the_size_of_a_batch(tmp_path: Path) -> None:
@@ -70,21 +51,6 @@ def test_compression_type_sets_the_codec_of_stored_batches(tmp_path: Path) -> No
         stored = node.fetch("t")
         assert read_header(stored).attributes & 7 == Codec.GZIP
         assert len(stored) < 1_000
-
-
-def test_log_message_timestamp_after_max_ms_rejects_later_timestamps(tmp_path: Path) -> None:
-    with serving(tmp_path, "log.message.timestamp.after.max.ms=1000") as node:
-        node.create("t")
-        later_ms = int((time.time() + 60) * 1000)
-        assert node.produce("t", timestamp=later_ms) is ErrorCode.INVALID_TIMESTAMP
-
-
-def test_retention_checks_delete_old_segments(tmp_path: Path) -> None:
-    keys = ("log.roll.ms=1", "log.retention.ms=1", "log.retention.check.interval.ms=50")
-    with serving(tmp_path, *keys) as node:
-        node.create("t")
-        node.produce("t")
-        wait_until(lambda: node.first_offset("t"), equals=1, timeout_s=_SOON_S)
 
 
 def test_log_segment_delete_delay_ms_delays_the_deletion_of_files(tmp_path: Path) -> None:

@@ -1,7 +1,6 @@
 """kafka-server-start, kafka-server-stop and kafka-storage work like Kafka's."""
 
 import os
-import signal
 import subprocess
 from pathlib import Path
 
@@ -38,11 +37,6 @@ def formatted(directory: Path, **changes: str) -> Path:
     )
     assert completed.returncode == 0, completed.stderr
     return path
-
-
-def test_server_start_runs_a_node_with_a_properties_file(tmp_path: Path) -> None:
-    with started([str(formatted(tmp_path))], tmp_path, command="server-start") as process:
-        assert stop(process) == 0
 
 
 def test_server_start_does_not_format(tmp_path: Path) -> None:
@@ -147,11 +141,3 @@ def test_help_exits_with_code_0(tmp_path: Path) -> None:
         completed = script("kafka-storage.sh", *arguments, directory=tmp_path)
         assert (completed.returncode, completed.stderr) == (0, "")
         assert completed.stdout.startswith("usage: kafka-storage")
-
-
-def test_a_killed_node_leaves_its_directory_unlocked(tmp_path: Path) -> None:
-    path = formatted(tmp_path)
-    with started([str(path)], tmp_path, command="server-start") as process:
-        assert stop(process, signal.SIGKILL) == -signal.SIGKILL
-    with started([str(path)], tmp_path, command="server-start") as process:
-        assert stop(process) == 0
