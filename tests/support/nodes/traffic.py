@@ -1,5 +1,6 @@
 """A continuous producer that checks its records at the end."""
 
+from collections.abc import Mapping
 from types import TracebackType
 
 from confluent_kafka import Consumer, KafkaError, Message, Producer, TopicPartition
@@ -13,7 +14,7 @@ _PAUSE_S = 0.001
 class Traffic(Repeated):
     """Produces numbers with an idempotent producer while the `with` block runs."""
 
-    def __init__(self, to: Replicated) -> None:
+    def __init__(self, to: Replicated, config: Mapping[str, int] | None = None) -> None:
         super().__init__(self._produce, _PAUSE_S)
         self._to = to
         self._producer = Producer(
@@ -22,6 +23,7 @@ class Traffic(Repeated):
                 "enable.idempotence": True,
                 "linger.ms": 1,
                 "message.timeout.ms": 300_000,
+                **(config or {}),
             }
         )
         self.sent = 0

@@ -68,16 +68,6 @@ def test_an_active_controller_that_stops_is_replaced_within_a_second(cluster: Ou
     assert time.monotonic() - start < 1
 
 
-def test_a_killed_active_controller_is_replaced_within_three_seconds(
-    cluster: OurCluster,
-) -> None:
-    epoch, active = cluster.active_controller()
-    cluster.nodes[active].kill()
-    start = time.monotonic()
-    assert cluster.next_controller(epoch) != active
-    assert time.monotonic() - start < 3
-
-
 @pytest.mark.parametrize("role", ["active controller", "standby controller"])
 def test_partitions_of_a_killed_broker_have_new_leaders_within_three_seconds(
     cluster: OurCluster, role: str

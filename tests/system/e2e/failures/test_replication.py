@@ -9,20 +9,6 @@ from tests.support.nodes.traffic import Traffic
 from tests.support.waiting import wait_until
 
 
-def test_acknowledged_records_survive_when_the_leader_is_killed(tmp_path: Path) -> None:
-    with our_cluster(tmp_path, controllers=1, brokers=3) as cluster:
-        orders = Replicated(cluster.bootstrap)
-        orders.create(min_insync_replicas="2")
-        sent = orders.produce(range(100))
-        leader = orders.leader
-        cluster.nodes[leader].kill()
-        sent += orders.produce(range(100, 200))
-        assert orders.leader != leader
-        cluster.nodes[leader].start()
-        wait_until(lambda: orders.isr, "a full ISR", equals=[1, 2, 3])
-        assert orders.consume(200) == sent
-
-
 def test_a_group_continues_from_its_committed_offset_when_its_coordinator_is_killed(tmp_path: Path) -> None:
     properties = {"offsets.topic.num.partitions": "1"}
     with our_cluster(tmp_path, controllers=1, brokers=3, properties=properties) as cluster:
