@@ -140,7 +140,7 @@ def _compile_in_background() -> None:
     """Start a process that compiles with a low priority. It ends by itself, also if the node stops first."""
     _BUILD.mkdir(exist_ok=True)
     with (_BUILD / "compile.log").open("a") as log:
-        command = ["nice", sys.executable, "-m", "tools.environment", "run", "--compile=now"]
+        command = ["nice", sys.executable, "-m", "tools.environment", "compile", "--compile=now"]
         subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0)
 
 
@@ -159,10 +159,14 @@ def main() -> None:
     parser.add_argument("--into", type=Path, default=_VENV, help="the virtual environment")
     parser.add_argument("--compile", choices=["now", "background"], help="also build the compiled modules")
     options = parser.parse_args()
+    should_compile = options.compile and _should_compile()
+    if should_compile and options.compile == "now" and options.set != "compile":
+        install("compile")
+        _compile_in_background()  # on another core than the installation
     install(options.set, options.into)
-    if options.compile == "now":
+    if should_compile and options.compile == "now":
         _compile()
-    elif options.compile == "background" and _should_compile():
+    elif should_compile:
         _compile_in_background()
         print("This start runs interpreted. Faster modules are being compiled for the next start.")
 
