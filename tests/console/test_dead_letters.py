@@ -9,7 +9,7 @@ import pytest
 from ottla.cli.main import run
 from ottla.client import TopicPartition
 from ottla.client.blocking import Admin
-from ottla.client.core.dead_letter import Obstacle
+from ottla.client.core.dead_letter import ReplayObstacle
 from ottla.testing import Kafka
 from tests.console.conftest import Audit
 from tests.overview.letters import write_letters
@@ -19,7 +19,7 @@ from tests.support.console import Visitor, console
 @pytest.fixture
 def topic(kafka: Kafka) -> str:
     name = f"{uuid4().hex}.failed"
-    write_letters(kafka.bootstrap, name, None, None, Obstacle.UNPARSED)
+    write_letters(kafka.bootstrap, name, None, None, ReplayObstacle.UNPARSED)
     return name
 
 

@@ -3,13 +3,13 @@
 from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
 from ottla.console.watching.history import History
 from ottla.console.watching.snapshot import Snapshot
-from ottla.overview.groups import GroupProgress, Progress
+from ottla.overview.groups import GroupProgress, PartitionProgress
 from tests.overview.states import ORDERS, cluster
 
 
 def test_a_group_that_is_created_again_between_two_samples_has_a_new_chart() -> None:
     history, listing = History(), GroupListing("ward", "", GroupType.CLASSIC, GroupState.EMPTY)
-    ward = {"ward": GroupProgress(listing, (), {ORDERS: Progress(0, 9, 9, ())})}
+    ward = {"ward": GroupProgress(listing, (), {ORDERS: PartitionProgress(0, 9, 9, ())})}
     for at_ms, groups in ((0, ward), (1_000, {}), (5_000, ward)):
         history.add(Snapshot(at_ms, cluster(), [], {}, groups))
     assert history.points("lag", "ward") == [(5_000, 9)]

@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 
 from ottla.client.core.admin.reassignments import alter_reassignments
-from ottla.operations.apply.change import Change, Refused
+from ottla.operations.apply.change import ApplyRefused, PlannedChange
 from ottla.operations.apply.declarations import TopicDeclaration
 from ottla.operations.apply.topics import export_topics, plan_topics
 from ottla.operations.mover.fetching import fetch_layout
@@ -24,7 +24,7 @@ async def move(cluster: SmallCluster, goal: Goal) -> None:
     await Mover(cluster.client, 1_000_000).reach(goal, plan_moves(await fetch_layout(cluster.client), goal))
 
 
-async def plan(cluster: SmallCluster, topics: dict[str, TopicDeclaration]) -> list[Change]:
+async def plan(cluster: SmallCluster, topics: dict[str, TopicDeclaration]) -> list[PlannedChange]:
     return [change async for change in plan_topics(cluster.client, topics, partial(move, cluster))]
 
 
@@ -54,7 +54,7 @@ def test_the_replication_factor_and_min_isr_fall_and_rise_together() -> None:
 
 def test_fewer_replicas_than_the_declared_min_isr_are_refused() -> None:
     async def check(cluster: SmallCluster) -> None:
-        with pytest.raises(Refused, match="replicas=3"):
+        with pytest.raises(ApplyRefused, match="replicas=3"):
             await plan(cluster, orders(factor=2, min_isr=3))
 
     in_a_cluster(check)

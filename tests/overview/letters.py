@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 
 from ottla.client import Admin
 from ottla.client.blocking import Producer
-from ottla.client.core.dead_letter import CONNECT, Obstacle, letter_headers
+from ottla.client.core.dead_letter import CONNECT, ReplayObstacle, letter_headers
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.dead_letters import DeadLetterTopic, OpenLetter, Requested
 
@@ -39,7 +39,7 @@ async def operating(bootstrap: str, topic: str) -> AsyncIterator[Operator]:
 
 
 def write_letters(
-    bootstrap: str, topic: str, *obstacles: Obstacle | None, origin: str = "admissions"
+    bootstrap: str, topic: str, *obstacles: ReplayObstacle | None, origin: str = "admissions"
 ) -> None:
     """Write one dead letter of the group `billing` for each argument."""
     error = {"exception.class.name": "LookupError", "exception.message": "Quixote has no <b>insurance</b>."}

@@ -8,7 +8,7 @@ import pytest
 
 from ottla.schemas.errors import Code, Refusal
 from ottla.schemas.schema import LATEST, Reference, SchemaDefinition, Version
-from ottla.schemas.subjects.change import Change
+from ottla.schemas.subjects.change import SubjectChange
 from ottla.schemas.subjects.configuring import delete_mode, set_config, set_mode
 from ottla.schemas.subjects.deleting import delete_subject, delete_version
 from ottla.schemas.subjects.records import Record
@@ -24,7 +24,7 @@ class Registry:
         self.state, self.log = State(), list[Record]()
         self.registrar = Registrar(self.state)
 
-    def commit(self, change: Change[Result]) -> Result:
+    def commit(self, change: SubjectChange[Result]) -> Result:
         for each in change.records:
             self.state.apply(each)
             self.log.append(each)
@@ -42,7 +42,9 @@ class Registry:
     def after_compaction(self) -> "Registry":
         copy, last = Registry(), {each.key: at for at, each in enumerate(self.log)}
         copy.commit(
-            Change(None, [e for at, e in enumerate(self.log) if last[e.key] == at and e.value is not None])
+            SubjectChange(
+                None, [e for at, e in enumerate(self.log) if last[e.key] == at and e.value is not None]
+            )
         )
         return copy
 
@@ -185,7 +187,7 @@ def foreign(subject: str, id_: int, text: str, *, magic: int = 1, **more: Any) -
 
 
 def test_an_id_that_another_registry_gave_to_two_schemas_is_not_given_again(registry: Registry) -> None:
-    registry.commit(Change(None, [foreign("a", 7, "long"), foreign("b", 7, "string")]))
+    registry.commit(SubjectChange(None, [foreign("a", 7, "long"), foreign("b", 7, "string")]))
     found = [registry.register(*each) for each in (("c", "string"), ("d", "long"), ("e", "string"))]
     assert [(each.id, each.text) for each in found] == [(8, '"string"'), (9, '"long"'), (8, '"string"')]
     assert registry.state.ambiguous_ids() == [7]
@@ -202,7 +204,7 @@ def test_a_deletion_survives_compaction_if_another_registry_spelled_the_keys_dif
 ) -> None:
     config = Record(b'{"subject":"a","magic":0,"keytype":"CONFIG"}', b'{"compatibilityLevel":"NONE"}')
     mode = Record(b'{"magic":0,"keytype":"MODE"}', b'{"mode":"IMPORT"}')
-    registry.commit(Change(None, [foreign("a", 7, "long", magic=0), config, mode]))
+    registry.commit(SubjectChange(None, [foreign("a", 7, "long", magic=0), config, mode]))
     registry.delete("a")
     registry.commit(delete_mode(registry.state, None))
     state = registry.after_compaction().state

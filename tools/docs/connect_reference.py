@@ -10,7 +10,7 @@ from ottla.config.settings import Definition, definitions, documentation
 from ottla.connect.api.blocking import BlockingTask
 from ottla.connect.api.connector import Connector
 from ottla.connect.api.plugin import Plugin
-from ottla.connect.api.task import Task
+from ottla.connect.api.task import ConnectorTask
 from ottla.connect.config.connector_config import ConnectorConfig, SinkConfig, SourceConfig
 from ottla.connect.config.extras import EXTRAS
 from ottla.connect.config.plugins import built_in
@@ -33,7 +33,7 @@ The keys of workers, connectors, converters and transformations. [Run Connect](w
 """
 _WITH_BASES: Final[dict[type, list[type]]] = {
     connect.Source: [Plugin, Connector],
-    connect.SourceTask: [Task],
+    connect.SourceTask: [ConnectorTask],
     connect.SinkTask: [BlockingTask],
 }
 """Classes that are not exported, each before a class that is."""

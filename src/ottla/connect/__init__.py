@@ -5,7 +5,14 @@ from ottla.config.settings import Secret, setting
 from ottla.connect.api.blocking import BlockingTask
 from ottla.connect.api.connector import Sink, Source
 from ottla.connect.api.converter import Converter
-from ottla.connect.api.errors import ConnectError, DataError, Refused, RetriableDataError, Retry, TaskStopped
+from ottla.connect.api.errors import (
+    ConnectError,
+    DataError,
+    RefusedByReceiver,
+    RetriableDataError,
+    Retry,
+    TaskStopped,
+)
 from ottla.connect.api.records import Header, Record, SinkRecord, SourceRecord
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
 from ottla.connect.api.task import SinkTask, SourceTask
@@ -23,7 +30,7 @@ __all__ = [
     "Header",
     "Predicate",
     "Record",
-    "Refused",
+    "RefusedByReceiver",
     "RetriableDataError",
     "Retry",
     "Schema",

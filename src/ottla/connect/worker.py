@@ -13,7 +13,7 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.plugin import plugin_rules
 from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import WorkerConfig
-from ottla.connect.core.config_state import Target
+from ottla.connect.core.config_state import TargetState
 from ottla.connect.herder.catalog import Catalog
 from ottla.connect.herder.herder import Herder
 from ottla.connect.hosts.process_host import ProcessHost
@@ -21,7 +21,7 @@ from ottla.connect.rest.server import serving
 from ottla.connect.tasks.clients import check_worker_settings
 from ottla.web.cluster_wait import serve_when_cluster_is_ready
 
-Connectors = Sequence[tuple[Mapping[str, str], Target | None]]
+Connectors = Sequence[tuple[Mapping[str, str], TargetState | None]]
 """The properties of connectors, each with its initial state."""
 _log = logging.getLogger("ottla.connect")
 

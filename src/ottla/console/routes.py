@@ -12,7 +12,7 @@ from ottla.console import pages
 from ottla.console.access.tokens import has_expired
 from ottla.console.request import Console, ConsoleRequest, Page
 from ottla.overview.findings import NotFound
-from ottla.overview.records.cursor import Refused
+from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.text import Text
 from ottla.protocol.errors import (
     ApiError,
@@ -33,7 +33,7 @@ _STATUSES: Final = (
     (AuthorizationFailed, HTTPStatus.FORBIDDEN),
     (NotFound | UnknownTopicOrPartition | GroupNotFound, HTTPStatus.NOT_FOUND),
     (TimeoutError, HTTPStatus.GATEWAY_TIMEOUT),
-    (ApiError | Refused, HTTPStatus.BAD_REQUEST),
+    (ApiError | ReadRefused, HTTPStatus.BAD_REQUEST),
     (KafkaError, HTTPStatus.BAD_GATEWAY),
 )
 _PERMISSIONS: Final = {
@@ -97,7 +97,7 @@ async def _respond(console: Console, page: Page, http: Request) -> Response:
         if is_change:
             request.check_not_audit_topic(http.parts.get("topic"))
         response = await page.handler(request)
-    except (HttpError, KafkaError, NotFound, Refused) as error:
+    except (HttpError, KafkaError, NotFound, ReadRefused) as error:
         refusal = error if isinstance(error, HttpError) else _refusal(error, request, is_change=is_change)
         if request.audited is None and is_change and refusal.status == HTTPStatus.FORBIDDEN:
             request.audited = "change.refused", {"path": http.raw_path}

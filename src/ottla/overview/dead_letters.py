@@ -11,10 +11,17 @@ from itertools import chain
 from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.dead_letter import DeadLetter, LetterId, Obstacle
+from ottla.client.core.dead_letter import DeadLetter, LetterId, ReplayObstacle
 from ottla.client.dead_letters.fetching import fetch, fetch_letters
 from ottla.client.dead_letters.id_set import IdSet
-from ottla.client.dead_letters.states import SUFFIX, State, StateRecord, States, Status, write_states
+from ottla.client.dead_letters.states import (
+    SUFFIX,
+    DeadLetterStatus,
+    State,
+    StateRecord,
+    States,
+    write_states,
+)
 from ottla.overview.findings import NotFound
 from ottla.overview.text import Text
 from ottla.protocol.errors import KafkaError
@@ -29,22 +36,28 @@ WAITING_HINT: Final = Text(
     "topic and its state topic. If it keeps waiting, see the reader's log."
 )
 OBSTACLES: Final = {
-    Obstacle.NO_READER: Text(
+    ReplayObstacle.NO_READER: Text(
         "It names no reader that takes replays. It is from a consumer without a group, a connector without "
         "context headers, or a program other than Ottla."
     ),
-    Obstacle.NO_CONTENT: Text(
+    ReplayObstacle.NO_CONTENT: Text(
         "It does not contain the whole message. Send the message again from its source."
     ),
-    Obstacle.ORIGINAL_GONE: Text("It only refers to the original message, which is deleted."),
-    Obstacle.UNPARSED: Text("The source could not parse it. Correct it, and send it to the source again."),
-    Obstacle.STORES_OFFSETS: Text("The reader stores its own offsets, and does not declare accepts_replays."),
-    Obstacle.NO_INPUT: Text("A timer or a held-back result has failed, and not a message of a topic."),
-    Obstacle.PARTLY_PROCESSED: Text("Other steps may have processed it, and would count it twice."),
-    Obstacle.NOT_ACCEPTED: Text(
+    ReplayObstacle.ORIGINAL_GONE: Text("It only refers to the original message, which is deleted."),
+    ReplayObstacle.UNPARSED: Text(
+        "The source could not parse it. Correct it, and send it to the source again."
+    ),
+    ReplayObstacle.STORES_OFFSETS: Text(
+        "The reader stores its own offsets, and does not declare accepts_replays."
+    ),
+    ReplayObstacle.NO_INPUT: Text("A timer or a held-back result has failed, and not a message of a topic."),
+    ReplayObstacle.PARTLY_PROCESSED: Text("Other steps may have processed it, and would count it twice."),
+    ReplayObstacle.NOT_ACCEPTED: Text(
         "The share group did not accept the last replay. Correct the cause, and try again."
     ),
-    Obstacle.TABLE: Text("A table must stay equal to its topic. Write the correct value to that topic."),
+    ReplayObstacle.TABLE: Text(
+        "A table must stay equal to its topic. Write the correct value to that topic."
+    ),
 }
 _ALREADY_WAITING: Final = Text("Its replay is already requested.")
 _TOO_MANY: Final = Text("Too many replays are waiting. Try again when the reader has handled them.")
@@ -175,7 +188,7 @@ class DeadLetterTopic:
         """Yield the descriptions of open dead letters."""
         async for id_, letter in fetch_letters(self._cluster, self.name, ids):
             if letter is not None:
-                yield _described(letter, self._states.unclosed.get(id_, Status(State.OPEN)))
+                yield _described(letter, self._states.unclosed.get(id_, DeadLetterStatus(State.OPEN)))
             else:  # removed by compaction or retention
                 for known in self._by_reader.values():
                     known.discard(id_)
@@ -191,7 +204,7 @@ class DeadLetterTopic:
             elif len(requests) >= room:
                 refused[_TOO_MANY] += 1
             else:
-                status = Status(State.REQUESTED, letter.reader, letter.origin)
+                status = DeadLetterStatus(State.REQUESTED, letter.reader, letter.origin)
                 requests.append(self._states.record(letter.id, status))
         if requests:
             await self._write(requests)
@@ -199,7 +212,7 @@ class DeadLetterTopic:
 
     async def discard(self, ids: Iterable[LetterId]) -> None:
         """Close dead letters without a replay. Their records stay in the topic until its retention ends."""
-        await self._write(self._states.record(id_, Status(State.DISCARDED)) for id_ in ids)
+        await self._write(self._states.record(id_, DeadLetterStatus(State.DISCARDED)) for id_ in ids)
 
     async def _write(self, records: Iterable[StateRecord]) -> None:
         """Write states, and remove the states of the dead letters that retention has deleted."""
@@ -282,7 +295,7 @@ def parse_id(text: str) -> LetterId | None:
     return LetterId(int(match[1]), int(match[2])) if match else None
 
 
-def _described(letter: DeadLetter, status: Status) -> OpenLetter:
+def _described(letter: DeadLetter, status: DeadLetterStatus) -> OpenLetter:
     obstacle = letter.obstacle or status.obstacle
     position = (letter.context.get(name, "null") for name in ("source.partition", "source.offset"))
     return OpenLetter(

@@ -28,7 +28,7 @@ Each fetch skips transaction markers up to the end of a segment.
 """
 
 
-class Progress(NamedTuple):
+class PartitionProgress(NamedTuple):
     """Progress of a group in a partition. Numbers are None if unknown."""
 
     committed: int | None
@@ -51,13 +51,13 @@ class Progress(NamedTuple):
         """The offset of the first unprocessed record, if the group lags."""
         return max(self.committed or 0, self.start or 0)
 
-    def aged(self, written_ms: int | None, now_ms: int) -> "Progress":
+    def aged(self, written_ms: int | None, now_ms: int) -> "PartitionProgress":
         """Add the result of `time_of_record`. Transaction markers do not count as lag."""
         if written_ms is None:
             return self._replace(lag=0, behind_ms=0)
         return self._replace(behind_ms=max(0, now_ms - written_ms))
 
-    def unreadable(self) -> "Progress":
+    def unreadable(self) -> "PartitionProgress":
         """Note that the user may not read the topic."""
         return self._replace(behind_ms=None, may_be_marker=True) if self.lag == 1 else self
 
@@ -67,7 +67,7 @@ class GroupProgress(NamedTuple):
 
     listing: GroupListing
     members: tuple[str, ...] | None
-    partitions: Mapping[TopicPartition, Progress]
+    partitions: Mapping[TopicPartition, PartitionProgress]
     unowned: int = 0
     """Number of partitions that no member reads, although members read other partitions of their topic."""
     member_details: tuple[Member, ...] = ()
@@ -238,7 +238,7 @@ def _group(
 
 def _progress(
     position: Position | None, start: int | None, end: int | None, readers: tuple[Member, ...]
-) -> Progress:
+) -> PartitionProgress:
     """Compute the progress in a partition. Deleted records do not count as lag."""
     lag = None if position is None else position.lag
     if lag is None and end is not None:
@@ -246,7 +246,7 @@ def _progress(
             lag = max(0, end - max(position.offset, start or 0))
         elif not readers and (start is not None or end == 0):
             lag = max(0, end - (start or 0))
-    return Progress(None if position is None else position.offset, end, lag, readers, start=start)
+    return PartitionProgress(None if position is None else position.offset, end, lag, readers, start=start)
 
 
 async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, now_ms: int) -> GroupProgress:

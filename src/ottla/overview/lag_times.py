@@ -12,7 +12,7 @@ from itertools import zip_longest
 from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
-from ottla.overview.groups import GroupProgress, GroupsState, Progress, time_of_record
+from ottla.overview.groups import GroupProgress, GroupsState, PartitionProgress, time_of_record
 from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition
 
@@ -114,7 +114,7 @@ class LagTimes:
         ages = {name: self._aged(name, at, now_ms) for name, at in group.partitions.items()}
         return group._replace(partitions=ages)
 
-    def _aged(self, name: TopicPartition, progress: Progress, now_ms: int) -> Progress:
+    def _aged(self, name: TopicPartition, progress: PartitionProgress, now_ms: int) -> PartitionProgress:
         if not progress.lag or progress.end is None:
             return progress._replace(behind_ms=0 if progress.lag == 0 else None)
         if (read := self._reads.get((name, progress.first))) is not None:

@@ -16,7 +16,7 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 
 
-class Target(NamedTuple):
+class ResetTarget(NamedTuple):
     """The target of a reset.
 
     `value` is a time in ms since 1970, an offset, or a number of records to skip.
@@ -61,7 +61,7 @@ async def plan_reset(
     brokers: Brokers,
     group: GroupProgress,
     partitions: Sequence[TopicPartition],
-    target: Target,
+    target: ResetTarget,
 ) -> Plan:
     """Compute the new offsets. Each lies between the start and the end of its partition."""
     starts = await known_offsets(cluster, brokers, partitions, EARLIEST)

@@ -18,7 +18,7 @@ from ottla.registry.config import RegistryConfig
 from ottla.registry.topic_reader import TopicReader
 from ottla.schemas.errors import Code, Refusal
 from ottla.schemas.schema import Version
-from ottla.schemas.subjects.change import Change
+from ottla.schemas.subjects.change import SubjectChange
 from ottla.schemas.subjects.parser import Parser
 from ottla.schemas.subjects.records import Record
 
@@ -69,7 +69,7 @@ class Store:
         parsed = await loop.run_in_executor(self._look_up_thread, self._look_up_parser.parse, version)
         return str(parsed.model.serialized)
 
-    async def execute(self, command: Callable[[], Change[Result]]) -> Result:
+    async def execute(self, command: Callable[[], SubjectChange[Result]]) -> Result:
         """Return the result of a command when its records are committed and applied. Raises Refusal."""
         applied = self.reader.applied
         change = await self.compute(command)
@@ -96,7 +96,7 @@ class Store:
         )
         raise Refusal(Code.TIMED_OUT, text)
 
-    def _assert_unique(self, change: Change[Result], applied: int) -> None:
+    def _assert_unique(self, change: SubjectChange[Result], applied: int) -> None:
         """Assert the invariants of ids and versions, for a change computed after `applied` records."""
         new = change.result
         if not (change.records and isinstance(new, Version)) or applied != self.reader.applied:

@@ -4,7 +4,7 @@ import pytest
 
 from ottla.connect.core.config_state import (
     ConfigState,
-    Target,
+    TargetState,
     connector_entry,
     fencing_entry,
     removal_entries,
@@ -46,14 +46,14 @@ def test_tasks_of_an_earlier_configuration_do_not_run() -> None:
 
 def test_a_connector_that_is_created_again_has_neither_its_old_tasks_nor_its_old_state() -> None:
     state = state_of(
-        CONNECTOR, *TASKS, target_entry("lab-1", Target.PAUSED), *removal_entries("lab-1"), CONNECTOR
+        CONNECTOR, *TASKS, target_entry("lab-1", TargetState.PAUSED), *removal_entries("lab-1"), CONNECTOR
     )
-    assert (state.task_ids(), state.target("lab-1")) == ([], Target.STARTED)
+    assert (state.task_ids(), state.target("lab-1")) == ([], TargetState.STARTED)
 
 
 def test_a_state_is_read_from_the_field_of_old_workers_if_there_is_no_other() -> None:
-    assert state_of((b"target-state-a", b'{"state":"PAUSED"}')).target("a") is Target.PAUSED
-    assert state_of(target_entry("a", Target.STOPPED)).target("a") is Target.STOPPED
+    assert state_of((b"target-state-a", b'{"state":"PAUSED"}')).target("a") is TargetState.PAUSED
+    assert state_of(target_entry("a", TargetState.STOPPED)).target("a") is TargetState.STOPPED
 
 
 def test_a_late_fencing_of_a_former_leader_does_not_let_later_tasks_start() -> None:

@@ -13,7 +13,7 @@ from ottla.connect import ConnectError, Sink, SinkRecord
 from ottla.connect.connectors.hl7.sink import MllpSink
 from ottla.connect.connectors.hl7.source import MllpSource
 from ottla.connect.connectors.http.sink import HttpSink
-from ottla.connect.core.task_spec import Progress
+from ottla.connect.core.task_spec import TaskProgress
 from ottla.testing import Kafka
 from tests.connect.connectors.hl7.samples import ack, control_id, frame, receiver
 from tests.connect.connectors.http.peers import Call, Reply, WebServer
@@ -80,7 +80,7 @@ class Unreliable:
 
 async def receive(
     kafka: Kafka, topic: str, data: bytes, count: int, storage: Storage, worker: dict[str, str] | None = None
-) -> Progress:
+) -> TaskProgress:
     """Send bytes to a source without reading. Stop the source when it has handled `count` messages."""
     (port,) = free_ports(1)
     keys = MllpSource.with_defaults({"topic": topic, "value.converter": "Hl7Converter"})

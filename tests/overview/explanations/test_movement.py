@@ -3,13 +3,13 @@
 from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
 from ottla.overview.explanations.movement import Movements, moved
 from ottla.overview.group_coordinator import Member
-from ottla.overview.groups import GroupProgress, GroupsState, Progress
+from ottla.overview.groups import GroupProgress, GroupsState, PartitionProgress
 from tests.overview.states import ORDERS
 
 READER = (Member("m", "reader", "host"),)
 
 
-def standstill_s(*looks: Progress) -> int:
+def standstill_s(*looks: PartitionProgress) -> int:
     """Return the standstill after looks at the group that are a second apart."""
     movements: Movements = {}
     for second, progress in enumerate(looks):
@@ -20,10 +20,36 @@ def standstill_s(*looks: Progress) -> int:
 
 
 def test_new_records_do_not_end_a_standstill_but_a_commit_does() -> None:
-    assert standstill_s(Progress(2, 5, 3, READER), Progress(2, 6, 4, READER), Progress(2, 7, 5, READER)) == 2
-    assert standstill_s(Progress(2, 5, 3, READER), Progress(2, 5, 3, READER), Progress(3, 5, 2, READER)) == 0
+    assert (
+        standstill_s(
+            PartitionProgress(2, 5, 3, READER),
+            PartitionProgress(2, 6, 4, READER),
+            PartitionProgress(2, 7, 5, READER),
+        )
+        == 2
+    )
+    assert (
+        standstill_s(
+            PartitionProgress(2, 5, 3, READER),
+            PartitionProgress(2, 5, 3, READER),
+            PartitionProgress(3, 5, 2, READER),
+        )
+        == 0
+    )
 
 
 def test_the_time_without_records_or_without_a_member_does_not_count() -> None:
-    assert standstill_s(Progress(2, 2, 0, READER), Progress(2, 2, 0, READER), Progress(2, 5, 3, READER)) == 0
-    assert standstill_s(Progress(2, 5, 3, ()), Progress(2, 5, 3, ()), Progress(2, 5, 3, READER)) == 0
+    assert (
+        standstill_s(
+            PartitionProgress(2, 2, 0, READER),
+            PartitionProgress(2, 2, 0, READER),
+            PartitionProgress(2, 5, 3, READER),
+        )
+        == 0
+    )
+    assert (
+        standstill_s(
+            PartitionProgress(2, 5, 3, ()), PartitionProgress(2, 5, 3, ()), PartitionProgress(2, 5, 3, READER)
+        )
+        == 0
+    )

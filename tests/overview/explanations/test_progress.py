@@ -7,13 +7,13 @@ from ottla.overview.explanations.movement import LONG_WATCH_MS, Movements, moved
 from ottla.overview.explanations.progress import explain_progress
 from ottla.overview.findings import Severity
 from ottla.overview.group_coordinator import Member
-from ottla.overview.groups import GroupProgress, GroupsState, Progress
+from ottla.overview.groups import GroupProgress, GroupsState, PartitionProgress
 from tests.overview.states import ORDERS
 
 READER = (Member("m", "reader", "host"),)
 
 
-def answer(looks: dict[int, Progress], protocol: str = "consumer") -> Explanation:
+def answer(looks: dict[int, PartitionProgress], protocol: str = "consumer") -> Explanation:
     """Return the answer after looks at these seconds."""
     movements: Movements = {}
     for second, at in looks.items():
@@ -28,38 +28,38 @@ def answer(looks: dict[int, Progress], protocol: str = "consumer") -> Explanatio
 
 
 def test_an_earlier_commit_does_not_show_that_a_group_still_advances() -> None:
-    looks = {0: Progress(1, 5, 4, READER, 0), 5: Progress(5, 6, 1, READER, 100)}
+    looks = {0: PartitionProgress(1, 5, 4, READER, 0), 5: PartitionProgress(5, 6, 1, READER, 100)}
     assert answer(looks).cause == "advancing"
-    assert answer(looks | {38: Progress(5, 40, 35, READER, 33_000)}).answer == (
+    assert answer(looks | {38: PartitionProgress(5, 40, 35, READER, 33_000)}).answer == (
         "35 records wait. The offset of orders-0 has not moved for at least 33 s. "
         "That is normal for up to a minute."
     )
 
 
 def test_records_with_a_timestamp_in_the_future_wait_like_others() -> None:
-    assert answer({0: Progress(1, 5, 4, (), 0)}).cause == "no-members"
-    assert answer(dict.fromkeys((0, 60), Progress(1, 5, 4, READER, 0))).cause == "member-stuck"
+    assert answer({0: PartitionProgress(1, 5, 4, (), 0)}).cause == "no-members"
+    assert answer(dict.fromkeys((0, 60), PartitionProgress(1, 5, 4, READER, 0))).cause == "member-stuck"
 
 
 def test_a_member_is_not_called_stuck_at_an_offset_that_may_be_a_marker() -> None:
-    found = answer(dict.fromkeys((0, 600), Progress(1, 2, 1, READER).unreadable()))
+    found = answer(dict.fromkeys((0, 600), PartitionProgress(1, 2, 1, READER).unreadable()))
     assert (found.severity, "just the marker" in found.evidence[0]) == (None, True)
 
 
 def test_consumers_that_assign_partitions_themselves_advance_while_they_commit() -> None:
-    looks = {0: Progress(1, 5, 4, (), 100), 5: Progress(5, 6, 1, (), 100)}
+    looks = {0: PartitionProgress(1, 5, 4, (), 100), 5: PartitionProgress(5, 6, 1, (), 100)}
     assert answer(looks, protocol="").cause == "advancing"
     assert answer(looks | {50: looks[5]}, protocol="").cause == "no-members"
 
 
 def test_one_deleted_offset_may_be_a_marker_and_is_no_risk() -> None:
-    assert answer({0: Progress(1, 2, 0, READER, 0, start=2)}).severity is Severity.UNTIDY
-    assert answer({0: Progress(1, 3, 0, READER, 0, start=3)}).severity is Severity.RISKY
+    assert answer({0: PartitionProgress(1, 2, 0, READER, 0, start=2)}).severity is Severity.UNTIDY
+    assert answer({0: PartitionProgress(1, 3, 0, READER, 0, start=3)}).severity is Severity.RISKY
 
 
 def test_a_share_group_needs_no_reset_after_records_were_deleted() -> None:
     listing = GroupListing("x-ray", "share", GroupType.SHARE, GroupState.EMPTY)
-    group = GroupProgress(listing, (), {ORDERS: Progress(1, 6, 1, (), start=5)})
+    group = GroupProgress(listing, (), {ORDERS: PartitionProgress(1, 6, 1, (), start=5)})
     (found,) = explain_progress(GroupFacts(group, 0, "a:9092", None, frozenset(), (), {}, None))
     assert found.answer.endswith("It continues with the oldest record.")
     assert all("--reset-offsets" not in each.command for each in found.suggestions)

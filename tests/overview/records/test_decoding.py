@@ -15,7 +15,7 @@ from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.as_json import from_json
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.client.serdes.schema_ids import VALUE_HEADER, id_prefix
-from ottla.overview.records.cursor import Refused
+from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.decoding import Decoder
 from ottla.overview.records.display import in_full, one_line
 from ottla.overview.records.drafts import Draft, draft_of, encode, faithful
@@ -257,7 +257,7 @@ def test_a_decimal_is_written_shown_and_found_as_a_number(number: str) -> None:
 @pytest.mark.parametrize("number", ["1.005", "1e18", "1e999999999", '"NaN"', "true"])
 def test_a_number_that_a_decimal_can_not_hold_is_refused(number: str) -> None:
     name = int.from_bytes(value_of(with_field(DECIMAL), b""))
-    with pytest.raises(Refused, match="2 after the point"):
+    with pytest.raises(ReadRefused, match="2 after the point"):
         encode(Draft("schema", f'{{"a": {number}}}', str(name)), Schemas(REGISTRY))
 
 
@@ -273,5 +273,5 @@ def test_infinity_stays_a_number_in_a_masked_topic() -> None:
 
 def test_a_pattern_that_python_lacks_is_explained() -> None:
     name = int.from_bytes(value_of(ResolvedSchema("JSON", json.dumps({"pattern": r"\p{L}"})), b""))
-    with pytest.raises(Refused, match="pattern"):
+    with pytest.raises(ReadRefused, match="pattern"):
         encode(Draft("schema", '"a"', str(name)), Schemas(REGISTRY))

@@ -17,7 +17,7 @@ from ottla.client.core.producer.murmur2 import partition_for_key
 from ottla.overview.findings import NotFound
 from ottla.overview.groups import time_of_record
 from ottla.overview.records.chunks import Sieve, backwards_offset, sift_backwards
-from ottla.overview.records.cursor import Cursor, Range, Refused
+from ottla.overview.records.cursor import Cursor, Range, ReadRefused
 from ottla.overview.records.decoding import Decoder
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import Selection, at_end, extend, open_cursor
@@ -220,7 +220,7 @@ def test_reading_creates_no_topic(kafka: Kafka) -> None:
 
 @pytest.mark.parametrize("text", ["", "ü", "AAAA", Cursor(b"", True, True, {0: Range(-1, 5)}, 0).to_text()])
 def test_a_forged_cursor_is_refused(text: str) -> None:
-    with pytest.raises(Refused):
+    with pytest.raises(ReadRefused):
         Cursor.from_text(text)
 
 

@@ -24,7 +24,7 @@ from ottla.protocol.wire.messages.describe_transactions_request import DescribeT
 from ottla.protocol.wire.messages.end_txn_request import EndTxnRequest
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
 from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
-from ottla.server.core.metadata.delta import Change
+from ottla.server.core.metadata.delta import ValueChange
 from ottla.server.core.replication.leader import LeaderReplica
 from ottla.server.core.security.authorizer import StandardAuthorizer
 from ottla.server.runtime.loop.clock import Clock
@@ -258,10 +258,10 @@ class History:
     async def deny(self) -> None:
         kind = self.random.choice([ResourceType.TOPIC, ResourceType.GROUP, ResourceType.TRANSACTIONAL_ID])
         denial = Acl(kind, "*", PatternType.LITERAL, "User:*", "*", ALL_OPERATIONS, PermissionType.DENY)
-        self.authorizer.update([Change(ZERO, None, denial)])
+        self.authorizer.update([ValueChange(ZERO, None, denial)])
         for _ in range(4):
             await self.send()
-        self.authorizer.update([Change(ZERO, denial, None)])
+        self.authorizer.update([ValueChange(ZERO, denial, None)])
 
     async def depose(self) -> None:
         index = self.random.randrange(2)

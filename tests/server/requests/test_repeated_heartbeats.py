@@ -18,7 +18,7 @@ from ottla.protocol.wire.messages.consumer_group_heartbeat_request import (
 )
 from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinatorRequest
 from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKey, UpdateFeaturesRequest
-from ottla.server.core.metadata.delta import Change
+from ottla.server.core.metadata.delta import ValueChange
 from ottla.server.core.security.authorizer import StandardAuthorizer
 from tests.server.requests.node_in_process import Client, RunningNode, a_frame, a_node, called_files, decoded
 from tests.support.waiting import wait_until_async
@@ -132,7 +132,7 @@ def test_a_repeat_is_refused_when_the_permission_is_revoked(sent_before: int) ->
             assert node.node.services is not None, "the node has started"
             node.node.services.authorizer = authorizer
             allowed = [(await beat(client, epoch)).error_code for _ in range(sent_before)]
-            authorizer.update([Change(ZERO, None, DENIAL)])
+            authorizer.update([ValueChange(ZERO, None, DENIAL)])
             denied = [(await beat(client, epoch)).error_code for _ in range(3)]
             assert {*allowed} == {ErrorCode.NONE}
             assert {*denied} == {ErrorCode.GROUP_AUTHORIZATION_FAILED}

@@ -9,7 +9,7 @@ from ottla.protocol.authorization import ResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.uuid import ZERO
 from ottla.protocol.wire.messages.fetch_request import FetchRequest
-from ottla.server.core.metadata.delta import Change
+from ottla.server.core.metadata.delta import ValueChange
 from ottla.server.core.security.authorizer import StandardAuthorizer
 from tests.server.requests.node_in_process import Client, a_fetch_request, a_node, a_produce_request
 
@@ -36,7 +36,7 @@ def test_a_repeated_request_is_refused_when_the_permission_is_revoked(api: str) 
             node.node.services.authorizer = authorizer
             errors = [{await _error(client, api, topic_id) for _ in range(3)}]
             for before, after in ((None, DENIAL), (DENIAL, None)):
-                authorizer.update([Change(ZERO, before, after)])
+                authorizer.update([ValueChange(ZERO, before, after)])
                 errors.append({await _error(client, api, topic_id) for _ in range(3)})
             assert errors == [{ErrorCode.NONE}, {ErrorCode.TOPIC_AUTHORIZATION_FAILED}, {ErrorCode.NONE}]
 

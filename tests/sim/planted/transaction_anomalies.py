@@ -15,7 +15,7 @@ from ottla.server.core.transactions.init_producer_id import InitializedProducer,
 from ottla.server.core.transactions.machine import TransactionMachine
 from ottla.server.core.transactions.records import decode_record
 from ottla.server.core.transactions.state import TransactionsState
-from ottla.server.core.transactions.transaction_metadata import Status, TransactionMetadata
+from ottla.server.core.transactions.transaction_metadata import TransactionMetadata, TransactionStatus
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import CLUSTER, TRANSACTIONS
 from tests.sim.planted.planting import Plant, PlantedBug, instead
@@ -32,7 +32,13 @@ def _a_delayed_end_hits_the_next_transaction() -> Plant:
 
 def _a_timeout_does_not_change_the_epoch() -> Plant:
     def abort(context: TransactionsContext, transactional_id: str, transaction: TransactionMetadata) -> None:
-        _prepare(context, transactional_id, transaction, Status.PREPARE_ABORT, client_transaction_version=0)
+        _prepare(
+            context,
+            transactional_id,
+            transaction,
+            TransactionStatus.PREPARE_ABORT,
+            client_transaction_version=0,
+        )
 
     return instead(timeouts, "fence_producer", abort)
 
@@ -49,7 +55,7 @@ def _a_new_producer_does_not_fence_the_last_one() -> Plant:
     return instead(InitProducerId, "decide", join)
 
 
-def _a_new_coordinator_does_not_load(*statuses: Status) -> Plant:
+def _a_new_coordinator_does_not_load(*statuses: TransactionStatus) -> Plant:
     replay = TransactionMachine.replay
 
     def forgetful(
@@ -103,13 +109,15 @@ BUGS = (
     _bug(
         "a new coordinator does not load open transactions",
         [Invariant.LIVENESS, *_TORN],
-        lambda: _a_new_coordinator_does_not_load(Status.ONGOING),
+        lambda: _a_new_coordinator_does_not_load(TransactionStatus.ONGOING),
         TRANSACTIONS,
     ),
     _bug(
         "a new coordinator does not load outcomes",
         [*_TORN, Invariant.LIVENESS],  # more often, the transaction never ends
-        lambda: _a_new_coordinator_does_not_load(Status.PREPARE_COMMIT, Status.PREPARE_ABORT),
+        lambda: _a_new_coordinator_does_not_load(
+            TransactionStatus.PREPARE_COMMIT, TransactionStatus.PREPARE_ABORT
+        ),
         TRANSACTIONS,
     ),
     _bug("followers do not know open transactions", _TORN, _followers_do_not_know_open_transactions),

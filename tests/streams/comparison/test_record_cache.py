@@ -13,7 +13,7 @@ from ottla.streams import App, SessionWindows, SlidingWindows, Table, TimeWindow
 from ottla.streams.processors import aggregating
 from ottla.streams.processors.tables import forward_expired
 from ottla.streams.tasks.record_cache import RecordCache
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.testing.topology_test_driver import Driver
 from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.results import Output
@@ -45,7 +45,7 @@ class RarelyCommittingDriver(TopologyTestDriver):
         self.commit_chance = self.arrival_chance = 1.0
         self._on_their_way: list[Output] = []
 
-    def _results(self, task: Task) -> list[Output]:
+    def _results(self, task: StreamTask) -> list[Output]:
         self._finish_calls(task)
         task.evict(0 if self._random.random() < self.commit_chance else task.cache.bytes_max)
         self._finish_calls(task)

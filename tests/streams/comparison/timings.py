@@ -15,7 +15,7 @@ from ottla.streams import App, TopologyTestDriver
 from ottla.streams.processors import stateless
 from ottla.streams.runtime.task_feeder import TaskFeeder
 from ottla.streams.tasks.pipeline import Pipeline
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import Node, Processor, Source, Topology
 from ottla.streams.topology.results import Output
 from ottla.streams.topology.user_function import UserFunction
@@ -122,7 +122,7 @@ class BacklogDriver(TopologyTestDriver):
             if record.topic in self._unfetched:
                 self._unfetched[record.topic].append(record)
 
-    def _fetch(self, feeders: dict[Task, TaskFeeder]) -> None:
+    def _fetch(self, feeders: dict[StreamTask, TaskFeeder]) -> None:
         topics = [topic for topic, records in self._unfetched.items() if records]
         for topic in [topic for topic in topics if topic != self._timing.late] or topics:
             records = self._unfetched[topic]

@@ -1,14 +1,14 @@
 """Problems that the coordinator finds are printed with what to do."""
 
-from ottla.streams.group.problems import Problem, Status
+from ottla.streams.group.problems import Problem, ProblemCode
 
 
 def test_advice_is_a_sentence_of_its_own() -> None:
-    missing = Problem(Status.MISSING_SOURCE_TOPICS, "Source topics lines are missing.")
+    missing = Problem(ProblemCode.MISSING_SOURCE_TOPICS, "Source topics lines are missing.")
     assert missing.text("ottla topics") == (
         "Source topics lines are missing. Create them first, such as with ottla topics --create."
     )
-    changed = Problem(Status.INCORRECTLY_PARTITIONED_TOPICS, "Existing topic c: expected 1, found 2")
+    changed = Problem(ProblemCode.INCORRECTLY_PARTITIONED_TOPICS, "Existing topic c: expected 1, found 2")
     assert changed.text("ottla topics").startswith(
         "Existing topic c: expected 1, found 2. Topics that are joined"
     )

@@ -8,7 +8,7 @@ from ottla.client import Admin, Producer
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, Table, Topic
 from ottla.streams.group.progress_reports import ProgressReports
-from ottla.streams.group.tasks import Progress, TaskId
+from ottla.streams.group.tasks import ChangelogProgress, TaskId
 from tests.client.running import run
 from tests.support.waiting import wait_until_async
 
@@ -68,8 +68,8 @@ def test_progress_is_reported_once_per_interval_and_when_a_task_has_caught_up() 
     reported = [
         now_s
         for now_s, offset in offsets_by_second.items()
-        if reports.next_report({_TASK: Progress(offset, 100)}, now_s)
+        if reports.next_report({_TASK: ChangelogProgress(offset, 100)}, now_s)
     ]
     assert reported == [0, 60, 62]
     reports.reset()
-    assert reports.next_report({_TASK: Progress(100, 100)}, 64)
+    assert reports.next_report({_TASK: ChangelogProgress(100, 100)}, 64)

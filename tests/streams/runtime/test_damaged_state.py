@@ -17,7 +17,7 @@ from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.state.disk import DiskState
 from ottla.streams.state.rocksdb import RocksState
 from ottla.streams.state.task_state import StateFailed, TaskState
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.stored_formats import disk_formats
 from tests.client.running import run
 from tests.streams.runtime.test_running import WordCount
@@ -148,7 +148,9 @@ def test_a_record_is_not_skipped_because_the_state_is_damaged(tmp_path: Path) ->
     def count_all() -> None:
         with closing(DiskState(tmp_path / "0_0", disk_formats(topology, part))) as state:
             skipper = Skipper(topology, app.settings)
-            task = Task(topology, part, partition=0, now_ms=0, global_stores={}, state=state, skipper=skipper)
+            task = StreamTask(
+                topology, part, partition=0, now_ms=0, global_stores={}, state=state, skipper=skipper
+            )
             task.process(records, now_ms=0)
             state.commit({})
 

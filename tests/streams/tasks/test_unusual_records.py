@@ -10,19 +10,19 @@ from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.streams import App, Topic
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.state.task_state import MemoryState
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
 NOTES, OUT = Topic("notes", key=str, value=str), Topic("out", key=str, value=int)
 WITHOUT_TIMESTAMP: RawRecord = ConsumerRecord("notes", 0, 0, -1, b"ana", b"well", ())
 
 
-def counting_task(**settings: Any) -> Task:
+def counting_task(**settings: Any) -> StreamTask:
     app = App("ward", **settings)
     app.stream(NOTES).group_by_key().count("counts", ttl=timedelta(days=1)).to(OUT)
     skipper = Skipper(app.topology, app.settings) if settings else None
     (steps,) = app.topology.subtopologies()
-    return Task(
+    return StreamTask(
         app.topology, steps, partition=0, now_ms=9, global_stores={}, state=MemoryState(), skipper=skipper
     )
 

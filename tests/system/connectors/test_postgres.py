@@ -15,7 +15,7 @@ from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres import stream
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.later_snapshots import plan_snapshot
-from ottla.connect.connectors.postgres.progress import Progress
+from ottla.connect.connectors.postgres.progress import CaptureProgress
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import Retention
 from ottla.connect.connectors.postgres.source import PostgresSource
@@ -153,7 +153,7 @@ def test_a_mask_that_loses_the_old_name_does_not_expose_the_backlog(
 ) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 60)")
     with capture(database, column_mask_with_2_chars="public.beds.bpm") as source:
-        progress = Progress.of(source.read(1)[0].source_offset or {})
+        progress = CaptureProgress.of(source.read(1)[0].source_offset or {})
     database.execute(f"insert into beds values (2, 60); alter table beds {rename}")
 
     async def start(columns: str) -> None:

@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import Page, expect
 
-from ottla.client.core.dead_letter import Obstacle
+from ottla.client.core.dead_letter import ReplayObstacle
 from ottla.testing import Kafka
 from tests.overview.letters import write_letters
 from tests.support.console import console
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.needs("chromium")
 
 
 def test_selected_dead_letters_are_replayed(page: Page, kafka: Kafka) -> None:
-    write_letters(kafka.bootstrap, "billing.failed", None, None, None, Obstacle.UNPARSED)
+    write_letters(kafka.bootstrap, "billing.failed", None, None, None, ReplayObstacle.UNPARSED)
     with console(kafka.bootstrap) as visitor:
         page.goto(f"{visitor.url}/dead-letters")
         page.get_by_role("link", name="group:billing").click()

@@ -15,7 +15,7 @@ from ottla.protocol.wire.messages.offset_commit_value import OffsetCommitValue
 from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.server.core.groups import records as group_records
 from ottla.server.core.transactions import records as transaction_records
-from ottla.server.core.transactions.transaction_metadata import Status, TransactionMetadata
+from ottla.server.core.transactions.transaction_metadata import TransactionMetadata, TransactionStatus
 
 
 class Window:
@@ -85,7 +85,7 @@ def track_transactions(
     if partition.topic == TRANSACTION_STATE_TOPIC:
         for record in records(batch, 0, header):
             name, state, _ = transaction_records.decode_record(record.key or b"", record.value)
-            committing = state if state and state.status is Status.PREPARE_COMMIT else None
+            committing = state if state and state.status is TransactionStatus.PREPARE_COMMIT else None
             if committing:
                 copy.committing[name] = committing.producer.id
             else:

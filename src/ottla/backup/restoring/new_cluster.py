@@ -5,7 +5,7 @@ from hashlib import sha256
 from typing import Final
 
 from ottla.backup.repository.manifest import Manifest, PartitionCopy
-from ottla.client.core.restored_cluster import EPOCHS_PER_TIMELINE, RESTORED_ID_PREFIX, timeline
+from ottla.client.core.restored_cluster import EPOCHS_PER_RESTORE, RESTORED_ID_PREFIX, restore_count
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.topics import is_internal
 from ottla.protocol.uuid import ZERO, uuid_text
@@ -60,7 +60,7 @@ class NewCluster:
         self.manifest = manifest
         self.brokers = sorted(set(brokers))
         epochs = (copy.leader_epoch for topic in manifest.topics.values() for copy in topic.partitions)
-        self.leader_epoch = (timeline(max(epochs, default=0)) + 1) * EPOCHS_PER_TIMELINE
+        self.leader_epoch = (restore_count(max(epochs, default=0)) + 1) * EPOCHS_PER_RESTORE
         """The same for all partitions, so that a young topic also shows the number of restores."""
         stored = stored_image(manifest, keeps_expired=keeps_expired)
         self.image = apply_all(stored, self._records(has_elr=stored.features.elr_enabled))

@@ -13,14 +13,14 @@ import click
 
 from ottla.cli.commands.connect.rest_client import worker_client
 from ottla.cli.toolkit.changes import make_changes, show_changes
-from ottla.cli.toolkit.cluster_access import Target, cluster_options, run_connected
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.http_access import Services, service_url_options
 from ottla.cli.toolkit.move_command import DEFAULT_BYTES_PER_S, reach_goal
 from ottla.cli.toolkit.options import confirm, json_option, yes_option
 from ottla.cli.toolkit.output import printable, progress
 from ottla.client.connecting.cluster import Cluster
 from ottla.operations.apply.acls import plan_acls
-from ottla.operations.apply.change import Change, Refused, naming
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, naming
 from ottla.operations.apply.configs import plan_groups
 from ottla.operations.apply.connectors import plan_connectors
 from ottla.operations.apply.files import Files
@@ -42,7 +42,14 @@ from ottla.web.http_client import PeerUnreachable
 @yes_option
 @json_option
 def command(
-    target: Target, directory: str, *, prune: bool, dry_run: bool, yes: bool, as_json: bool, **urls: Any
+    target: TargetCluster,
+    directory: str,
+    *,
+    prune: bool,
+    dry_run: bool,
+    yes: bool,
+    as_json: bool,
+    **urls: Any,
 ) -> None:
     """Make a cluster equal to the YAML files in a directory, or to one file.
 
@@ -59,7 +66,7 @@ def command(
             changes = [change for change in planned if prune or change.action != "delete"]
             undeclared = [change.resource for change in planned if not prune and change.action == "delete"]
             if refusals := [f"{change.resource}: {change.refusal}" for change in changes if change.refusal]:
-                raise Refused("\n".join(refusals))
+                raise ApplyRefused("\n".join(refusals))
             if not as_json:
                 _show(changes, undeclared)
             if changes and not dry_run:
@@ -79,13 +86,15 @@ def command(
     try:
         files = Files(Path(directory))
         run_connected(target, apply)
-    except (Refused, PeerUnreachable) as error:
+    except (ApplyRefused, PeerUnreachable) as error:
         raise click.ClickException(printable(f"{error}\nNothing is changed.", keep="\n")) from None
     except asyncio.CancelledError:  # SIGTERM while replicas move
         raise click.exceptions.Exit(128 + signal.SIGTERM) from None
 
 
-async def _plan(cluster: Cluster, files: Files, services: Services, clients: AsyncExitStack) -> list[Change]:
+async def _plan(
+    cluster: Cluster, files: Files, services: Services, clients: AsyncExitStack
+) -> list[PlannedChange]:
     """Return all changes, in an order in which each finds what it needs."""
 
     async def move(goal: Goal) -> None:
@@ -95,8 +104,8 @@ async def _plan(cluster: Cluster, files: Files, services: Services, clients: Asy
             )
 
     declared = files.declared
-    changes: list[Change] = []
-    planners: list[tuple[Any, Callable[..., AsyncIterator[Change]]]] = [
+    changes: list[PlannedChange] = []
+    planners: list[tuple[Any, Callable[..., AsyncIterator[PlannedChange]]]] = [
         (declared.topics, partial(plan_topics, move=move)),
         (declared.groups, plan_groups),
         (declared.users, plan_users),
@@ -123,7 +132,7 @@ async def _plan(cluster: Cluster, files: Files, services: Services, clients: Asy
     return [change for change in ordered if change.action != "delete" or not declared.keeps(change.resource)]
 
 
-def _show(changes: list[Change], undeclared: list[str]) -> None:
+def _show(changes: list[PlannedChange], undeclared: list[str]) -> None:
     show_changes(changes)
     if not changes:
         print("The cluster has all that the files declare.")

@@ -29,7 +29,7 @@ from ottla.cli.toolkit.backup_access import (
     run_on_backup,
     time_ms,
 )
-from ottla.cli.toolkit.cluster_access import Target, cluster_options, run_connected
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.options import FILE, json_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, progress_bar, render, size_text, styled, table
 from ottla.client import Producer
@@ -81,7 +81,7 @@ def _own_topic(name: str) -> str:
 )
 @json_option
 def run(
-    target: Target, url: str, *, follow: bool, key_file: str | None, as_json: bool, **options: Any
+    target: TargetCluster, url: str, *, follow: bool, key_file: str | None, as_json: bool, **options: Any
 ) -> int:
     """Copy the new records, and make a restore point.
 

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Target, cluster_options
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, number_text, styled, suggestion_text, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.connecting.cluster import Cluster
@@ -22,7 +22,7 @@ _TITLES: Final = ("NODE", "ROLES", "ADDRESS", "STATE", "LEADS", "REPLICAS", "LAG
 @click.command()
 @cluster_options()
 @view_options
-def command(target: Target, **view: Any) -> int:
+def command(target: TargetCluster, **view: Any) -> int:
     """Show the nodes of a cluster with their roles, leaders and lag, and the problems of the cluster.
 
     The exit code is 3 if clients are refused or one more failure could stop them, and 1 if no broker is up.

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Target, cluster_options, run_connected
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.default_group import DefaultGroup
 from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.options import combined, confirm, yes_option
@@ -49,7 +49,9 @@ class _Listing(NamedTuple):
     "--limit", type=click.IntRange(1), default=100, metavar="N", help="List at most N. Default: 100."
 )
 @view_options
-def show(target: Target, topic: str | None = None, *, reader: str | None, limit: int, **view: Any) -> int:
+def show(
+    target: TargetCluster, topic: str | None = None, *, reader: str | None, limit: int, **view: Any
+) -> int:
     """Count the open dead letters of all topics, or list those of one dead-letter topic."""
     if reader is not None and topic is None:
         raise click.UsageError("--reader needs a TOPIC.")
@@ -72,7 +74,7 @@ def show(target: Target, topic: str | None = None, *, reader: str | None, limit:
 @click.command()
 @cluster_options("TOPIC", complete_topics)
 @_selection_options
-def replay(target: Target, topic: str, *, yes: bool, **selection: Any) -> int:
+def replay(target: TargetCluster, topic: str, *, yes: bool, **selection: Any) -> int:
     """Give dead letters to the reader that failed, and to no other. Correct their cause first."""
 
     async def work(cluster: Cluster) -> int:
@@ -94,7 +96,7 @@ def replay(target: Target, topic: str, *, yes: bool, **selection: Any) -> int:
 @click.command()
 @cluster_options("TOPIC", complete_topics)
 @_selection_options
-def discard(target: Target, topic: str, *, yes: bool, **selection: Any) -> int:
+def discard(target: TargetCluster, topic: str, *, yes: bool, **selection: Any) -> int:
     """Close dead letters without a replay. This can't be undone."""
 
     async def work(cluster: Cluster) -> int:

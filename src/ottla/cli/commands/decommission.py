@@ -4,7 +4,7 @@ from typing import Any
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Target, cluster_options
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.move_command import MoveCommand, move_options
 from ottla.cli.toolkit.options import node_id_of
 from ottla.operations.planner.layout import Goal
@@ -13,7 +13,7 @@ from ottla.operations.planner.layout import Goal
 @click.command()
 @cluster_options("ID")
 @move_options
-def command(target: Target, ids: str, **options: Any) -> None:
+def command(target: TargetCluster, ids: str, **options: Any) -> None:
     """Move all replicas off the broker ID, which may be running or lost, and unregister it. Then stop it.
 
     Name several brokers as 4,5,6. A node that is also a controller stays in the quorum.

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Target, cluster_options
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.default_group import DefaultGroup
 from ottla.cli.toolkit.name_completion import complete_groups, complete_partitions, complete_topics
 from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, styled, wrapped
@@ -32,7 +32,7 @@ def command() -> None:
 @command.command("cluster")
 @cluster_options()
 @view_options
-def whole_cluster(target: Target, **view: Any) -> int:
+def whole_cluster(target: TargetCluster, **view: Any) -> int:
     """Explain all problems (the default)."""
     return _show(target, explain_cluster, view)
 
@@ -40,7 +40,7 @@ def whole_cluster(target: Target, **view: Any) -> int:
 @command.command()
 @cluster_options("GROUP", complete_groups)
 @view_options
-def group(target: Target, name: str, **view: Any) -> int:
+def group(target: TargetCluster, name: str, **view: Any) -> int:
     """Explain why a group rebalanced or does not advance."""
     return _show(target, lambda cluster: explain_group(cluster, name), view)
 
@@ -48,7 +48,7 @@ def group(target: Target, name: str, **view: Any) -> int:
 @command.command()
 @cluster_options("TOPIC", complete_topics)
 @view_options
-def topic(target: Target, name: str, **view: Any) -> int:
+def topic(target: TargetCluster, name: str, **view: Any) -> int:
     """Explain why partitions lack replicas or block consumers."""
     return _show(target, lambda cluster: explain_topic(cluster, name), view)
 
@@ -56,7 +56,7 @@ def topic(target: Target, name: str, **view: Any) -> int:
 @command.command()
 @cluster_options("TOPIC-NUMBER", complete_partitions)
 @view_options
-def partition(target: Target, name: str, **view: Any) -> int:
+def partition(target: TargetCluster, name: str, **view: Any) -> int:
     """Explain why one partition lacks replicas or blocks consumers."""
     parts = re.fullmatch(r"(.+)[-:](\d{1,9})", name)
     if parts is None:
@@ -65,7 +65,7 @@ def partition(target: Target, name: str, **view: Any) -> int:
 
 
 def _show(
-    target: Target, explain: Callable[[Cluster], Awaitable[list[Explanation]]], view: dict[str, Any]
+    target: TargetCluster, explain: Callable[[Cluster], Awaitable[list[Explanation]]], view: dict[str, Any]
 ) -> int:
     async def fetch(cluster: Cluster) -> list[Explanation]:
         return [_with_config(explanation, target.command_config) for explanation in await explain(cluster)]

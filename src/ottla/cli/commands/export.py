@@ -8,13 +8,13 @@ from typing import Any
 import click
 
 from ottla.cli.commands.connect.rest_client import worker_client
-from ottla.cli.toolkit.cluster_access import Target, cluster_options, run_connected
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.http_access import Services, service_url_options
 from ottla.cli.toolkit.output import progress
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.serdes.serde import RegistryError
 from ottla.operations.apply.acls import export_acls
-from ottla.operations.apply.change import Refused
+from ottla.operations.apply.change import ApplyRefused
 from ottla.operations.apply.configs import export_groups
 from ottla.operations.apply.connectors import export_connectors
 from ottla.operations.apply.files import yaml_text
@@ -27,7 +27,7 @@ from ottla.web.http_client import PeerUnreachable
 @click.command()
 @cluster_options("DIRECTORY")
 @service_url_options
-def command(target: Target, directory: str, **urls: Any) -> None:
+def command(target: TargetCluster, directory: str, **urls: Any) -> None:
     """Write the topics, users, ACLs, quotas, schemas and connectors of a cluster to a new directory.
 
     The files have no passwords or other secrets.
@@ -75,7 +75,7 @@ def _optional(section: str, service: str, services: Services) -> Iterator[None]:
         yield
     except (
         click.UsageError,
-        Refused,
+        ApplyRefused,
         PeerUnreachable,
         RegistryError,
         ValueError,

@@ -5,7 +5,7 @@ from typing import Any
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Target, cluster_options
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.name_completion import complete_groups
 from ottla.cli.toolkit.output import Screen, number_text, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
@@ -17,7 +17,7 @@ from ottla.overview.phrases import duration_text
 @click.command()
 @cluster_options("[GROUP]", complete_groups)
 @view_options
-def command(target: Target, group: str | None = None, **view: Any) -> int:
+def command(target: TargetCluster, group: str | None = None, **view: Any) -> int:
     """Show all groups, or the members and partitions of GROUP and why it last rebalanced.
 
     With --list, this is kafka-groups.sh: see groups-tool --help.

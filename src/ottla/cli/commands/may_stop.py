@@ -7,13 +7,13 @@ from typing import Any, Final
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Target, cluster_options, run_connected
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.options import json_option, node_id_of
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, render, styled, suggestion_text
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.overview.cluster.stop_check import check_stop
-from ottla.overview.cluster.stopping import Obstacle
+from ottla.overview.cluster.stopping import StopObstacle
 
 _POLL_S: Final = 1.0
 
@@ -29,7 +29,7 @@ _POLL_S: Final = 1.0
 )
 @json_option
 def command(
-    target: Target, node: str, *, wait: bool, timeout: float | None, accept_outage: bool, as_json: bool
+    target: TargetCluster, node: str, *, wait: bool, timeout: float | None, accept_outage: bool, as_json: bool
 ) -> int:
     """Check whether the broker or controller ID may stop while clients continue to read and write.
 
@@ -51,7 +51,7 @@ def command(
     return 0 if may_stop else EXIT_PROBLEMS
 
 
-async def _wait(cluster: Cluster, node_id: int, timeout_s: float) -> list[Obstacle]:
+async def _wait(cluster: Cluster, node_id: int, timeout_s: float) -> list[StopObstacle]:
     """Return the obstacles as soon as only permanent ones are left, or after the timeout."""
     now_s = asyncio.get_running_loop().time
     deadline_s = now_s() + timeout_s
@@ -73,7 +73,7 @@ async def _wait(cluster: Cluster, node_id: int, timeout_s: float) -> list[Obstac
         await asyncio.sleep(_POLL_S)
 
 
-def _screen(node_id: int, obstacles: list[Obstacle], *, may_stop: bool) -> Screen:
+def _screen(node_id: int, obstacles: list[StopObstacle], *, may_stop: bool) -> Screen:
     verdict = "may stop" if may_stop else "must not stop"
     lines: Screen = [styled(f"Node {node_id} {verdict}.", "green" if may_stop else "red")]
     for obstacle in obstacles:
@@ -84,7 +84,7 @@ def _screen(node_id: int, obstacles: list[Obstacle], *, may_stop: bool) -> Scree
     return lines
 
 
-def _obstacle_json(obstacle: Obstacle) -> dict[str, Any]:
+def _obstacle_json(obstacle: StopObstacle) -> dict[str, Any]:
     return {
         "cause": obstacle.cause,
         "permanent": obstacle.is_permanent,

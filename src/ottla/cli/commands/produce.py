@@ -8,7 +8,7 @@ from typing import Final
 
 import click
 
-from ottla.cli.toolkit.cluster_access import DEFAULT_BOOTSTRAP, Target, cluster_options, run_connected
+from ottla.cli.toolkit.cluster_access import DEFAULT_BOOTSTRAP, TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.options import pairs_option
 from ottla.cli.toolkit.output import progress
@@ -16,7 +16,7 @@ from ottla.cli.toolkit.record_schemas import DEFAULT_REGISTRY, record_schemas, r
 from ottla.client.blocking import Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.client.serdes.serde import RegistryError
-from ottla.overview.records.cursor import Refused
+from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.drafts import Draft, encode
 from ottla.overview.records.registered import Schemas
 from ottla.overview.topics import fetch_topics
@@ -34,7 +34,7 @@ _LINE_BYTES_MAX: Final = 64 * 2**20
 @click.option("--subject", help="The subject of the values' schema, instead of TOPIC-value.")
 @click.option("--no-schema", is_flag=True, help="Write the lines unchanged, and ask no registry.")
 def command(
-    target: Target,
+    target: TargetCluster,
     topic: str,
     *,
     key: str | None,
@@ -72,7 +72,7 @@ def command(
             try:
                 key_data, value = _split(line, key, key_separator)
                 write(topic, values(value), key=keys(key_data), headers=encoded_headers)
-            except (Refused, ValueError) as error:
+            except (ReadRefused, ValueError) as error:
                 raise click.ClickException(
                     f"Line {number}: {error}\nRecords written before it: {count}"
                 ) from None
@@ -105,7 +105,7 @@ class _Serializer:
         return "without a schema" if self.schema_id is None else f"with the schema of {self._subject}"
 
 
-def _producer(target: Target) -> Producer:
+def _producer(target: TargetCluster) -> Producer:
     try:
         return Producer(bootstrap_servers=target.bootstrap, properties=client_properties(target.properties()))
     except ValueError as error:

@@ -4,7 +4,7 @@ from typing import Any
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Target, cluster_options
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.move_command import MoveCommand, move_options
 from ottla.operations.planner.layout import Goal
 
@@ -19,7 +19,9 @@ from ottla.operations.planner.layout import Goal
     help="Only add or remove replicas of each --topic.",
 )
 @move_options
-def command(target: Target, topics: tuple[str, ...], replication_factor: int | None, **options: Any) -> None:
+def command(
+    target: TargetCluster, topics: tuple[str, ...], replication_factor: int | None, **options: Any
+) -> None:
     """Even out the replicas, bytes and leaders of all brokers, within their racks and their free space.
 
     The command shows its plan and asks. Clients continue while partitions move. Ctrl+C cancels the unfinished

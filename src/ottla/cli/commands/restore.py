@@ -18,7 +18,7 @@ from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.nodes import NodeToRestore, restore_nodes
 from ottla.backup.restoring.topic import RECORD_BYTES_MAX, RestoredTopic, TopicRestore
 from ottla.cli.toolkit.backup_access import key_option, run_on_backup, time_ms, warn_about_point
-from ottla.cli.toolkit.cluster_access import Target, cluster_options
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.options import FILE, json_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, printable, progress_bar
 from ottla.client import Admin, Producer
@@ -96,7 +96,7 @@ def _broker_ids(text: str) -> list[int]:
 @cluster_options("URL")
 @json_option
 def command(
-    target: Target, url: str, *, key_file: str | None, at_ms: int | None, as_json: bool, **options: Any
+    target: TargetCluster, url: str, *, key_file: str | None, at_ms: int | None, as_json: bool, **options: Any
 ) -> int:
     """Restore a backup into the empty directories of a new cluster, or one topic into a running cluster.
 
@@ -188,7 +188,7 @@ async def _write_directories(
         ) from None
 
 
-async def _restore_topic(source: _Source, target: Target, topic: str, name: str) -> _Report:
+async def _restore_topic(source: _Source, target: TargetCluster, topic: str, name: str) -> _Report:
     if earlier := await find_predecessor(source.repository, source.manifest, topic):
         click.echo(
             f"Warning: {topic} was deleted and created again, and this restores the new topic. For the "

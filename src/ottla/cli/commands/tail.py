@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Target, cluster_options, run_connected
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.output import EXIT_PROBLEMS
 from ottla.cli.toolkit.record_schemas import DEFAULT_REGISTRY, record_schemas, registry_option
@@ -21,7 +21,7 @@ from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.findings import NotFound
-from ottla.overview.records.cursor import Cursor, Refused
+from ottla.overview.records.cursor import Cursor, ReadRefused
 from ottla.overview.records.decoding import Content, Decoder, Shown
 from ottla.overview.records.display import in_full, one_line, tokens
 from ottla.overview.records.export import json_line
@@ -46,7 +46,7 @@ _NUMBER: Final = click.IntRange(0)
 def _time(text: str) -> int:
     try:
         return parse_time(text, wall_ms(), None)
-    except Refused as error:
+    except ReadRefused as error:
         raise click.BadParameter(error.text) from None
 
 
@@ -66,7 +66,9 @@ def _time(text: str) -> int:
 @click.option("--header", default="", metavar="NAME[=TEXT]", help="Show only records with this header.")
 @click.option("--partition", type=_NUMBER, metavar="NUMBER", help="Read only this partition.")
 @click.option("--uncommitted", is_flag=True, help="Include records of aborted and open transactions.")
-def command(target: Target, topic: str, registry: str | None, from_beginning: bool, **given: Any) -> int:
+def command(
+    target: TargetCluster, topic: str, registry: str | None, from_beginning: bool, **given: Any
+) -> int:
     """Show the newest records of a topic, and then new records as they arrive, until Ctrl+C.
 
     It decodes JSON, Avro, Protobuf and HL7, by default with the registry at localhost:8081. It joins no group
@@ -91,7 +93,7 @@ def command(target: Target, topic: str, registry: str | None, from_beginning: bo
 
     try:
         return run_connected(target, tail)
-    except Refused as error:
+    except ReadRefused as error:
         raise click.ClickException(error.text) from None
     except KeyboardInterrupt:
         return code_after_ctrl_c
@@ -160,7 +162,9 @@ class _Tail:
             try:
                 leaders = await Leaders.of(self._cluster, self._options.topic)
                 self._report(await extend(leaders, cursor, self._selection))
-                with suppress(Refused):  # the topic was created again, so `extend` starts at its beginning
+                with suppress(
+                    ReadRefused
+                ):  # the topic was created again, so `extend` starts at its beginning
                     await self._print_all(cursor)
             except NotFound:
                 self._report(["The topic was deleted. Waiting for a new one, until Ctrl+C."])

@@ -4,7 +4,7 @@ from typing import Any
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Target, cluster_options, run_connected
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.default_group import DefaultGroup
 from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.options import confirm, pairs_option, yes_option
@@ -26,7 +26,7 @@ def command() -> None:
 @command.command()
 @cluster_options("[TOPIC]", complete_topics)
 @view_options
-def show(target: Target, topic: str | None = None, **view: Any) -> int:
+def show(target: TargetCluster, topic: str | None = None, **view: Any) -> int:
     """Show all topics, or the partitions of TOPIC (the default)."""
     return Overview(screen, as_json).show_cluster(
         target, lambda cluster: fetch_topics(cluster, topic), **view
@@ -47,7 +47,7 @@ def show(target: Target, topic: str | None = None, **view: Any) -> int:
 @pairs_option("--config", help="A setting of the topic, such as cleanup.policy=compact.")
 @click.option("--if-not-exists", is_flag=True, help="Succeed without a change if the topic exists.")
 def create(
-    target: Target, topic: str, config: list[tuple[str, str]], if_not_exists: bool, **counts: Any
+    target: TargetCluster, topic: str, config: list[tuple[str, str]], if_not_exists: bool, **counts: Any
 ) -> None:
     """Create a topic."""
     given = {name: count for name, count in counts.items() if count is not None}
@@ -61,7 +61,7 @@ def create(
 @command.command()
 @cluster_options("TOPIC", complete_topics)
 @yes_option
-def delete(target: Target, topic: str, yes: bool) -> None:
+def delete(target: TargetCluster, topic: str, yes: bool) -> None:
     """Delete a topic with all its records."""
     if not yes:
         confirm(f"Delete the topic {topic} at {target.bootstrap}, with all its records?")

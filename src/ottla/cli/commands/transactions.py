@@ -4,7 +4,7 @@ from typing import Any
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Target, cluster_options
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.output import Screen, styled, suggestion_text, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.overview.transactions import TransactionsState, fetch_transactions, findings
@@ -13,7 +13,7 @@ from ottla.overview.transactions import TransactionsState, fetch_transactions, f
 @click.command()
 @cluster_options()
 @view_options
-def command(target: Target, **view: Any) -> int:
+def command(target: TargetCluster, **view: Any) -> int:
     """Show open transactions. Consumers with isolation.level=read_committed wait until they end.
 
     The actions of kafka-transactions.sh, such as abort, work too: see transactions-tool --help.

@@ -18,7 +18,7 @@ from ottla.cli.toolkit.output import printable
 from ottla.client.runtime.ports import wall_ms
 from ottla.ottla_command import ottla_command
 from ottla.overview.phrases import duration_text
-from ottla.overview.records.cursor import Refused
+from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_time
 
 KEY_VARIABLE: Final = "OTTLA_BACKUP_KEY"
@@ -50,7 +50,7 @@ def time_ms(text: str) -> int:
     """Convert the value of `--at`."""
     try:
         return parse_time(text, wall_ms(), None)
-    except Refused as error:
+    except ReadRefused as error:
         raise click.BadParameter(str(error)) from None
 
 

@@ -6,7 +6,7 @@ from typing import Final
 import click
 
 from ottla.cli.toolkit.output import printable
-from ottla.operations.apply.change import Change, Refused
+from ottla.operations.apply.change import ApplyRefused, PlannedChange
 from ottla.protocol.errors import KafkaError
 from ottla.web.http_client import PeerUnreachable
 
@@ -14,19 +14,19 @@ _SIGNS: Final = {"create": "+", "change": "~", "delete": "-"}
 _COLOURS: Final = {"+": "green", "-": "red", "~": "yellow", "!": "bright_red"}
 
 
-def show_changes(changes: Sequence[Change]) -> None:
+def show_changes(changes: Sequence[PlannedChange]) -> None:
     for change in changes:
         details = [*change.details, *(f"! {warning}" for warning in change.warnings)]
         for line in (f"{_SIGNS[change.action]} {change.resource}", *(f"    {line}" for line in details)):
             click.secho(printable(line), fg=_COLOURS.get(line.lstrip()[0]))
 
 
-async def make_changes(changes: Sequence[Change], *, is_quiet: bool = False) -> None:
+async def make_changes(changes: Sequence[PlannedChange], *, is_quiet: bool = False) -> None:
     """Make the changes in order, and stop at the first failure."""
     for count, change in enumerate(changes):
         try:
             await change.make()
-        except (Refused, KafkaError, PeerUnreachable) as error:
+        except (ApplyRefused, KafkaError, PeerUnreachable) as error:
             raise click.ClickException(
                 f"Can't {change.action} {change.resource}: {error}\n"
                 f"{count} of {len(changes)} changes are made. Run the command again to continue."

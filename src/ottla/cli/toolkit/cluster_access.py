@@ -32,7 +32,7 @@ Completer = Callable[[click.Context, click.Parameter, str], list[str]]
 Result = TypeVar("Result")
 
 
-class Target(NamedTuple):
+class TargetCluster(NamedTuple):
     """The cluster that a command works on."""
 
     bootstrap: str
@@ -43,14 +43,16 @@ class Target(NamedTuple):
         return read_properties(self.command_config) if self.command_config else {}
 
 
-def target_of(words: Sequence[str], bootstrap_server: str | None, command_config: str | None) -> Target:
+def target_of(
+    words: Sequence[str], bootstrap_server: str | None, command_config: str | None
+) -> TargetCluster:
     """Return the cluster at `bootstrap_server`, or else at the last HOST:PORT in `words`."""
     addresses = (word for word in reversed(words) if re.fullmatch(r".+:\d+", word))
-    return Target(bootstrap_server or next(addresses, DEFAULT_BOOTSTRAP), command_config)
+    return TargetCluster(bootstrap_server or next(addresses, DEFAULT_BOOTSTRAP), command_config)
 
 
 def cluster_options(name: str = "", complete: Completer | None = None) -> Decorator:
-    """Add `[HOST:PORT]` and the options for a `Target`, and report the failures of that cluster.
+    """Add `[HOST:PORT]` and the options for a `TargetCluster`, and report the failures of that cluster.
 
     `name` declares one argument, such as `TOPIC` or the optional `[TOPIC]`, before or after the address.
     The command receives the target first, and then that argument if it is given.
@@ -81,7 +83,7 @@ def cluster_options(name: str = "", complete: Completer | None = None) -> Decora
 
 
 @contextmanager
-def reporting_failures(target: Target) -> Iterator[None]:
+def reporting_failures(target: TargetCluster) -> Iterator[None]:
     """Convert the errors of a client to a ClickException that says what to do."""
     try:
         yield
@@ -99,7 +101,7 @@ def reporting_failures(target: Target) -> Iterator[None]:
 
 
 def run_connected(
-    target: Target,
+    target: TargetCluster,
     work: Callable[[Cluster], Awaitable[Result]],
     timeout_s: float | None = None,
     *,

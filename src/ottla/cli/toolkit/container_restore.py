@@ -17,7 +17,7 @@ from ottla.backup.restoring.stage import Stage, confirming_emptiness, find_stage
 from ottla.cli.toolkit.backup_access import read_key, warn_about_point
 from ottla.host.open_files import raise_open_files_limit
 from ottla.host.ports import Disk
-from ottla.overview.records.cursor import Refused
+from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_time
 from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.node.first_start.quorum_founder import is_own_address
@@ -107,7 +107,7 @@ def _quorum_options(config: NodeConfig, stage: Stage) -> FormatOptions:
 def _point_ms(text: str) -> int:
     try:
         point_ms = parse_time(text, now_ms=0, zone=UTC)  # 0 for a relative time, such as 15m
-    except Refused:
+    except ReadRefused:
         point_ms = 0
     if not point_ms:
         raise BackupError("Set OTTLA_RESTORE_AT to a restore point that `ottla backup list` shows.")

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import click
 
-from ottla.cli.toolkit.cluster_access import DEFAULT_BOOTSTRAP, Target
+from ottla.cli.toolkit.cluster_access import DEFAULT_BOOTSTRAP, TargetCluster
 from ottla.cli.toolkit.options import Callback, Decorator, combined, config_option
 
 _LOCAL_URLS = {"registry": "localhost:8081", "connect": "localhost:8083"}
@@ -45,7 +45,7 @@ class Endpoint(NamedTuple):
 class Services(NamedTuple):
     """A cluster with the `service_url_options`."""
 
-    target: Target
+    target: TargetCluster
     registry: str | None
     connect: str | None
     user: str | None

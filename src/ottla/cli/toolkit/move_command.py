@@ -10,7 +10,7 @@ from typing import Final
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Target, run_connected
+from ottla.cli.toolkit.cluster_access import TargetCluster, run_connected
 from ottla.cli.toolkit.options import combined, confirm, json_option, yes_option
 from ottla.cli.toolkit.output import Screen, render
 from ottla.cli.toolkit.plan_display import ProgressDisplay, moves_screen, plan_json, plan_screen
@@ -55,7 +55,7 @@ move_options = combined(
 class MoveCommand:
     """A command with the `move_options`."""
 
-    target: Target
+    target: TargetCluster
     goal: Goal
     throttle: int
     dry_run: bool

@@ -8,7 +8,7 @@ from typing import Any, Generic, TypeVar
 
 import click
 
-from ottla.cli.toolkit.cluster_access import Target, run_connected
+from ottla.cli.toolkit.cluster_access import TargetCluster, run_connected
 from ottla.cli.toolkit.options import combined, json_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, render
 from ottla.client.connecting.cluster import Cluster
@@ -34,7 +34,9 @@ class Overview(Generic[State]):
     as_json: Callable[[State], Any]
     has_problems: Callable[[State], bool] = lambda state: False
 
-    def show_cluster(self, target: Target, fetch: Callable[[Cluster], Awaitable[State]], **view: Any) -> int:
+    def show_cluster(
+        self, target: TargetCluster, fetch: Callable[[Cluster], Awaitable[State]], **view: Any
+    ) -> int:
         """Connect to a cluster, and `show` its state."""
         return run_connected(target, lambda cluster: self.show(lambda: fetch(cluster), **view))
 

@@ -9,7 +9,7 @@ from rich.progress import BarColumn, TextColumn, TimeRemainingColumn
 from rich.progress import Progress as Bar
 
 from ottla.cli.toolkit.output import Screen, size_text, table
-from ottla.operations.mover.mover import Progress
+from ottla.operations.mover.mover import MoveProgress
 from ottla.operations.planner.layout import Layout, Move, Replicas
 from ottla.protocol.ids import TopicPartition
 
@@ -101,7 +101,7 @@ class ProgressDisplay:
         self._moves_done = 0
         self._last_notice = ""
 
-    def show(self, progress: Progress) -> None:
+    def show(self, progress: MoveProgress) -> None:
         text = (
             f"{progress.moves_done} of {progress.moves} partitions, "
             f"{size_text(progress.bytes_done)} of {size_text(progress.bytes)}"

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Sequence
 
 from ottla.client.consuming.assigned_partitions import AssignedPartitions
 from ottla.client.consuming.dead_letters import DeadLetters
-from ottla.client.core.dead_letter import DeadLetter, Obstacle
+from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.dead_letters.replays import Replay, ReplayTarget, follow_replays
 from ottla.protocol.ids import TopicPartition
 
@@ -41,8 +41,8 @@ class GroupReplays(ReplayTarget):
         self._kept = origins.intersection(self._consumer.assignment)
         return self._kept
 
-    def obstacle(self, letter: DeadLetter) -> Obstacle | None:
-        return Obstacle.STORES_OFFSETS if self._are_refused else None
+    def obstacle(self, letter: DeadLetter) -> ReplayObstacle | None:
+        return ReplayObstacle.STORES_OFFSETS if self._are_refused else None
 
     async def replay(self, replays: Sequence[Replay]) -> None:
         await self._process(replays)

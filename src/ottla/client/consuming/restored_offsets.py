@@ -12,10 +12,10 @@ from ottla.client.core.call import Call, Node, error_code, raise_error
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.consumer.protocol import by_topic
 from ottla.client.core.restored_cluster import (
-    EPOCHS_PER_TIMELINE,
+    EPOCHS_PER_RESTORE,
     ClusterRestored,
     is_restored,
-    timeline,
+    restore_count,
 )
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
@@ -78,7 +78,7 @@ async def check_not_ahead(
     foreign = {partition: stored for partition, stored in offsets.items() if stored.cluster_id != own_id}
     if not is_restored(own_id):
         return
-    ends = await _ask_leaders(cluster, foreign, partial(_find_timeline_ends, cluster.view))
+    ends = await _ask_leaders(cluster, foreign, partial(_find_restored_ends, cluster.view))
     if read_committed:
         ends = await _ask_leaders(cluster, ends, partial(_find_aborted_starts, cluster.view))
     invalid = [
@@ -111,20 +111,20 @@ async def _ask_leaders(
             return {partition: end.offset for partition, end in ends.items()}
 
 
-def _find_timeline_ends(
+def _find_restored_ends(
     view: ClusterView, leader: int, offsets: Mapping[TopicPartition, StoredOffset]
 ) -> Call[dict[TopicPartition, _RestoredEnd]]:
     """Ask a leader where the first restore began, or for offsets of a restored cluster, the last restore."""
 
     def wanted(partition: TopicPartition) -> OffsetForLeaderPartition:
         current = view.leader_epoch(partition)
-        next_timeline = timeline(current)
+        next_restore = restore_count(current)
         if not is_restored(offsets[partition].cluster_id):
-            next_timeline = min(next_timeline, 1)
+            next_restore = min(next_restore, 1)
         return OffsetForLeaderPartition(
             partition=partition.partition,
             current_leader_epoch=current,
-            leader_epoch=next_timeline * EPOCHS_PER_TIMELINE - 1,
+            leader_epoch=next_restore * EPOCHS_PER_RESTORE - 1,
         )
 
     def read(response: OffsetForLeaderEpochResponse) -> dict[TopicPartition, _RestoredEnd]:

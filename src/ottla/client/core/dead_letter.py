@@ -25,7 +25,7 @@ _RESPONSE: Final = f"{_OWN}response"
 _RESPONSE_BYTES_MAX: Final = 2**19
 
 
-class Obstacle(StrEnum):
+class ReplayObstacle(StrEnum):
     """Why a dead letter can't be replayed."""
 
     NO_READER = "no-reader"
@@ -63,7 +63,7 @@ def letter_headers(
     attempts: int,
     now_ms: int,
     timestamp_ms: int | None,
-    obstacle: Obstacle | None = None,
+    obstacle: ReplayObstacle | None = None,
     is_key_added: bool = False,
     response_code: str | None = None,
     response: bytes | None = None,
@@ -187,11 +187,11 @@ class DeadLetter:
         return "content.omitted" not in self.context
 
     @property
-    def obstacle(self) -> Obstacle | None:
+    def obstacle(self) -> ReplayObstacle | None:
         """Why no replay is possible, as far as the dead letter itself shows it."""
         if not (self.reader and (self._is_own or self.is_from_broker)):
-            return Obstacle.NO_READER
-        return next((known for known in Obstacle if known == self.context.get("obstacle")), None)
+            return ReplayObstacle.NO_READER
+        return next((known for known in ReplayObstacle if known == self.context.get("obstacle")), None)
 
     def copied_record(self) -> RawRecord:
         """Return the failed record, as far as the dead letter has it. An unknown number is -1."""

@@ -9,7 +9,7 @@ from typing import Final
 from ottla.protocol.errors import ApiError
 
 RESTORED_ID_PREFIX: Final = "restored"
-EPOCHS_PER_TIMELINE: Final = 1_000_000
+EPOCHS_PER_RESTORE: Final = 1_000_000
 """A restore raises all leader epochs to the next unused multiple of this number."""
 
 
@@ -24,6 +24,6 @@ def is_restored(cluster_id: str | None) -> bool:
     return cluster_id is not None and cluster_id.startswith(RESTORED_ID_PREFIX)
 
 
-def timeline(leader_epoch: int) -> int:
+def restore_count(leader_epoch: int) -> int:
     """Return the number of the last restore of a partition with this leader epoch, or 0."""
-    return leader_epoch // EPOCHS_PER_TIMELINE
+    return leader_epoch // EPOCHS_PER_RESTORE

@@ -7,11 +7,11 @@ from typing import Final, NamedTuple, Protocol
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.dead_letter import DeadLetter, LetterId, Obstacle
+from ottla.client.core.dead_letter import DeadLetter, LetterId, ReplayObstacle
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import fetch, fetch_letters, find_topic, size_of
-from ottla.client.dead_letters.states import State, StateRecord, States, Status, write_states
+from ottla.client.dead_letters.states import DeadLetterStatus, State, StateRecord, States, write_states
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 
@@ -44,7 +44,7 @@ class ReplayTarget(Protocol):
         """Return the partitions whose replays this process handles. Each has one owner at a time."""
         ...
 
-    def obstacle(self, letter: DeadLetter) -> Obstacle | None:
+    def obstacle(self, letter: DeadLetter) -> ReplayObstacle | None:
         """Return why this reader refuses to replay a dead letter, or None."""
         return None
 
@@ -134,14 +134,18 @@ class _Follower:
         async for id_, letter in fetch_letters(self._cluster, self._topic, ids):
             if letter is None:
                 changes += states.tombstones(id_)
-            elif isinstance(record := await self._restore(letter), Obstacle):
-                changes.append(states.record(id_, Status(State.OPEN, obstacle=record)))
+            elif isinstance(record := await self._restore(letter), ReplayObstacle):
+                changes.append(states.record(id_, DeadLetterStatus(State.OPEN, obstacle=record)))
             else:
                 if states.unclosed[id_].state is not State.STARTED:
-                    changes.append(states.record(id_, Status(State.STARTED, letter.reader, letter.origin)))
+                    changes.append(
+                        states.record(id_, DeadLetterStatus(State.STARTED, letter.reader, letter.origin))
+                    )
                 record = record._replace(delivery_count=(letter.attempts or 1) + 1)
-                receipt = states.record(id_, Status(State.REPLAYED))
-                rejection = states.record(id_, Status(State.OPEN, obstacle=Obstacle.NOT_ACCEPTED))
+                receipt = states.record(id_, DeadLetterStatus(State.REPLAYED))
+                rejection = states.record(
+                    id_, DeadLetterStatus(State.OPEN, obstacle=ReplayObstacle.NOT_ACCEPTED)
+                )
                 replays.append(Replay(letter, record, receipt, rejection))
                 if (size := size + size_of(record)) > _BATCH_BYTES_MAX:
                     break
@@ -149,15 +153,15 @@ class _Follower:
             await write_states(self._cluster, states.topic, changes)
         return replays
 
-    async def _restore(self, letter: DeadLetter) -> RawRecord | Obstacle:
+    async def _restore(self, letter: DeadLetter) -> RawRecord | ReplayObstacle:
         """Return the failed record. Brokers copy no headers, so the original is better than their copy."""
         if (letter.reader, letter.origin) != (self._reader, self.states.unclosed[letter.id].origin):
-            return Obstacle.NO_READER
+            return ReplayObstacle.NO_READER
         if obstacle := letter.obstacle or self._target.obstacle(letter):
             return obstacle
         if (letter.is_from_broker or not letter.has_content) and (original := await self._original(letter)):
             return original
-        return letter.copied_record() if letter.has_content else Obstacle.ORIGINAL_GONE
+        return letter.copied_record() if letter.has_content else ReplayObstacle.ORIGINAL_GONE
 
     async def _original(self, letter: DeadLetter) -> RawRecord | None:
         """Read the failed record from its own topic. Returns None if it is deleted."""

@@ -19,7 +19,7 @@ from ottla.client.administering.topics import create_topic
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.dead_letter import LetterId, Obstacle
+from ottla.client.core.dead_letter import LetterId, ReplayObstacle
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import fetch, find_topic
 from ottla.client.dead_letters.id_set import IdSet
@@ -43,14 +43,14 @@ class State(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Status:
+class DeadLetterStatus:
     """The value of a record in the state topic."""
 
     state: State
     reader: str = ""
     origin: TopicPartition = TopicPartition("", -1)  # noqa: RUF009  it is immutable
     """With `reader`, this selects the process that gets a requested replay."""
-    obstacle: Obstacle | None = None
+    obstacle: ReplayObstacle | None = None
     """Why the reader has refused a replay."""
 
     @property
@@ -97,7 +97,7 @@ class States:
         self._own_id = own_id
         self._offset = 0
         self.closed = IdSet()
-        self.unclosed: dict[LetterId, Status] = {}
+        self.unclosed: dict[LetterId, DeadLetterStatus] = {}
         """The dead letters whose replay is requested, started or refused."""
 
     @property
@@ -137,7 +137,7 @@ class States:
         key = _serde(_Key).deserialize(record.key)
         if key.topic_id != self.letters_id.hex():
             return
-        status = None if record.value is None else _serde(Status).deserialize(record.value)
+        status = None if record.value is None else _serde(DeadLetterStatus).deserialize(record.value)
         self.unclosed.pop(key.letter, None)
         if status is None:
             self.closed.discard(key.letter)
@@ -146,9 +146,11 @@ class States:
         elif key.letter not in self.closed:
             self.unclosed[key.letter] = status
 
-    def record(self, letter: LetterId, status: Status) -> StateRecord:
+    def record(self, letter: LetterId, status: DeadLetterStatus) -> StateRecord:
         """Return the record that sets the status of a dead letter."""
-        return StateRecord(self.topic, self._key(letter, status.is_closed), _serde(Status).serialize(status))
+        return StateRecord(
+            self.topic, self._key(letter, status.is_closed), _serde(DeadLetterStatus).serialize(status)
+        )
 
     def tombstones(self, letter: LetterId) -> list[StateRecord]:
         """Return the records that remove the status of a dead letter that no longer exists."""

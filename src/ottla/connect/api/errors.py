@@ -44,13 +44,13 @@ class RetriableDataError(DataError):
     """
 
 
-class Refused(DataError):
+class RefusedByReceiver(DataError):
     """The receiver has refused one record. The dead letter keeps the response, which no log or status shows.
 
     Example:
         ```python
         if response.status == 422:
-            raise Refused("The lab system returned 422.", code="422", response=response.body)
+            raise RefusedByReceiver("The lab system returned 422.", code="422", response=response.body)
         ```
     """
 

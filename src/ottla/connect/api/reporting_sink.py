@@ -17,7 +17,7 @@ class ReportTopic(NamedTuple):
 
 
 class ReportingSink(Sink):
-    """A sink that sends one request per `write`, and then sets `last_response` or raises `Refused`."""
+    """A sink with one request per `write`, which sets `last_response` or raises `RefusedByReceiver`."""
 
     commits_each_write = True
     key_prefixes = ("reporter.producer.", "reporter.admin.")

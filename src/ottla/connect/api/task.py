@@ -9,7 +9,7 @@ from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Position, SinkRecord, SourceRecord
 
 
-class Task(Protocol):
+class ConnectorTask(Protocol):
     """One of the tasks that share the work of a connector."""
 
     connector: str
@@ -25,7 +25,7 @@ class Task(Protocol):
         """
 
 
-class SourceTask(Task, Protocol):
+class SourceTask(ConnectorTask, Protocol):
     """The interface through which a source writes records and reads its offsets.
 
     Example:
@@ -86,7 +86,7 @@ class SourceTask(Task, Protocol):
         """
 
 
-class SinkTask(Task, Protocol):
+class SinkTask(ConnectorTask, Protocol):
     """The interface through which a sink identifies its task and rejects records.
 
     Example:

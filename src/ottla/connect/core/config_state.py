@@ -22,7 +22,7 @@ from ottla.connect.core.task_spec import TaskId, TaskSpec
 Properties = Mapping[str, str]
 
 
-class Target(StrEnum):
+class TargetState(StrEnum):
     """The state that the operator wants.
 
     A stopped connector has no tasks, and a paused connector keeps its tasks.
@@ -78,11 +78,11 @@ class ConfigState:
         self.connectors: dict[str, StoredConnector] = {}
         self.task_sets: dict[str, TaskSet] = {}
         self.fencings: dict[str, Fencing] = {}
-        self._targets: dict[str, Target] = {}
+        self._targets: dict[str, TargetState] = {}
         self._uncommitted: dict[str, dict[int, Properties]] = {}
 
-    def target(self, connector: str) -> Target:
-        return self._targets.get(connector, Target.STARTED)
+    def target(self, connector: str) -> TargetState:
+        return self._targets.get(connector, TargetState.STARTED)
 
     def task_ids(self, connector: str | None = None) -> list[TaskId]:
         """Return the task ids of one connector, or of all connectors if `connector` is None."""
@@ -129,7 +129,7 @@ class ConfigState:
             case "target-state", None:
                 self._targets.pop(name, None)
             case "target-state", {"state.v2": str(state)} | {"state": str(state)}:
-                self._targets[name] = Target(state)
+                self._targets[name] = TargetState(state)
             case "restart-connector", dict(fields):
                 return Restart(name, bool(fields.get("include-tasks")), bool(fields.get("only-failed")))
             case "logger-cluster", {"level": str(level)}:
@@ -180,9 +180,9 @@ def removal_entries(name: str) -> list[Entry]:
     return [entry(f"connector-{name}", None), entry(f"target-state-{name}", None)]
 
 
-def target_entry(name: str, target: Target) -> Entry:
+def target_entry(name: str, target: TargetState) -> Entry:
     """Return the record of a target state. Workers before Kafka 3.5 know only the first field."""
-    older = Target.PAUSED if target is Target.STOPPED else target
+    older = TargetState.PAUSED if target is TargetState.STOPPED else target
     return entry(f"target-state-{name}", {"state": older, "state.v2": target})
 
 

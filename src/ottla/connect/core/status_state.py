@@ -27,7 +27,7 @@ class State(StrEnum):
     STOPPED = "STOPPED"
 
 
-class Status(NamedTuple):
+class ReportedStatus(NamedTuple):
     """The state of a connector or a task, as its worker has reported it."""
 
     state: State
@@ -42,7 +42,7 @@ class StatusState:
     """The state built from the status records read so far."""
 
     def __init__(self) -> None:
-        self.statuses: dict[Subject, Status] = {}
+        self.statuses: dict[Subject, ReportedStatus] = {}
         self.topics: dict[str, set[str]] = {}
         """The topics that each connector has used."""
 
@@ -69,12 +69,12 @@ class StatusState:
                 self.statuses.pop(subject, None)
             case {"state": str(state), "worker_id": str(worker_id), **more}:
                 trace, version = (str(more[key]) if more.get(key) else None for key in ("trace", "version"))
-                self.statuses[subject] = Status(State(state), worker_id, trace, version)
+                self.statuses[subject] = ReportedStatus(State(state), worker_id, trace, version)
             case _:
                 raise ValueError("its format is unknown")
 
 
-def status_entry(subject: Subject, status: Status | None, generation: int) -> Entry:
+def status_entry(subject: Subject, status: ReportedStatus | None, generation: int) -> Entry:
     key = f"status-task-{subject}" if isinstance(subject, TaskId) else f"status-connector-{subject}"
     return entry(key, None if status is None else {**status._asdict(), "generation": generation})
 

@@ -27,7 +27,7 @@ class TaskSpec(NamedTuple):
 
 
 @dataclass(slots=True)
-class Progress:
+class TaskProgress:
     """What a task has done since its start. The task updates it, and the worker reads it once a second."""
 
     is_started: bool = False

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from ottla.client import Admin
 from ottla.connect.api.errors import as_connect_error
-from ottla.connect.core.config_state import Properties, Target
+from ottla.connect.core.config_state import Properties, TargetState
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.herder import jobs
 from ottla.connect.herder.errors import BadRequest, Unavailable
@@ -76,7 +76,7 @@ class ConnectorOffsets:
     async def _wait_until_stopped(self, name: str) -> None:
         """Wait until all tasks have stopped, because a later commit would overwrite the new offsets."""
         worker = self._worker
-        if worker.configs.target(name) is not Target.STOPPED:
+        if worker.configs.target(name) is not TargetState.STOPPED:
             raise BadRequest(
                 "Connectors must be in the STOPPED state before their offsets can be modified. This can be "
                 "done for the specified connector by issuing a 'PUT' request to the "

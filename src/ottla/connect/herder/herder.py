@@ -18,9 +18,9 @@ from ottla.client.runtime.background import Background
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.core import config_state
 from ottla.connect.core.assignment import Plan
-from ottla.connect.core.config_state import LoggerLevel, Properties, Restart, Target
+from ottla.connect.core.config_state import LoggerLevel, Properties, Restart, TargetState
 from ottla.connect.core.source_offsets import SourceOffset
-from ottla.connect.core.status_state import State, Status, Subject, topic_removal_entry
+from ottla.connect.core.status_state import ReportedStatus, State, Subject, topic_removal_entry
 from ottla.connect.core.task_spec import TaskId
 from ottla.connect.herder.changes import now_ms
 from ottla.connect.herder.connector_offsets import ConnectorOffsets
@@ -142,7 +142,7 @@ class Herder:
             raise NotFound(f"Connector {name} not found")
         return self.state.configs.connectors[name].properties
 
-    async def set_target(self, name: str, target: Target) -> None:
+    async def set_target(self, name: str, target: TargetState) -> None:
         """Pause, stop or resume a connector. Its tasks change their state asynchronously."""
         async with self._writing:
             await self.refresh()
@@ -187,15 +187,15 @@ class Herder:
             raise OtherWorker(plan.leader_url)
 
     async def put_connector(
-        self, name: str, properties: Properties, *, may_replace: bool, target: Target | None = None
+        self, name: str, properties: Properties, *, may_replace: bool, target: TargetState | None = None
     ) -> bool:
         """Store a valid configuration. Return whether the connector is new."""
         async with self._leading():
             is_new = name not in self.state.configs.connectors
             if not (is_new or may_replace):
                 raise AlreadyExists(f"Connector {name} already exists")
-            if is_new and target is None and self.state.configs.target(name) is not Target.STARTED:
-                target = Target.STARTED  # overwrite the target state left by a failed creation
+            if is_new and target is None and self.state.configs.target(name) is not TargetState.STARTED:
+                target = TargetState.STARTED  # overwrite the target state left by a failed creation
             # Write the target state before the configuration, so that a connector that is created as paused
             # never runs.
             entries = [config_state.target_entry(name, target)] if target is not None else []
@@ -292,5 +292,5 @@ async def _fail_after_restore(admin: Admin) -> None:
             continue  # the logs and the tasks report outages
 
 
-def _restarts(request: Restart, status: Status | None) -> bool:
+def _restarts(request: Restart, status: ReportedStatus | None) -> bool:
     return not request.only_failed or (status is not None and status.state is State.FAILED)

@@ -7,15 +7,19 @@ from ottla.client import Admin
 from ottla.client.runtime.background import Background
 from ottla.connect.api.errors import ConnectError, as_connect_error, explain
 from ottla.connect.config.worker_config import DistributedConfig
-from ottla.connect.core.config_state import Fencing, Properties, Target, fencing_entry, task_entries
-from ottla.connect.core.status_state import State, Status
+from ottla.connect.core.config_state import Fencing, Properties, TargetState, fencing_entry, task_entries
+from ottla.connect.core.status_state import ReportedStatus, State
 from ottla.connect.core.task_spec import TaskId
 from ottla.connect.herder import jobs
 from ottla.connect.herder.worker_state import WorkerState
 from ottla.connect.tasks.clients import transactional_id
 from ottla.protocol.errors import KafkaError
 
-_STATES = {Target.STARTED: State.RUNNING, Target.PAUSED: State.PAUSED, Target.STOPPED: State.STOPPED}
+_STATES = {
+    TargetState.STARTED: State.RUNNING,
+    TargetState.PAUSED: State.PAUSED,
+    TargetState.STOPPED: State.STOPPED,
+}
 _KAFKA_RETRY_S = 1.0
 _RELOAD_TIMEOUT_S = 10.0
 _log = logging.getLogger("ottla.connect")
@@ -27,7 +31,7 @@ class LedConnector:
     def __init__(self, name: str, worker: WorkerState) -> None:
         self._name = name
         self._worker = worker
-        self.status: Status | None = None
+        self.status: ReportedStatus | None = None
         self._restarts = 0
         self._tasks_revision: int | None = None
         """The revision of the tasks that this leader has checked or written."""
@@ -105,8 +109,8 @@ class LedConnector:
         name = self._name
         (properties, revision) = configs.connectors[name]
         target = configs.target(name)
-        split = await self._split(properties) if target is Target.STARTED else jobs.Split((), None)
-        if target is not Target.STARTED:
+        split = await self._split(properties) if target is TargetState.STARTED else jobs.Split((), None)
+        if target is not TargetState.STARTED:
             await self._worker.changes.until(lambda: self._worker.has_searched([name]))
         elif self._worker.connector_class(name) is None:
             await self._worker.plugins.learn(self._worker.class_name(name))
@@ -114,7 +118,9 @@ class LedConnector:
         self._digest = self._digest or split.digest
         is_restarting = self.status is not None and self.status.state is State.RESTARTING
         needs_new_values = (split.reloads or is_restarting) and split.digest not in (b"", self._digest)
-        if target is not Target.PAUSED and (needs_new_values or not configs.has_tasks(name, split.tasks)):
+        if target is not TargetState.PAUSED and (
+            needs_new_values or not configs.has_tasks(name, split.tasks)
+        ):
             _log.info("Connector %s has %d tasks", name, len(split.tasks))
             *tasks, commit = task_entries(name, split.tasks, revision)
             await self._worker.logs.configs.append(tasks)

@@ -11,8 +11,8 @@ import logging
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.core.entries import Entry
 from ottla.connect.core.status_state import (
+    ReportedStatus,
     State,
-    Status,
     Subject,
     status_entry,
     topic_entry,
@@ -106,13 +106,13 @@ class StatusWriter:
     def _known(self, connector: str) -> list[TaskId]:
         return self._worker.configs.task_ids(connector)
 
-    def _of_leader(self) -> dict[Subject, Status | None]:
+    def _of_leader(self) -> dict[Subject, ReportedStatus | None]:
         configs = self._worker.configs
         plan = self._worker.plan
         assert plan is not None, "a leader is a member"
         existing = {*configs.connectors, *configs.task_ids()}
         held = {*plan.stopping, *(task for share in plan.shares for task in share.tasks)}
-        wanted: dict[Subject, Status | None] = {}
+        wanted: dict[Subject, ReportedStatus | None] = {}
         for subject, status in self._worker.statuses.statuses.items():
             if subject not in existing:
                 wanted[subject] = None
@@ -124,9 +124,9 @@ class StatusWriter:
         )
         return wanted
 
-    def _entry(self, subject: Subject, status: Status | None) -> Entry:
+    def _entry(self, subject: Subject, status: ReportedStatus | None) -> Entry:
         return status_entry(subject, status, self._worker.generation)
 
 
-def _unassigned(status: Status) -> Status:
+def _unassigned(status: ReportedStatus) -> ReportedStatus:
     return status._replace(state=State.UNASSIGNED, trace=None)

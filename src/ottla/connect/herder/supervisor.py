@@ -7,9 +7,9 @@ from functools import partial
 
 from ottla.client.runtime.background import Background
 from ottla.connect.api.errors import ConnectError
-from ottla.connect.core.config_state import Target
-from ottla.connect.core.status_state import State, Status
-from ottla.connect.core.task_spec import Progress, TaskId, TaskSpec
+from ottla.connect.core.config_state import TargetState
+from ottla.connect.core.status_state import ReportedStatus, State
+from ottla.connect.core.task_spec import TaskId, TaskProgress, TaskSpec
 from ottla.connect.herder.changes import now_ms
 from ottla.connect.herder.worker_state import WorkerState
 from ottla.connect.hosts.host import Report, Supervision
@@ -31,9 +31,9 @@ class SupervisedTask:
         self._id = task
         self._worker = worker
         self._offsets = offsets
-        self.status: Status | None = None
+        self.status: ReportedStatus | None = None
         """The task's latest status, or None if there is nothing to report yet."""
-        self.progress = Progress()
+        self.progress = TaskProgress()
         self.new_topics: set[str] = set()
         """Topics that the task has used, and that are not stored yet."""
         self.last_failure: str | None = None
@@ -85,7 +85,7 @@ class SupervisedTask:
         return self._id not in self._worker.assigned or self._worker.has_searched([self._id.connector])
 
     def _is_paused(self) -> bool:
-        return self._worker.configs.target(self._id.connector) is not Target.STARTED
+        return self._worker.configs.target(self._id.connector) is not TargetState.STARTED
 
     def _is_no_longer_idle(self, was_paused: bool) -> Callable[[], bool]:
         restarts = self._restarts
@@ -128,7 +128,7 @@ class SupervisedTask:
         _log.info("Starting task %s", self._id)
         changes = self._worker.changes
         stop = asyncio.Event()
-        self.progress, self.is_running, self._reported_ms, self._step_s = Progress(), True, now_ms(), 0
+        self.progress, self.is_running, self._reported_ms, self._step_s = TaskProgress(), True, now_ms(), 0
         supervision = Supervision(self._offsets(spec), self._on_report, stop)
         run = asyncio.create_task(self._worker.host.run_task(spec, supervision))
         run.add_done_callback(lambda _: changes.notify())

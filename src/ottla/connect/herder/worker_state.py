@@ -11,7 +11,7 @@ from ottla.connect.config.outlines import plugin_names
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.assignment import Plan
 from ottla.connect.core.config_state import ConfigState
-from ottla.connect.core.status_state import State, Status, StatusState
+from ottla.connect.core.status_state import ReportedStatus, State, StatusState
 from ottla.connect.core.task_spec import TaskId
 from ottla.connect.herder.catalog import Catalog
 from ottla.connect.herder.changes import Changes
@@ -74,10 +74,10 @@ class WorkerState:
         found = self.connector_class(name)
         return found is not None and issubclass(found, Source)
 
-    def status(self, name: str, state: State, trace: str | None = None) -> Status:
+    def status(self, name: str, state: State, trace: str | None = None) -> ReportedStatus:
         """Return a status of a connector on this worker, or of one of its tasks."""
         found = self.connector_class(name)
-        return Status(state, self.worker_id, trace, None if found is None else found.plugin_version)
+        return ReportedStatus(state, self.worker_id, trace, None if found is None else found.plugin_version)
 
     def backoff_s(self, failures: int) -> float | None:
         """Return the back-off before the next restart, or None if restarts are disabled."""

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple, Protocol, TypeVar
 from ottla.client.connecting.cluster import TRAFFIC
 from ottla.connect.api.errors import ConnectError, explain
 from ottla.connect.config.worker_config import WorkerConfig
-from ottla.connect.core.task_spec import Progress, TaskSpec
+from ottla.connect.core.task_spec import TaskProgress, TaskSpec
 from ottla.connect.tasks.runner import OffsetStorage, create_runner
 from ottla.net.channel import Traffic
 
@@ -26,7 +26,7 @@ _FIRST_REPORT_S: Final = 0.02
 class Report(NamedTuple):
     """The periodic heartbeat of a task, with its progress."""
 
-    progress: Progress
+    progress: TaskProgress
     step_s: float
     """For how long the task has waited for `progress.step`."""
     traffic: Mapping[str, Traffic] = {}

@@ -4,7 +4,7 @@ from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import quote
 
-from ottla.connect.core.config_state import Properties, Target
+from ottla.connect.core.config_state import Properties, TargetState
 from ottla.connect.herder.errors import BadRequest
 from ottla.connect.rest.bodies import read_properties
 from ottla.connect.rest.context import Context
@@ -13,7 +13,11 @@ from ottla.connect.tasks.secrets import Secrets
 from ottla.web.errors import HttpError
 from ottla.web.messages import Request, Response, json_response
 
-_TARGETS: Final = {"RUNNING": Target.STARTED, "PAUSED": Target.PAUSED, "STOPPED": Target.STOPPED}
+_TARGETS: Final = {
+    "RUNNING": TargetState.STARTED,
+    "PAUSED": TargetState.PAUSED,
+    "STOPPED": TargetState.STOPPED,
+}
 _CREATION: Final = 'The body must be {"name": "...", "config": {...}}, and may have "initial_state".'
 
 

@@ -5,7 +5,7 @@ from collections.abc import Collection
 from http import HTTPStatus
 from typing import Any
 
-from ottla.connect.core.config_state import Restart, Target
+from ottla.connect.core.config_state import Restart, TargetState
 from ottla.connect.core.status_state import State, Subject
 from ottla.connect.core.task_spec import TaskId
 from ottla.connect.herder.errors import NotFound
@@ -25,17 +25,17 @@ async def get_task_status(context: Context, request: Request) -> Response:
 
 
 async def pause(context: Context, request: Request) -> Response:
-    await context.herder.set_target(request.parts["name"], Target.PAUSED)
+    await context.herder.set_target(request.parts["name"], TargetState.PAUSED)
     return Response(HTTPStatus.ACCEPTED)
 
 
 async def resume(context: Context, request: Request) -> Response:
-    await context.herder.set_target(request.parts["name"], Target.STARTED)
+    await context.herder.set_target(request.parts["name"], TargetState.STARTED)
     return Response(HTTPStatus.ACCEPTED)
 
 
 async def stop(context: Context, request: Request) -> Response:
-    await context.herder.set_target(request.parts["name"], Target.STOPPED)
+    await context.herder.set_target(request.parts["name"], TargetState.STOPPED)
     return Response(HTTPStatus.NO_CONTENT)
 
 

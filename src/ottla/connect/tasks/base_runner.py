@@ -16,7 +16,7 @@ from ottla.connect.api.connector import MaybeAsync, Source
 from ottla.connect.api.errors import ConnectError, DataError, Retry, TaskStopped, explain
 from ottla.connect.config.connector_config import Configured
 from ottla.connect.config.worker_config import WorkerConfig
-from ottla.connect.core.task_spec import Progress, TaskSpec
+from ottla.connect.core.task_spec import TaskProgress, TaskSpec
 from ottla.connect.tasks.dead_letters import DeadLetters
 from ottla.connect.tasks.failed_records import FailedRecords
 from ottla.connect.tasks.pipeline import Pipeline
@@ -41,7 +41,7 @@ class BaseRunner(ABC):
         """Create a runner that is not started yet. Raises ConfigException."""
         self.connector, self.id = spec.id
         self.count = spec.count_of_tasks
-        self.progress = Progress()
+        self.progress = TaskProgress()
         self._configured = configured
         self._worker = worker
         self._kind = "source" if isinstance(configured.connector, Source) else "sink"

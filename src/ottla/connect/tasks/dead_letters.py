@@ -17,7 +17,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import (
     CONNECT,
     DeadLetter,
-    Obstacle,
+    ReplayObstacle,
     earlier_attempts,
     letter_headers,
     origin_of,
@@ -25,7 +25,7 @@ from ottla.client.core.dead_letter import (
 )
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.converter import Converter
-from ottla.connect.api.errors import DataError, Refused, explain
+from ottla.connect.api.errors import DataError, RefusedByReceiver, explain
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.config.connector_config import ConnectorConfig, SinkConfig
@@ -96,9 +96,9 @@ class DeadLetters:
         }
         obstacle = None
         if error.stage is Stage.TASK_POLL:
-            obstacle = Obstacle.UNPARSED
+            obstacle = ReplayObstacle.UNPARSED
         elif _DESCRIPTION in (key_format, value_format):
-            obstacle = Obstacle.NO_CONTENT
+            obstacle = ReplayObstacle.NO_CONTENT
         own = [self._header(record.topic, header) for header in record.headers if isinstance(header, Header)]
         headers = self._headers(own, location, error, timestamp_ms=record.timestamp_ms, obstacle=obstacle)
         return self.topic, value, key, headers, None, None
@@ -107,7 +107,7 @@ class DeadLetters:
         self, partition: Position | None, offset: Position | None, error: StageError, start: bytes | None
     ) -> Encoded:
         """Return a dead letter with the source offset of a record, and at most the start of its bytes."""
-        headers = self._headers(None, _location(partition, offset), error, obstacle=Obstacle.NO_CONTENT)
+        headers = self._headers(None, _location(partition, offset), error, obstacle=ReplayObstacle.NO_CONTENT)
         return self.topic, start or None, None, headers, None, None
 
     def restore(self, letter: DeadLetter) -> SourceRecord | Encoded:
@@ -150,7 +150,7 @@ class DeadLetters:
         *,
         timestamp_ms: int | None = None,
         earlier: int = 0,
-        obstacle: Obstacle | None = None,
+        obstacle: ReplayObstacle | None = None,
     ) -> RawHeaders:
         """Return all headers of a dead letter. `earlier` counts the attempts before a replay."""
         if original is not None and not self._has_context:
@@ -175,8 +175,8 @@ class DeadLetters:
             now_ms=wall_ms(),
             timestamp_ms=timestamp_ms,
             obstacle=obstacle,
-            response_code=cause.code if isinstance(cause, Refused) else None,
-            response=self._without_secrets(cause.response) if isinstance(cause, Refused) else None,
+            response_code=cause.code if isinstance(cause, RefusedByReceiver) else None,
+            response=self._without_secrets(cause.response) if isinstance(cause, RefusedByReceiver) else None,
         )
 
     def _without_secrets(self, response: bytes) -> bytes:

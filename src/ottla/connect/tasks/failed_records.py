@@ -5,11 +5,11 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.connect.api.errors import ConnectError, Refused
+from ottla.connect.api.errors import ConnectError, RefusedByReceiver
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.api.reporting_sink import ReportingSink
 from ottla.connect.config.connector_config import Configured
-from ottla.connect.core.task_spec import Progress, TaskId
+from ottla.connect.core.task_spec import TaskId, TaskProgress
 from ottla.connect.tasks.dead_letters import as_json
 from ottla.connect.tasks.pipeline import Stage, StageError
 from ottla.connect.tasks.steps import sentence
@@ -32,7 +32,7 @@ _log = logging.getLogger("ottla.connect")
 class FailedRecords:
     """Decides whether a task tolerates a failed record, and logs the failure."""
 
-    def __init__(self, task: TaskId, configured: Configured, progress: Progress) -> None:
+    def __init__(self, task: TaskId, configured: Configured, progress: TaskProgress) -> None:
         self._task = task
         self._config = configured.config
         sink = configured.connector
@@ -65,7 +65,7 @@ class FailedRecords:
 
     def _behavior(self, error: StageError) -> str | None:
         """Return the sink's `behavior.on.error`, if it is set and concerns this error."""
-        return self._on_refusal if isinstance(error.cause, Refused) else None
+        return self._on_refusal if isinstance(error.cause, RefusedByReceiver) else None
 
 
 def location_in_kafka(record: RawRecord) -> str:

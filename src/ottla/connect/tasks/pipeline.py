@@ -11,7 +11,7 @@ from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.settings import Configurable, setting, with_prefix
 from ottla.connect.api.connector import Sink, Source
 from ottla.connect.api.converter import Converter
-from ottla.connect.api.errors import ConnectError, DataError, Refused, Retry, explain
+from ottla.connect.api.errors import ConnectError, DataError, RefusedByReceiver, Retry, explain
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Header, Record, SinkRecord, SourceRecord
 from ottla.connect.api.transformation import Predicate, Transformation
@@ -60,7 +60,7 @@ class StageError(ConnectError):
         self.stage = stage
         self.class_name = class_name
         self.cause = cause
-        self.attempts = cause.attempts if isinstance(cause, Refused) else 1
+        self.attempts = cause.attempts if isinstance(cause, RefusedByReceiver) else 1
         """How often the record has failed, not counting outages."""
 
     @property

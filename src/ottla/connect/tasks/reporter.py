@@ -11,7 +11,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import with_prefix
-from ottla.connect.api.errors import ConnectError, Refused, explain
+from ottla.connect.api.errors import ConnectError, RefusedByReceiver, explain
 from ottla.connect.api.reporting_sink import ReportingSink, ReportTopic
 from ottla.connect.config.connector_config import Configured
 from ottla.connect.config.worker_config import WorkerConfig
@@ -69,7 +69,7 @@ class Reporter:
         if self._results.name:
             await self._report(self._results, records, self._text(self._sink.last_response), [])
 
-    async def report_error(self, record: RawRecord, error: Refused) -> None:
+    async def report_error(self, record: RawRecord, error: RefusedByReceiver) -> None:
         """Report a record that the receiver has refused. Raises ConnectError."""
         if self._errors.name:
             response = self._text(error.response)

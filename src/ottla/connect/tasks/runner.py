@@ -5,7 +5,7 @@ from typing import Protocol
 from ottla.connect.api.connector import Source
 from ottla.connect.config.connector_config import configure_connector
 from ottla.connect.config.worker_config import WorkerConfig
-from ottla.connect.core.task_spec import Progress, TaskSpec
+from ottla.connect.core.task_spec import TaskProgress, TaskSpec
 from ottla.connect.tasks.offset_storage import OffsetStorage
 
 __all__ = ["OffsetStorage", "Runner", "create_runner"]
@@ -14,7 +14,7 @@ __all__ = ["OffsetStorage", "Runner", "create_runner"]
 class Runner(Protocol):
     """Runs one task once."""
 
-    progress: Progress
+    progress: TaskProgress
 
     async def run(self) -> None:
         """Move records until `stop` is called. Raises the error that has ended the task."""

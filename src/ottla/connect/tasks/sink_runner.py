@@ -12,12 +12,12 @@ from ottla.client.consuming.assigned_partitions import report_progress
 from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.consuming.restored_offsets import StoredOffset, stored_offsets_of
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.dead_letter import DeadLetter, Obstacle
+from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.dead_letters.replays import Replay
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.connect.api.connector import Sink
-from ottla.connect.api.errors import ConnectError, DataError, Refused, RetriableDataError, explain
+from ottla.connect.api.errors import ConnectError, DataError, RefusedByReceiver, RetriableDataError, explain
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.api.reporting_sink import ReportingSink
 from ottla.connect.config.connector_config import Configured, SinkConfig
@@ -247,7 +247,7 @@ class SinkRunner(BaseRunner, RebalanceListener):
             if len(records) > 1:
                 return await self._write_parts(batch, [[record] for record in records], [])
             refused = [(records[0], error)]
-            if self._reporter is not None and isinstance(error.cause, Refused):
+            if self._reporter is not None and isinstance(error.cause, RefusedByReceiver):
                 await self._reporter.report_error(batch[self._index_of(records[0])], error.cause)
         else:
             if self._reporter is not None:
@@ -414,8 +414,8 @@ class SinkRunner(BaseRunner, RebalanceListener):
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
         return origins & self._open_partitions
 
-    def obstacle(self, letter: DeadLetter) -> Obstacle | None:
-        return None if self._sink.accepts_replays else Obstacle.STORES_OFFSETS
+    def obstacle(self, letter: DeadLetter) -> ReplayObstacle | None:
+        return None if self._sink.accepts_replays else ReplayObstacle.STORES_OFFSETS
 
     async def replay(self, replays: Sequence[Replay]) -> None:
         assert self._producer is not None, "the connector has dead letters"

@@ -6,7 +6,7 @@ from contextlib import AbstractAsyncContextManager, suppress
 from functools import partial
 from typing import Any, Final
 
-from ottla.client.core.dead_letter import DeadLetter, Obstacle
+from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.dead_letters.replays import Replay
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException
@@ -214,11 +214,11 @@ class SourceRunner(BaseRunner):
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
         return origins
 
-    def obstacle(self, letter: DeadLetter) -> Obstacle | None:
+    def obstacle(self, letter: DeadLetter) -> ReplayObstacle | None:
         try:
             self._dead_letters.restore(letter)
         except (ConnectError, ValueError):
-            return Obstacle.NO_CONTENT
+            return ReplayObstacle.NO_CONTENT
         return None
 
     async def replay(self, replays: Sequence[Replay]) -> None:

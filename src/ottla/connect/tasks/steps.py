@@ -11,7 +11,7 @@ from typing import Final, TypeVar
 from ottla.client.runtime.ports import current_ports
 from ottla.connect.api.errors import RetriableDataError, Retry, explain
 from ottla.connect.config.connector_config import ConnectorConfig
-from ottla.connect.core.task_spec import Progress, TaskId
+from ottla.connect.core.task_spec import TaskId, TaskProgress
 from ottla.connect.tasks.pipeline import StageError
 from ottla.net.backoff import Backoff
 from ottla.net.channel import Disconnected
@@ -31,7 +31,7 @@ class Interrupted(Exception):
 class Steps:
     """The operations (steps) that one task is waiting for. The task's progress shows the oldest step."""
 
-    def __init__(self, task: TaskId, config: ConnectorConfig, progress: Progress) -> None:
+    def __init__(self, task: TaskId, config: ConnectorConfig, progress: TaskProgress) -> None:
         self.task = task
         self.progress = progress
         self._timeout_ms = config.errors_retry_timeout

@@ -11,7 +11,7 @@ from ottla.console.pages.topic_identity import check_identity, identity
 from ottla.console.rendering.listing import listing
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview.groups import fetch_groups
-from ottla.overview.offset_resets import Move, Plan, Target, apply_reset, input_topics, plan_reset
+from ottla.overview.offset_resets import Move, Plan, ResetTarget, apply_reset, input_topics, plan_reset
 from ottla.overview.phrases import listed
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
@@ -85,18 +85,18 @@ async def _plan(request: ConsoleRequest, row: GroupRow, topics: Sequence[str]) -
     return await plan_reset(request.cluster, brokers, row.group, partitions, _target(request))
 
 
-def _target(request: ConsoleRequest) -> Target:
+def _target(request: ConsoleRequest) -> ResetTarget:
     match request.query["to"]:
         case "earliest":
-            return Target("earliest")
+            return ResetTarget("earliest")
         case "latest":
-            return Target("latest")
+            return ResetTarget("latest")
         case "offset":
-            return Target("offset", request.whole_number("offset"))
+            return ResetTarget("offset", request.whole_number("offset"))
         case "shift" if _SHIFT.fullmatch(request.query.get("shift", "")):
-            return Target("shift", int(request.query["shift"]))
+            return ResetTarget("shift", int(request.query["shift"]))
         case "time":
-            return Target("time", _time_ms(request.query.get("time", "")))
+            return ResetTarget("time", _time_ms(request.query.get("time", "")))
     raise HttpError(HTTPStatus.BAD_REQUEST, Text("{name} must be a whole number.", name="shift"))
 
 

@@ -10,7 +10,7 @@ from ottla.console.watching.snapshot import Snapshot
 from ottla.metrics.prometheus import CONTENT_TYPE, Family, Samples, gauge, lines
 from ottla.overview.cluster.state import ClusterState
 from ottla.overview.dead_letters import Summary
-from ottla.overview.groups import Progress
+from ottla.overview.groups import PartitionProgress
 from ottla.overview.text import Text
 from ottla.overview.topics import PartitionState
 from ottla.web.errors import unavailable
@@ -132,7 +132,7 @@ def _replicas(snapshot: Snapshot) -> Iterator[Family]:
         yield gauge(f"kafka_topic_partition_{name}", text, _of_partitions(snapshot, read))
 
 
-def _of_groups(snapshot: Snapshot, label: str, read: Callable[[Progress], float | None]) -> Samples:
+def _of_groups(snapshot: Snapshot, label: str, read: Callable[[PartitionProgress], float | None]) -> Samples:
     for name, group in snapshot.groups.items():
         for (topic, partition), progress in group.partitions.items():
             if (value := read(progress)) is not None:

@@ -22,7 +22,7 @@ _SECRET_VALUE: Final = re.compile(
 _EXCEPTION: Final = re.compile(r"^(?:Caused by: )?(?:\w+\.)+\w*(?:Exception|Error)\b", re.MULTILINE)
 
 
-class Task(Struct):
+class TaskStatus(Struct):
     """The status of a task. Only Ottla's workers report the numbers."""
 
     id: int = -1
@@ -43,7 +43,7 @@ class Connector(Struct):
     class_name: str | None = field(default=None, name="class")
     state: str = "UNASSIGNED"
     trace: str | None = None
-    tasks: list[Task] = []
+    tasks: list[TaskStatus] = []
 
     @property
     def overall_state(self) -> str:
@@ -59,9 +59,9 @@ class _Overview(Struct):
     connectors: list[Connector]
 
 
-class _Status(Struct):
-    connector: Task = field(default_factory=Task)
-    tasks: list[Task] = []
+class _ConnectorStatus(Struct):
+    connector: TaskStatus = field(default_factory=TaskStatus)
+    tasks: list[TaskStatus] = []
     type: str = "unknown"
 
 
@@ -70,7 +70,7 @@ class _Info(Struct):
 
 
 class _Expanded(Struct):
-    status: _Status = field(default_factory=_Status)
+    status: _ConnectorStatus = field(default_factory=_ConnectorStatus)
     info: _Info = field(default_factory=_Info)
 
 

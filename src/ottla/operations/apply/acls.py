@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
-from ottla.operations.apply.change import Change, Refused, naming
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, naming
 from ottla.operations.apply.declarations import AclRule
 from ottla.protocol.acls import (
     ALL_OPERATIONS,
@@ -49,7 +49,7 @@ async def export_acls(cluster: Cluster) -> dict[str, list[AclRule]] | None:
     return dict(rules)
 
 
-async def plan_acls(cluster: Cluster, rules: Mapping[str, Sequence[AclRule]]) -> AsyncIterator[Change]:
+async def plan_acls(cluster: Cluster, rules: Mapping[str, Sequence[AclRule]]) -> AsyncIterator[PlannedChange]:
     """All ACLs are created at once, because the first ACL of a resource can lock out all other users."""
     with naming("ACLs"):
         described = await cluster.call(describe_acls(AclFilter()))
@@ -62,13 +62,15 @@ async def plan_acls(cluster: Cluster, rules: Mapping[str, Sequence[AclRule]]) ->
                 _check(acl)
             wanted |= own
     if added := sorted(wanted - existing):
-        yield Change("create", "ACLs", partial(cluster.call, create_acls(added)), details=_lines("+", added))
+        yield PlannedChange(
+            "create", "ACLs", partial(cluster.call, create_acls(added)), details=_lines("+", added)
+        )
     by_principal = attrgetter("principal")
     for principal, group in groupby(sorted(existing - wanted, key=by_principal), by_principal):
         if principal != f"User:{cluster.settings.sasl_username}":
             removed = list(group)
             delete = partial(cluster.call, delete_acls([AclFilter(*acl) for acl in removed]))
-            yield Change("delete", f"ACLs of {principal}", delete, details=_lines("-", removed))
+            yield PlannedChange("delete", f"ACLs of {principal}", delete, details=_lines("-", removed))
 
 
 def _acls(principal: str, rule: AclRule) -> Iterator[Acl]:
@@ -77,10 +79,12 @@ def _acls(principal: str, rule: AclRule) -> Iterator[Acl]:
         (kind, name) for kind in PermissionType for name in _names(getattr(rule, kind.name.lower()))
     ]
     if not (resources and operations):
-        raise Refused("A rule needs operations and resources, such as {allow: read, topic: vitals}.")
+        raise ApplyRefused("A rule needs operations and resources, such as {allow: read, topic: vitals}.")
     for (kind, name), (permission, operation) in product(resources, operations):
         if (code := _OPERATIONS.get(operation.upper().replace("_", ""))) is None:
-            raise Refused(f"{operation} is none of the operations {_operation_names(_OPERATIONS.values())}.")
+            raise ApplyRefused(
+                f"{operation} is none of the operations {_operation_names(_OPERATIONS.values())}."
+            )
         is_prefix = _is_prefix(name) and not rule.literal
         yield Acl(
             resource_type=kind,
@@ -97,7 +101,7 @@ def _check(acl: Acl) -> None:
     """Refuse an ACL that would never match."""
     kind = ResourceType(acl.resource_type)
     if acl.operation not in (supported := {ALL_OPERATIONS, *SUPPORTED_OPERATIONS[kind]}):
-        raise Refused(f"A {kind.name.lower()} has only the operations {_operation_names(supported)}.")
+        raise ApplyRefused(f"A {kind.name.lower()} has only the operations {_operation_names(supported)}.")
     if acl.host != WILDCARD:
         ip_network(acl.host)
 

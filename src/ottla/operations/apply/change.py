@@ -10,12 +10,12 @@ from ottla.client.core.call import Call
 from ottla.protocol.errors import ApiError
 
 
-class Refused(Exception):
+class ApplyRefused(Exception):
     """A file is invalid, or the cluster does not accept its content. The message says why."""
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class PlannedChange:
     """The creation, change or deletion of one resource."""
 
     action: Literal["create", "change", "delete"]
@@ -51,9 +51,9 @@ async def validate(cluster: Cluster, call: Call[Any]) -> None:
 
 @contextmanager
 def naming(resource: str, *errors: type[Exception]) -> Iterator[None]:
-    """Convert the cluster's refusals, and `errors`, to a Refused that names the resource."""
-    errors += (ApiError, Refused)
+    """Convert the cluster's refusals, and `errors`, to an ApplyRefused that names the resource."""
+    errors += (ApiError, ApplyRefused)
     try:
         yield
     except errors as error:
-        raise Refused(f"{resource}: {error}") from None
+        raise ApplyRefused(f"{resource}: {error}") from None

@@ -10,7 +10,7 @@ from typing import Final
 from ottla.client.administering.configs import describe_configs
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import ConfigEntry, ConfigSource, alter_configs, list_config_resources
-from ottla.operations.apply.change import Change, difference, naming, validate
+from ottla.operations.apply.change import PlannedChange, difference, naming, validate
 from ottla.operations.apply.declarations import GroupDeclaration
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.wire.primitives import UnsupportedVersion
@@ -30,7 +30,7 @@ def own_config(entries: Sequence[ConfigEntry]) -> dict[str, str]:
 
 async def config_changes(
     cluster: Cluster, resource: ConfigResource, entries: Sequence[ConfigEntry], wanted: Mapping[str, str]
-) -> list[Change]:
+) -> list[PlannedChange]:
     """Return the change that leaves exactly the `wanted` values, if any is needed."""
     old = own_config(entries)
     new = {
@@ -44,7 +44,9 @@ async def config_changes(
     warnings = [warning for entry in changed for warning in _losses(entry, new.get(entry.name))]
     name = f"{resource.type.name.lower()} {resource.name}"
     return [
-        Change("change", name, partial(cluster.call, call), details=difference(old, new), warnings=warnings)
+        PlannedChange(
+            "change", name, partial(cluster.call, call), details=difference(old, new), warnings=warnings
+        )
     ]
 
 
@@ -60,7 +62,9 @@ async def export_groups(cluster: Cluster) -> dict[str, GroupDeclaration]:
     }
 
 
-async def plan_groups(cluster: Cluster, wanted: Mapping[str, GroupDeclaration]) -> AsyncIterator[Change]:
+async def plan_groups(
+    cluster: Cluster, wanted: Mapping[str, GroupDeclaration]
+) -> AsyncIterator[PlannedChange]:
     for group, entries in (await describe_configs(cluster, list(map(_group, wanted)))).items():
         with naming(f"group {group.name}"):
             for change in await config_changes(cluster, group, entries, wanted[group.name].config):
@@ -68,7 +72,7 @@ async def plan_groups(cluster: Cluster, wanted: Mapping[str, GroupDeclaration]) 
     for name, existing in (await export_groups(cluster)).items():
         if name not in wanted:
             reset = partial(cluster.call, alter_configs(_group(name), {}, list(existing.config)))
-            yield Change(
+            yield PlannedChange(
                 "delete", f"settings of group {name}", reset, details=difference(existing.config, {})
             )
 

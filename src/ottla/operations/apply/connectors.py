@@ -8,7 +8,7 @@ from urllib.parse import quote
 from ottla.config.settings import HIDDEN
 from ottla.connect.config.plugins import Plugins
 from ottla.connect.tasks.secrets import VARIABLE, Secrets
-from ottla.operations.apply.change import Change, Refused, difference, naming
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming
 from ottla.operations.apply.declarations import ConnectorDeclaration
 
 Properties = Mapping[str, str]
@@ -18,7 +18,7 @@ class Worker(Protocol):
     """The REST interface of Connect."""
 
     async def call(self, method: str, path: str, body: object = None) -> Any:
-        """Return the JSON of the response. Raises Refused."""
+        """Return the JSON of the response. Raises ApplyRefused."""
 
 
 async def export_connectors(worker: Worker) -> dict[str, ConnectorDeclaration]:
@@ -33,11 +33,11 @@ async def export_connectors(worker: Worker) -> dict[str, ConnectorDeclaration]:
 
 async def plan_connectors(
     worker: Worker, wanted: Mapping[str, ConnectorDeclaration], secrets: Container[str] = ()
-) -> AsyncIterator[Change]:
+) -> AsyncIterator[PlannedChange]:
     """Deletions come first, or a renamed sink would run twice. `secrets` are more values to hide."""
     existing = await _configs(worker)
     for name in sorted(existing.keys() - wanted):
-        yield Change("delete", f"connector {name}", partial(worker.call, "DELETE", _path(name)))
+        yield PlannedChange("delete", f"connector {name}", partial(worker.call, "DELETE", _path(name)))
     for name, connector in wanted.items():
         old = existing.get(name, {"name": name})
         new = connector.config | {"name": name}
@@ -48,7 +48,9 @@ async def plan_connectors(
             continue
         with naming(f"connector {name}"):
             if unknown := [key for key, text in new.items() if HIDDEN in text and old.get(key) != text]:
-                raise Refused(f"{unknown[0]} is {HIDDEN}. Give its value, for example with `!env VARIABLE`.")
+                raise ApplyRefused(
+                    f"{unknown[0]} is {HIDDEN}. Give its value, for example with `!env VARIABLE`."
+                )
             types = await _validate(worker, new) | {
                 key: "PASSWORD" for key, text in new.items() if text in secrets
             }
@@ -62,7 +64,7 @@ async def plan_connectors(
             if old.get(key) != new[key] and shown_old.get(shown) == shown_new[shown]
         ]
         if name in existing:
-            yield Change(
+            yield PlannedChange(
                 "change",
                 f"connector {name}",
                 partial(worker.call, "PUT", f"{_path(name)}/config", new),
@@ -70,7 +72,7 @@ async def plan_connectors(
             )
         else:
             body = {"name": name, "config": new, "initial_state": connector.initial_state}
-            yield Change(
+            yield PlannedChange(
                 "create",
                 f"connector {name}",
                 partial(worker.call, "POST", "/connectors", body),
@@ -88,14 +90,14 @@ async def _configs(worker: Worker) -> dict[str, Properties]:
 
 
 async def _validate(worker: Worker, properties: Properties) -> dict[str, str]:
-    """Return the type of each setting. Raises Refused if the worker does not accept the properties."""
+    """Return the type of each setting. Raises ApplyRefused if the worker does not accept the properties."""
     if not (plugin := properties.get("connector.class", "").strip()):
-        raise Refused("connector.class is missing.")
+        raise ApplyRefused("connector.class is missing.")
     path = f"/connector-plugins/{quote(plugin, safe='')}/config/validate"
     settings = (await worker.call("PUT", path, properties))["configs"]
     values = [setting["value"] for setting in settings if setting["value"]]
     if errors := [f"\n  {value['name']}: {text}" for value in values for text in value["errors"]]:
-        raise Refused(f"It is invalid:{''.join(errors)}")
+        raise ApplyRefused(f"It is invalid:{''.join(errors)}")
     return {found["name"]: found["type"] for setting in settings if (found := setting["definition"])}
 
 

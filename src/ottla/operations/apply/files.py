@@ -7,14 +7,14 @@ from typing import Any, Final
 import msgspec
 import yaml
 
-from ottla.operations.apply.change import Refused, naming
+from ottla.operations.apply.change import ApplyRefused, naming
 from ottla.operations.apply.declarations import Declarations
 
 _SECTIONS: Final = Declarations.__struct_fields__
 
 
 class Files:
-    """The merged content of one file, or of all files in a directory and below. Raises Refused."""
+    """The merged content of one file, or of all files in a directory and below. Raises ApplyRefused."""
 
     def __init__(self, root: Path) -> None:
         self.declared = Declarations()
@@ -23,7 +23,7 @@ class Files:
         found = [path for suffix in ("yaml", "yml") for path in root.rglob(f"*.{suffix}")]
         visible = [path for path in found if not any(part[0] == "." for part in path.relative_to(root).parts)]
         if not visible and not root.is_file():
-            raise Refused(f"There is no .yaml file in {root}.")
+            raise ApplyRefused(f"There is no .yaml file in {root}.")
         for path in sorted(visible) or [root]:
             with naming(str(path)):
                 for document in self._documents(path):
@@ -36,11 +36,11 @@ class Files:
             ]
         except yaml.MarkedYAMLError as error:  # its full text quotes the line, which may have a secret
             line = error.problem_mark.line + 1 if error.problem_mark else 1
-            raise Refused(
+            raise ApplyRefused(
                 f"line {line}: {error.problem}. Put quotes around text with * or other signs."
             ) from None
         except (yaml.YAMLError, RecursionError):
-            raise Refused("The file has control characters, or an alias of itself.") from None
+            raise ApplyRefused("The file has control characters, or an alias of itself.") from None
 
     def _value(self, node: yaml.Node, directory: Path) -> Any:
         if isinstance(node, yaml.SequenceNode):
@@ -57,23 +57,23 @@ class Files:
         mapping: dict[str, Any] = {}
         for key, value in node.value:
             if not isinstance(key.value, str) or key.value in mapping:
-                raise Refused(f"line {key.start_mark.line + 1}: The key is repeated, or is no name.")
+                raise ApplyRefused(f"line {key.start_mark.line + 1}: The key is repeated, or is no name.")
             mapping[key.value] = self._value(value, directory)
         merged = mapping.pop("<<", [])
         for defaults in merged if isinstance(merged, list) else [merged]:
             if not isinstance(defaults, dict):
-                raise Refused(f"line {node.start_mark.line + 1}: << needs a mapping.")
+                raise ApplyRefused(f"line {node.start_mark.line + 1}: << needs a mapping.")
             mapping = defaults | mapping
         return mapping
 
     def _add(self, document: object, directory: Path) -> None:
         if not isinstance(document, dict):
-            raise Refused(f"A file has some of the sections {', '.join(_SECTIONS)}.")
+            raise ApplyRefused(f"A file has some of the sections {', '.join(_SECTIONS)}.")
         for section, content in document.items():
             if section.startswith("x-"):  # a place for anchors, as in a compose file
                 continue
             if section not in _SECTIONS:
-                raise Refused(f"{section} is none of the sections {', '.join(_SECTIONS)}.")
+                raise ApplyRefused(f"{section} is none of the sections {', '.join(_SECTIONS)}.")
             for name, entry in content.items() if isinstance(content, dict) else ():
                 with naming(f"{section}: {name}"):  # msgspec's own message lacks the name
                     _convert(section, {name: entry})
@@ -84,11 +84,13 @@ class Files:
 
 
 def read_text(path: Path) -> str:
-    """Return the content of a file. Raises Refused."""
+    """Return the content of a file. Raises ApplyRefused."""
     try:
         return path.read_text(encoding="utf-8-sig")
     except (OSError, UnicodeError) as error:
-        raise Refused(f"{path} can't be read: {getattr(error, 'strerror', 'It is not UTF-8')}.") from None
+        raise ApplyRefused(
+            f"{path} can't be read: {getattr(error, 'strerror', 'It is not UTF-8')}."
+        ) from None
 
 
 def yaml_text(section: str, content: object) -> str:
@@ -101,9 +103,9 @@ def _secret(tag: str, name: str, directory: Path) -> str:
     if tag == "!file":
         return read_text(directory / name).rstrip("\n")
     if tag != "!env":
-        raise Refused("The only tags are !env and !file. Put quotes around text that begins with !.")
+        raise ApplyRefused("The only tags are !env and !file. Put quotes around text that begins with !.")
     if not os.environ.get(name):
-        raise Refused(f"The variable {name} is not set.")
+        raise ApplyRefused(f"The variable {name} is not set.")
     return os.environ[name]
 
 
@@ -111,7 +113,7 @@ def _convert(section: str, content: object) -> Any:
     try:
         return getattr(msgspec.convert({section: content}, Declarations, strict=False), section)
     except msgspec.ValidationError as error:
-        raise Refused(str(error).replace("`$.", "`")) from None
+        raise ApplyRefused(str(error).replace("`$.", "`")) from None
 
 
 def _merged(section: str, earlier: Any, added: Any) -> Any:
@@ -120,5 +122,5 @@ def _merged(section: str, earlier: Any, added: Any) -> Any:
     if section == "acls":
         return earlier | {name: earlier.get(name, []) + rules for name, rules in added.items()}
     if repeated := earlier.keys() & added:
-        raise Refused(f"{section}: {min(repeated)} is also declared in another file.")
+        raise ApplyRefused(f"{section}: {min(repeated)} is also declared in another file.")
     return earlier | added

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.quotas import Entity, alter_quotas, describe_quotas
-from ottla.operations.apply.change import Change, Refused, difference, naming, validate
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming, validate
 from ottla.operations.apply.declarations import QuotaDeclaration
 from ottla.protocol.client_quotas import CLIENT_ID, CLIENT_QUOTAS, IP, IP_QUOTAS, USER
 
@@ -21,11 +21,11 @@ async def export_quotas(cluster: Cluster) -> list[QuotaDeclaration]:
     return sorted(quotas, key=lambda quota: _title(_entity(quota)))
 
 
-async def plan_quotas(cluster: Cluster, quotas: Sequence[QuotaDeclaration]) -> AsyncIterator[Change]:
+async def plan_quotas(cluster: Cluster, quotas: Sequence[QuotaDeclaration]) -> AsyncIterator[PlannedChange]:
     existing = {_entity(quota): _rates(quota) for quota in await export_quotas(cluster)}
     wanted = {_entity(quota): _rates(quota) for quota in quotas}
     if len(wanted) < len(quotas) or () in wanted:
-        raise Refused("quotas: Each entry needs its own user, client_id or ip.")
+        raise ApplyRefused("quotas: Each entry needs its own user, client_id or ip.")
     for entity in wanted | existing:
         old = existing.get(entity, {})
         new = wanted.get(entity, {})
@@ -33,7 +33,7 @@ async def plan_quotas(cluster: Cluster, quotas: Sequence[QuotaDeclaration]) -> A
             call = alter_quotas(entity, {**dict.fromkeys(old), **new})
             with naming(_title(entity)):
                 await validate(cluster, call)
-            yield Change(
+            yield PlannedChange(
                 "delete" if entity not in wanted else "change" if old else "create",
                 _title(entity),
                 partial(cluster.call, call),

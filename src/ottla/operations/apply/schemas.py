@@ -16,7 +16,7 @@ from ottla.client.schemas.references import with_references
 from ottla.client.schemas.rest_client import Found, RestClient, subject_path
 from ottla.client.schemas.schema import KINDS_BY_SUFFIX, ResolvedSchema, parsed, readable_lines
 from ottla.client.serdes.serde import RegistryError
-from ottla.operations.apply.change import Change, Refused, difference, naming
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming
 from ottla.operations.apply.declarations import SchemaDeclaration
 from ottla.operations.apply.files import read_text
 from ottla.overview.topic_names import holds_program_state
@@ -59,7 +59,7 @@ class SchemaPlanner:
         self._versions: dict[str, tuple[str, int]] = {}
         """The subject and version of each schema in `_schemas` that is registered."""
 
-    def plan(self) -> Iterator[Change]:
+    def plan(self) -> Iterator[PlannedChange]:
         subjects = self._registry.call("GET", "/subjects", list[str])
         graph = {subject: schema.references.values() for subject, schema in self._wanted.items()}
         with naming("schemas", CycleError):
@@ -74,7 +74,7 @@ class SchemaPlanner:
         extra = [subject for subject in _subjects(self._registry) if subject not in {*used, *self._wanted}]
         # A subject can't be deleted while another refers to it. That other one usually has a higher id.
         for subject in sorted(extra, key=lambda subject: -self._registry.version(subject, LATEST).id):
-            yield Change(
+            yield PlannedChange(
                 "delete",
                 f"schema {subject}",
                 partial(to_thread, self._registry.call, "DELETE", subject_path(subject)),
@@ -87,11 +87,11 @@ class SchemaPlanner:
         self._schemas[name] = with_references(found, self._registry.version)
         self._versions[name] = subject, found.version
 
-    def _plan_subject(self, subject: str, *, exists: bool) -> Iterator[Change]:
+    def _plan_subject(self, subject: str, *, exists: bool) -> Iterator[PlannedChange]:
         declared = self._wanted[subject]
         path = Path(declared.file)
         if path.suffix not in KINDS_BY_SUFFIX:
-            raise Refused("The file must end with .avsc for Avro, .json for JSON Schema, or .proto.")
+            raise ApplyRefused("The file must end with .avsc for Avro, .json for JSON Schema, or .proto.")
         references = tuple((name, self._schemas[used]) for name, used in declared.references.items())
         schema = self._schemas[subject] = ResolvedSchema(
             KINDS_BY_SUFFIX[path.suffix], read_text(path), references
@@ -103,11 +103,11 @@ class SchemaPlanner:
         if details := difference(old_rules, old_rules | rules):
             body = {key.removesuffix("Level"): value for key, value in rules.items()}
             write = partial(to_thread, self._registry.call, "PUT", subject_path(subject, "config"), body=body)
-            yield Change("change", f"compatibility of {subject}", write, details=details)
+            yield PlannedChange("change", f"compatibility of {subject}", write, details=details)
         if exists and self._look_up(subject):
             return
         if problems := local_problems(self._registry, subject, schema, rules):
-            raise Refused("\n  ".join(["It is not compatible:", *problems]))
+            raise ApplyRefused("\n  ".join(["It is not compatible:", *problems]))
         details = [f"+ {path}"]
         if exists:
             old = self._registry.version(subject, LATEST)
@@ -117,7 +117,7 @@ class SchemaPlanner:
             details = [line for line in list(lines)[2:] if line[0] != "@"] or [
                 "+ new versions of its references"
             ]
-        yield Change(
+        yield PlannedChange(
             "change" if exists else "create",
             f"schema {subject}",
             partial(to_thread, self._register, subject),

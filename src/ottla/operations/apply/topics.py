@@ -16,7 +16,7 @@ from ottla.client.core.admin.topics import (
     create_topic,
     delete_topics,
 )
-from ottla.operations.apply.change import Change, Refused, difference, naming, validate
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming, validate
 from ottla.operations.apply.configs import config_changes, own_config
 from ottla.operations.apply.declarations import TopicDeclaration
 from ottla.operations.mover.fetching import fetch_layout
@@ -49,14 +49,14 @@ async def export_topics(cluster: Cluster) -> dict[str, TopicDeclaration]:
 
 async def plan_topics(
     cluster: Cluster, wanted: Mapping[str, TopicDeclaration], move: MoveReplicas
-) -> AsyncIterator[Change]:
+) -> AsyncIterator[PlannedChange]:
     existing = {topic.name: topic for topic in await _topics_after_moves(cluster)}
     configs = await describe_configs(cluster, sorted(wanted.keys() & existing))
     by_metric_name: dict[str, str] = {}
     for name, topic in wanted.items():
         with naming(f"topic {name}", Impossible):
             if (other := by_metric_name.setdefault(collision_key(name), name)) != name:
-                raise Refused(f"It collides with {other}, because `.` and `_` are equal in metrics.")
+                raise ApplyRefused(f"It collides with {other}, because `.` and `_` are equal in metrics.")
             if name not in existing:
                 yield await _creation(cluster, name, topic)
                 continue
@@ -68,7 +68,7 @@ async def plan_topics(
                 await _check_goal(cluster, goal, await _declared_min_isr(cluster, name, topic))
                 old = " or ".join(map(str, sorted(counts)))
                 details = difference({"replication_factor": old}, {"replication_factor": factor})
-                resize = Change("change", f"topic {name}", partial(move, goal), details=details)
+                resize = PlannedChange("change", f"topic {name}", partial(move, goal), details=details)
                 # In this order, the topic has enough replicas for its min.insync.replicas at each step.
                 changes = [*changes, resize] if factor < max(counts) else [resize, *changes]
             if topic.partitions and topic.partitions != len(existing[name].partitions):
@@ -78,7 +78,7 @@ async def plan_topics(
     for name in sorted(existing.keys() - wanted):
         if not holds_program_state(name):
             delete = partial(cluster.call, delete_topics([name]))
-            yield Change(
+            yield PlannedChange(
                 "delete", f"topic {name}", delete, warnings=["Loses data: all its records are deleted."]
             )
 
@@ -108,7 +108,7 @@ def _replica_counts(topic: DescribedTopic) -> set[int]:
     return {len(partition.replicas) for partition in topic.partitions}
 
 
-async def _creation(cluster: Cluster, name: str, topic: TopicDeclaration) -> Change:
+async def _creation(cluster: Cluster, name: str, topic: TopicDeclaration) -> PlannedChange:
     call = create_topic(
         name,
         topic.partitions or CLUSTER_DEFAULT,
@@ -117,16 +117,18 @@ async def _creation(cluster: Cluster, name: str, topic: TopicDeclaration) -> Cha
     )
     await validate(cluster, call)
     shown = {"partitions": topic.partitions, "replication_factor": topic.replication_factor, **topic.config}
-    return Change("create", f"topic {name}", partial(cluster.call, call), details=difference({}, shown))
+    return PlannedChange(
+        "create", f"topic {name}", partial(cluster.call, call), details=difference({}, shown)
+    )
 
 
-async def _more_partitions(cluster: Cluster, topic: DescribedTopic, count: int) -> Change:
+async def _more_partitions(cluster: Cluster, topic: DescribedTopic, count: int) -> PlannedChange:
     old = len(topic.partitions)
     if count < old:
-        raise Refused(f"It has {old} partitions, and a topic can't lose any. Write partitions: {old}.")
+        raise ApplyRefused(f"It has {old} partitions, and a topic can't lose any. Write partitions: {old}.")
     call = create_partitions({topic.name: count})
     await validate(cluster, call)
-    return Change(
+    return PlannedChange(
         "change",
         f"topic {topic.name}",
         partial(cluster.call, call),

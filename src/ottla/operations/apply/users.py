@@ -11,7 +11,7 @@ from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.admin.scram import describe_credentials
 from ottla.client.core.call import ANYONE
 from ottla.operations.apply.acls import export_acls
-from ottla.operations.apply.change import Change, Refused
+from ottla.operations.apply.change import ApplyRefused, PlannedChange
 from ottla.operations.apply.declarations import UserDeclaration
 from ottla.overview.brokers import call_each
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -31,7 +31,7 @@ async def export_users(cluster: Cluster) -> dict[str, UserDeclaration]:
     }
 
 
-async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) -> AsyncIterator[Change]:
+async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) -> AsyncIterator[PlannedChange]:
     """The user that runs the command is never deleted."""
     existing = {
         (name, mechanism)
@@ -45,11 +45,13 @@ async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) ->
         write = partial(set_password, cluster, name, password or "", mechanism=mechanism)
         if (name, mechanism) not in existing:
             if not password:
-                raise Refused(f"user {name}: A new user needs a password, such as `password: !env VARIABLE`.")
-            yield Change("create", f"user {name}", write, details=[f"+ {mechanism}"])
+                raise ApplyRefused(
+                    f"user {name}: A new user needs a password, such as `password: !env VARIABLE`."
+                )
+            yield PlannedChange("create", f"user {name}", write, details=[f"+ {mechanism}"])
         elif password and not await _can_log_in(cluster, name, password, mechanism):
             detail = f"? The password is set, because a login with it and {mechanism} was not possible."
-            yield Change("change", f"user {name}", write, details=[detail])
+            yield PlannedChange("change", f"user {name}", write, details=[detail])
     of_brokers = await _mechanisms_of_brokers(cluster)
     deletable = {f"User:{name}" for name, user in wanted.items() if not user.mechanisms}
     if of_brokers & {mechanism for _, mechanism in existing - passwords.keys()}:
@@ -58,7 +60,7 @@ async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) ->
         if name != cluster.settings.sasl_username:
             delete = partial(delete_password, cluster, name, mechanism=mechanism)
             refusal = _MAY_BE_BROKER if mechanism in of_brokers and f"User:{name}" not in deletable else None
-            yield Change("delete", f"user {name}", delete, details=[f"- {mechanism}"], refusal=refusal)
+            yield PlannedChange("delete", f"user {name}", delete, details=[f"- {mechanism}"], refusal=refusal)
 
 
 async def _applications(cluster: Cluster) -> set[str]:

@@ -26,7 +26,7 @@ _RETRY_S: Final = 1.0
 _OUTAGES: Final = (ErrorCode.NOT_CONTROLLER, ErrorCode.REQUEST_TIMED_OUT)
 
 
-class Progress(NamedTuple):
+class MoveProgress(NamedTuple):
     """How far a command is. The totals grow if new topics need moves too."""
 
     moves: int = 0
@@ -42,7 +42,7 @@ class Mover:
         self,
         cluster: Cluster,
         bytes_per_s: int,
-        on_progress: Callable[[Progress], None] = lambda progress: None,
+        on_progress: Callable[[MoveProgress], None] = lambda progress: None,
         on_notice: Callable[[str], None] = lambda notice: None,
     ) -> None:
         self._cluster = cluster
@@ -51,7 +51,7 @@ class Mover:
         self._on_notice = on_notice
         self._throttle = Throttle(cluster)
         self._batch = Batch(cluster, [])
-        self._progress = Progress()
+        self._progress = MoveProgress()
 
     @property
     def unfinished(self) -> list[Move]:
@@ -112,7 +112,7 @@ class Mover:
             await self._wait_for_batch(self._progress)
             await self._retry(self._batch.elect)
 
-    async def _wait_for_batch(self, at_end: Progress) -> None:
+    async def _wait_for_batch(self, at_end: MoveProgress) -> None:
         now_s = asyncio.get_running_loop().time
         last_progress = None
         changed_s = now_s()

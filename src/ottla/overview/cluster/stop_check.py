@@ -8,7 +8,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.fresh_reads import fresh_broker
 from ottla.overview.cluster.state import SILENT_CONTROLLER_MS, ClusterState, NodeState
-from ottla.overview.cluster.stopping import Obstacle, obstacles_to_stop
+from ottla.overview.cluster.stopping import StopObstacle, obstacles_to_stop
 from ottla.overview.disks import fetch_disks, require_visible_topics
 from ottla.overview.findings import NotFound
 from ottla.overview.phrases import all_of
@@ -17,7 +17,7 @@ _CONFIRMATION_DELAY_S: Final = SILENT_CONTROLLER_MS / 1000 + 0.6
 """A controller counts as down this long after its stop. The leader holds its last fetch for up to 0.5 s."""
 
 
-async def check_stop(cluster: Cluster, node_id: int) -> list[Obstacle]:
+async def check_stop(cluster: Cluster, node_id: int) -> list[StopObstacle]:
     """Return the reasons why a node must not stop. Raises NotFound, ApiError, CallTimedOut."""
     state = await fetch_cluster(cluster)
     if not state.has_active_controller:
@@ -32,7 +32,7 @@ async def check_stop(cluster: Cluster, node_id: int) -> list[Obstacle]:
         await fresh.close()
 
 
-async def _obstacles(cluster: Cluster, node_id: int, bootstrap: str) -> list[Obstacle]:
+async def _obstacles(cluster: Cluster, node_id: int, bootstrap: str) -> list[StopObstacle]:
     state = replace(await fetch_cluster(cluster), bootstrap=bootstrap)
     node = _node(state, node_id)
     if "broker" in node.roles:

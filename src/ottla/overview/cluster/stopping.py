@@ -9,7 +9,7 @@ from ottla.overview.phrases import all_of, listed
 from ottla.overview.text import Text
 
 
-class Obstacle(NamedTuple):
+class StopObstacle(NamedTuple):
     """A reason why a node must not stop now."""
 
     cause: Literal["replicas", "quorum", "permission"]
@@ -20,7 +20,7 @@ class Obstacle(NamedTuple):
     """Whether the obstacle remains even when all nodes run and are in sync."""
 
 
-def obstacles_to_stop(state: ClusterState, node: NodeState) -> list[Obstacle]:
+def obstacles_to_stop(state: ClusterState, node: NodeState) -> list[StopObstacle]:
     """Return the reasons why the node must not stop. It may stop if there are none.
 
     Without the node, each of its partitions must still have `min.insync.replicas` replicas in sync, and a
@@ -28,10 +28,10 @@ def obstacles_to_stop(state: ClusterState, node: NodeState) -> list[Obstacle]:
     """
     if state.is_quorum_hidden or any(name.topic not in state.min_isr for name in state.partitions):
         what = Text("The check needs Describe on the cluster, and DescribeConfigs on all topics.")
-        return [Obstacle("permission", what, is_permanent=True)]
+        return [StopObstacle("permission", what, is_permanent=True)]
     if not state.has_active_controller:
         what = Text("No controller is active, so no other node can take over.")
-        return [Obstacle("quorum", what)] if node.alive else []
+        return [StopObstacle("quorum", what)] if node.alive else []
     return [*_replica_obstacles(state, node), *_quorum_obstacles(state, node)]
 
 
@@ -47,7 +47,7 @@ def more_replicas(state: ClusterState, topics: Iterable[str]) -> Suggestion:
     return Suggestion(Text("To add replicas to {topic}:", topic=topic), ("rebalance", *options))
 
 
-def _replica_obstacles(state: ClusterState, node: NodeState) -> Iterator[Obstacle]:
+def _replica_obstacles(state: ClusterState, node: NodeState) -> Iterator[StopObstacle]:
     # A broker that has just crashed stays in the ISR until its session expires.
     others = {broker.id for broker in state.brokers if broker.alive} - state.silent_brokers - {node.id}
     out_of_sync = set()
@@ -61,7 +61,7 @@ def _replica_obstacles(state: ClusterState, node: NodeState) -> Iterator[Obstacl
         if not state.has_spare_replica(name):
             without_spare.add(name.topic)
     if topics := tuple(sorted(out_of_sync)):
-        yield Obstacle(
+        yield StopObstacle(
             "replicas",
             Text("Too few other replicas of {topics} are in sync.", topics=listed(topics)),
             Suggestion(Text("To see what is wrong:"), ("cluster", state.bootstrap)),
@@ -69,23 +69,23 @@ def _replica_obstacles(state: ClusterState, node: NodeState) -> Iterator[Obstacl
         )
     if topics := tuple(sorted(without_spare)):
         what = Text("Writes to {topics} need every replica.", topics=listed(topics))
-        yield Obstacle("replicas", what, more_replicas(state, topics), topics, is_permanent=True)
+        yield StopObstacle("replicas", what, more_replicas(state, topics), topics, is_permanent=True)
 
 
-def _quorum_obstacles(state: ClusterState, node: NodeState) -> Iterator[Obstacle]:
+def _quorum_obstacles(state: ClusterState, node: NodeState) -> Iterator[StopObstacle]:
     if "controller" not in node.roles:
         return
     majority = len(state.controllers) // 2 + 1
     others = [controller for controller in state.controllers if controller.id != node.id]
     behind = [controller.id for controller in others if not _is_up_to_date(controller)]
     if behind and len(others) - len(behind) < majority:
-        yield Obstacle(
+        yield StopObstacle(
             "quorum",
             Text("The quorum would lose its majority. Down or behind: controller {ids}.", ids=all_of(behind)),
         )
     if len(others) < majority:
         what = Text("A quorum of fewer than three controllers needs all of them.")
-        yield Obstacle("quorum", what, is_permanent=True)
+        yield StopObstacle("quorum", what, is_permanent=True)
 
 
 def _is_up_to_date(controller: NodeState) -> bool:

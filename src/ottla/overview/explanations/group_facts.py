@@ -9,7 +9,7 @@ from ottla.overview.explanations.movement import Movement
 from ottla.overview.explanations.rebalances import members_command, state_of
 from ottla.overview.explanations.transactions import Blocker
 from ottla.overview.findings import Severity, Suggestion
-from ottla.overview.groups import GroupProgress, Progress
+from ottla.overview.groups import GroupProgress, PartitionProgress
 from ottla.overview.phrases import duration_text, joined
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
@@ -59,7 +59,7 @@ def position_texts(facts: GroupFacts, names: Partitions) -> list[Text]:
     return [_position(name, facts.group.partitions[name]) for name in names[:SHOWN_PARTITIONS]]
 
 
-def _position(name: TopicPartition, progress: Progress) -> Text:
+def _position(name: TopicPartition, progress: PartitionProgress) -> Text:
     text = Text(
         "{partition}: committed offset {committed}; end offset {end}.",
         partition=str(name),

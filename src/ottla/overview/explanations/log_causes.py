@@ -13,7 +13,7 @@ from ottla.overview.explanations.group_facts import (
 from ottla.overview.explanations.rebalances import group_tool
 from ottla.overview.explanations.transactions import explain_blocker
 from ottla.overview.findings import Severity, Suggestion
-from ottla.overview.groups import Progress
+from ottla.overview.groups import PartitionProgress
 from ottla.overview.phrases import joined, listed
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
@@ -91,7 +91,7 @@ def explain_beyond_end(facts: GroupFacts, names: Partitions) -> Explanation:
     )
 
 
-def waits_for_transaction(facts: GroupFacts, name: TopicPartition, progress: Progress) -> bool:
+def waits_for_transaction(facts: GroupFacts, name: TopicPartition, progress: PartitionProgress) -> bool:
     """Return whether the group is at the last stable offset, or at the transaction marker before it."""
     if name not in facts.blockers or not progress.lag or progress.end is None:
         return False

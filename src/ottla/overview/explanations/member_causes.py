@@ -12,13 +12,13 @@ from ottla.overview.explanations.group_facts import (
 from ottla.overview.explanations.movement import LONG_WATCH_MS, Movement
 from ottla.overview.explanations.rebalances import is_rebalancing
 from ottla.overview.findings import Severity, Suggestion
-from ottla.overview.groups import Progress
+from ottla.overview.groups import PartitionProgress
 from ottla.overview.phrases import duration_text, listed
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
 
-def is_unread(facts: GroupFacts, name: TopicPartition, progress: Progress) -> bool:
+def is_unread(facts: GroupFacts, name: TopicPartition, progress: PartitionProgress) -> bool:
     """Return whether a partition has a lag, but the group has no consumers.
 
     Consumers with manual assignment, such as Flink's, commit without being members.
@@ -79,7 +79,9 @@ def explain_unowned(facts: GroupFacts, names: Partitions) -> Explanation:
     )
 
 
-def is_stuck(movement: Movement | None, name: TopicPartition, progress: Progress, now_ms: int) -> bool:
+def is_stuck(
+    movement: Movement | None, name: TopicPartition, progress: PartitionProgress, now_ms: int
+) -> bool:
     """Return whether a partition is assigned to a member, but its next record has waited for too long."""
     if movement is None or not progress.readers or progress.may_be_marker:
         return False
@@ -88,7 +90,7 @@ def is_stuck(movement: Movement | None, name: TopicPartition, progress: Progress
     return standstill_ms >= movement.patience_ms and waited_ms >= LATE_MS
 
 
-def stands_still(facts: GroupFacts, name: TopicPartition, progress: Progress) -> bool:
+def stands_still(facts: GroupFacts, name: TopicPartition, progress: PartitionProgress) -> bool:
     has_other_cause = facts.refusing_shard is not None or is_rebalancing(facts.group)
     return not has_other_cause and is_stuck(facts.movement, name, progress, facts.now_ms)
 

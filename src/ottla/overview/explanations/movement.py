@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from ottla.overview.groups import GroupProgress, GroupsState, Progress
+from ottla.overview.groups import GroupProgress, GroupsState, PartitionProgress
 from ottla.protocol.ids import TopicPartition
 
 SHORT_WATCH_MS: Final = 6_000
@@ -38,7 +38,7 @@ class Movement(NamedTuple):
     middle: Totals
     last: Totals
 
-    def standstill_ms(self, partition: TopicPartition, progress: Progress, now_ms: int) -> int:
+    def standstill_ms(self, partition: TopicPartition, progress: PartitionProgress, now_ms: int) -> int:
         """Return for how long the group has been seen at this position with records waiting."""
         stance, since_ms = self.waiting_since_ms.get(partition, (None, now_ms))
         return now_ms - since_ms if stance == _stance(progress) else 0
@@ -56,7 +56,7 @@ def moved(before: Movements, state: GroupsState, patience_ms: int = SHORT_WATCH_
     }
 
 
-def _stance(progress: Progress) -> _Stance | None:
+def _stance(progress: PartitionProgress) -> _Stance | None:
     if not progress.lag or progress.end is None:
         return None
     return progress.end - progress.lag, bool(progress.readers)

@@ -25,7 +25,7 @@ from ottla.overview.explanations.member_causes import (
     stands_still,
 )
 from ottla.overview.explanations.pace import explain_pace
-from ottla.overview.groups import Progress
+from ottla.overview.groups import PartitionProgress
 from ottla.protocol.ids import TopicPartition
 
 
@@ -46,7 +46,7 @@ def explain_progress(facts: GroupFacts) -> list[Explanation]:
     return found or [explain_pace(facts)]
 
 
-_Condition = Callable[[GroupFacts, TopicPartition, Progress], bool]
+_Condition = Callable[[GroupFacts, TopicPartition, PartitionProgress], bool]
 _RULES: Final[Sequence[tuple[_Condition, Callable[[GroupFacts, Partitions], Explanation]]]] = (
     (lambda facts, name, _: name in facts.offline, explain_offline),
     (lambda _, __, at: at.committed is not None and at.committed < at.first, explain_deleted),

@@ -15,7 +15,7 @@ _SPARE_BYTES = 2**16
 _Offset = Annotated[int, Meta(ge=0, le=2**63 - 1)]
 
 
-class Refused(Exception):
+class ReadRefused(Exception):
     """The request is invalid. The only argument is a `Text` without the content of a stored record."""
 
     @property
@@ -73,10 +73,10 @@ class Cursor(Struct, array_like=True):
 
     @classmethod
     def from_text(cls, text: str, partitions: int = 0) -> Self:
-        """Parse the result of `to_text`. The number of `partitions` limits its size. Raises Refused."""
+        """Parse the result of `to_text`. The number of `partitions` limits its size. Raises ReadRefused."""
         bytes_max = _SPARE_BYTES + partitions * _RANGE_BYTES_MAX
         try:
             data = zlib.decompressobj().decompress(urlsafe_b64decode(text), bytes_max)
             return msgpack.decode(data, type=cls)
         except (ValueError, zlib.error, MsgspecError):
-            raise Refused(Text("The position in the topic is invalid. Start again.")) from None
+            raise ReadRefused(Text("The position in the topic is invalid. Start again.")) from None

@@ -11,7 +11,7 @@ from msgspec import MsgspecError, Raw, json
 
 from ottla.client.serdes.schema_ids import id_prefix
 from ottla.client.serdes.serde import RegistryError
-from ottla.overview.records.cursor import Refused
+from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.decoding import Content, Shown
 from ottla.overview.records.display import in_full, visible
 from ottla.overview.records.registered import NoSchema, Schemas, avro_tree
@@ -39,11 +39,11 @@ class Draft(NamedTuple):
 
 
 def draft_of(content: Content | None) -> Draft:
-    """Return the editable form of a key or value. Raises Refused."""
+    """Return the editable form of a key or value. Raises ReadRefused."""
     if content is None:
         return Draft("null")
     if max(len(content.text), len(content.data or b"")) > _EDITED_MAX:
-        raise Refused(Text("The message is too large to edit here."))
+        raise ReadRefused(Text("The message is too large to edit here."))
     if content.is_json or (content.format == "HL7" and not _has_controls(content)):
         format_ = "schema" if content.schema_id else "json" if content.is_json else "hl7"
         return Draft(
@@ -74,7 +74,7 @@ def faithful(
     is_key: bool = False,
     has_id_header: bool = False,
 ) -> Draft:
-    """Return a draft that gives the same value if it is not edited. Can block. Raises Refused.
+    """Return a draft that gives the same value if it is not edited. Can block. Raises ReadRefused.
 
     The displayed JSON loses information: the branch names of Avro unions, and the type and unknown fields of
     a Protobuf message. With `has_id_header`, the id of the schema is in a header, whereas `encode` would put
@@ -86,7 +86,7 @@ def faithful(
         schema = schemas.find(content.schema_id)
         prefix = id_prefix(content.schema_id)
     except NoSchema as error:
-        raise Refused(error.text) from None
+        raise ReadRefused(error.text) from None
     assert content.data is not None, "masked records are not edited"
     if has_id_header:
         return Draft("base64", b64encode(content.data).decode())
@@ -102,7 +102,7 @@ def faithful(
         candidates.append(draft._replace(text=text))
     is_unordered = schema.kind == "PROTOBUF" and not is_key
     for candidate in candidates:
-        with suppress(Refused):
+        with suppress(ReadRefused):
             written = (encode(candidate, schemas) or b"").removeprefix(prefix)
             if written == stored or (
                 is_unordered and read_message(schema, written) == read_message(schema, stored)
@@ -126,7 +126,7 @@ def header_lines(record: Shown) -> str:
 
 
 def parse_headers(text: str) -> list[Header]:
-    """Read lines such as `name=text`, `name:base64=AAE=`, or `name` for null. Raises Refused.
+    """Read lines such as `name=text`, `name:base64=AAE=`, or `name` for null. Raises ReadRefused.
 
     In a name, `%3D` is `=`, as in a URL.
     """
@@ -139,7 +139,7 @@ def parse_headers(text: str) -> list[Header]:
 
 
 def encode(draft: Draft, schemas: Schemas) -> bytes | None:
-    """Return the bytes of a draft. Can block while it waits for the registry. Raises Refused."""
+    """Return the bytes of a draft. Can block while it waits for the registry. Raises ReadRefused."""
     text = draft.text.replace("\r\n", "\n")
     try:
         match draft.format:
@@ -156,8 +156,8 @@ def encode(draft: Draft, schemas: Schemas) -> bytes | None:
             case "schema":
                 return _with_schema(_compact(text), draft.schema.strip(), schemas)
     except Hl7Error as error:
-        raise Refused(Text("This is not HL7: {reason}", reason=str(error))) from None
-    raise Refused(Text("Choose a format."))
+        raise ReadRefused(Text("This is not HL7: {reason}", reason=str(error))) from None
+    raise ReadRefused(Text("Choose a format."))
 
 
 def _has_controls(content: Content) -> bool:
@@ -175,19 +175,19 @@ def _compact(text: str) -> bytes:
         json.decode(text, type=Raw)
         return json.format(text, indent=-1).encode()
     except (MsgspecError, RecursionError) as error:
-        raise Refused(Text("This is not JSON: {reason}", reason=str(error))) from None
+        raise ReadRefused(Text("This is not JSON: {reason}", reason=str(error))) from None
 
 
 def _from_base64(text: str) -> bytes:
     try:
         return b64decode("".join(text.split()), validate=True)
     except ValueError:
-        raise Refused(Text("This is not Base64.")) from None
+        raise ReadRefused(Text("This is not Base64.")) from None
 
 
 def _with_schema(text: bytes, name: str, schemas: Schemas) -> bytes:
     if (registry := schemas.registry) is None or not name:
-        raise Refused(Text("This needs a schema registry, and the subject or the id of a schema."))
+        raise ReadRefused(Text("This needs a schema registry, and the subject or the id of a schema."))
     from ottla.client.schemas.as_json import from_json  # its packages are an extra
 
     try:
@@ -196,13 +196,13 @@ def _with_schema(text: bytes, name: str, schemas: Schemas) -> bytes:
         else:
             (id_, _), schema = registry.latest_blocking(name)
     except (RegistryError, ValueError) as error:
-        raise Refused(Text("The schema is not available: {reason}", reason=str(error))) from None
+        raise ReadRefused(Text("The schema is not available: {reason}", reason=str(error))) from None
     try:
         return id_prefix(id_) + from_json(schema, text, has_decimals=True)
     except (RegistryError, ValueError) as error:
-        raise Refused(Text("This does not match the schema: {reason}", reason=str(error))) from None
+        raise ReadRefused(Text("This does not match the schema: {reason}", reason=str(error))) from None
     except re.error:
-        raise Refused(Text("The schema has a pattern that the console can't check.")) from None
+        raise ReadRefused(Text("The schema has a pattern that the console can't check.")) from None
 
 
 def _as_id(name: str) -> int | None:

@@ -5,7 +5,7 @@ from typing import Final, NamedTuple
 
 from ottla.client.core.admin.offsets import EARLIEST, LATEST, MAX_TIMESTAMP
 from ottla.client.runtime.ports import wall_ms
-from ottla.overview.records.cursor import Cursor, Range, Refused
+from ottla.overview.records.cursor import Cursor, Range, ReadRefused
 from ottla.overview.records.leaders import Leaders, unavailable_notices
 from ottla.overview.text import Text
 
@@ -27,7 +27,7 @@ class Selection(NamedTuple):
 async def open_cursor(leaders: Leaders, selection: Selection) -> tuple[Cursor, list[Text]]:
     """Return a cursor over the records that exist now, and notices about missing records.
 
-    Raises Refused, ApiError.
+    Raises ReadRefused, ApiError.
     """
     partitions = _partitions(leaders, selection)
     opened_ms = wall_ms()
@@ -97,10 +97,10 @@ def _partitions(leaders: Leaders, selection: Selection) -> list[int]:
 
 
 def check_partition(leaders: Leaders, partition: int) -> None:
-    """Raise Refused if the topic has no such partition."""
+    """Raise ReadRefused if the topic has no such partition."""
     if partition not in leaders.topic.partitions:
         last = len(leaders.topic.partitions) - 1
-        raise Refused(
+        raise ReadRefused(
             Text("There is no partition {partition}. The last is {last}.", partition=partition, last=last)
         )
 

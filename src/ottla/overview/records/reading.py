@@ -20,7 +20,7 @@ from ottla.overview.records.chunks import (
     sift_forwards,
     weight,
 )
-from ottla.overview.records.cursor import FIRST_SPAN, Cursor, Range, Refused
+from ottla.overview.records.cursor import FIRST_SPAN, Cursor, Range, ReadRefused
 from ottla.overview.records.decoding import Decoder, Shown
 from ottla.overview.records.leaders import Leaders, bytes_per_partition, unavailable_notices
 from ottla.overview.records.search import Matcher, Search
@@ -51,7 +51,7 @@ async def read_step(
 ) -> Step:
     """Return up to `limit` matching records, and advance the cursor. `cursor.remaining` is 0 at the end.
 
-    Raises Refused, ApiError, NotFound, CallTimedOut.
+    Raises ReadRefused, ApiError, NotFound, CallTimedOut.
     """
     _check_same_topic(leaders, cursor)
     matcher = Matcher(search, decoder)
@@ -66,7 +66,7 @@ async def read_step(
 
 def _check_same_topic(leaders: Leaders, cursor: Cursor) -> None:
     if cursor.topic_id != leaders.topic.id:
-        raise Refused(Text("The topic was deleted and created again. Start again."))
+        raise ReadRefused(Text("The topic was deleted and created again. Start again."))
 
 
 class _Merge:

@@ -13,7 +13,7 @@ from ottla.client.core.producer.murmur2 import partition_for_key
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.findings import NotFound
 from ottla.overview.records.chunks import HEADERS_MAX
-from ottla.overview.records.cursor import Refused
+from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import check_partition
 from ottla.overview.text import Text
@@ -48,7 +48,7 @@ class Found(NamedTuple):
 
 
 async def read_record(leaders: Leaders, partition: int, offset: int) -> Found:
-    """Read the record at an offset. Raises NotFound with the reason, Refused, ApiError."""
+    """Read the record at an offset. Raises NotFound with the reason, ReadRefused, ApiError."""
     check_partition(leaders, partition)
     name = TopicPartition(leaders.topic.name, partition)
     data = await _fetch(leaders, partition, offset, is_committed_only=False)
@@ -80,7 +80,7 @@ async def write_record(
     headers: Sequence[Header] = (),
     partition: int | None = None,
 ) -> tuple[int, int]:
-    """Write a record at most once, and return its partition and offset. Raises Refused, ApiError.
+    """Write a record at most once, and return its partition and offset. Raises ReadRefused, ApiError.
 
     Without `partition`, a key has the same partition as with Kafka's producer.
     """
@@ -97,7 +97,9 @@ async def write_record(
     response = await leaders.request(leaders.leader(partition), request, _WRITE_TIMEOUT_S + 1)
     result = response and response.responses[0].partition_responses[0]
     if result is None or result.error_code in _UNCERTAIN:
-        raise Refused(Text("The broker has not confirmed the message. Look for it before you send it again."))
+        raise ReadRefused(
+            Text("The broker has not confirmed the message. Look for it before you send it again.")
+        )
     reasons = [error.batch_index_error_message for error in result.record_errors]
     raise_error(result.error_code, next(iter(reasons), result.error_message))
     return partition, result.base_offset
@@ -136,8 +138,8 @@ def _record_at(
     try:
         return next((record for record in fetched.next_records()[:1] if record.offset == offset), None)
     except (CorruptBatch, InvalidRecord, UnsupportedCompression):
-        raise Refused(Text("The data at this offset is damaged.")) from None
+        raise ReadRefused(Text("The data at this offset is damaged.")) from None
 
 
-def _unavailable(partition: int) -> Refused:
-    return Refused(Text("Partition {partition} is unavailable. Try again later.", partition=partition))
+def _unavailable(partition: int) -> ReadRefused:
+    return ReadRefused(Text("Partition {partition} is unavailable. Try again later.", partition=partition))

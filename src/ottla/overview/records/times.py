@@ -4,7 +4,7 @@ import re
 from datetime import datetime, tzinfo
 from typing import Final
 
-from ottla.overview.records.cursor import Refused
+from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.text import Text
 
 _DURATION: Final = re.compile(r"(\d{1,6}) ?(s|m|min|h|d)")
@@ -18,7 +18,7 @@ def parse_duration(text: str) -> int | None:
 
 
 def parse_time(text: str, now_ms: int, zone: tzinfo | None) -> int:
-    """Return the milliseconds since 1970 for `15m`, a date with a time, or a timestamp. Raises Refused.
+    """Return the milliseconds since 1970 for `15m`, a date with a time, or a timestamp. Raises ReadRefused.
 
     Args:
         zone: The default time zone. None is the zone of this machine.
@@ -32,6 +32,6 @@ def parse_time(text: str, now_ms: int, zone: tzinfo | None) -> int:
         time = datetime.fromisoformat(text)
         return max(0, round(time.replace(tzinfo=time.tzinfo or zone).timestamp() * 1000))
     except (ValueError, OverflowError, OSError):
-        raise Refused(
+        raise ReadRefused(
             Text("“{text}” is no time. Write it like 2026-03-01 14:30, or like 15m, 2h or 7d.", text=text)
         ) from None

@@ -12,7 +12,7 @@ Result = TypeVar("Result")
 
 
 @dataclass(frozen=True)
-class Change(Generic[Result]):
+class SubjectChange(Generic[Result]):
     """The records and the result of a command.
 
     The result is valid once all records are committed, unless another record was written in between.

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ottla.schemas.errors import Code, Refusal
-from ottla.schemas.subjects.change import Change, check_writable
+from ottla.schemas.subjects.change import SubjectChange, check_writable
 from ottla.schemas.subjects.config import checked_config, checked_mode
 from ottla.schemas.subjects.records import config_record, mode_record
 from ottla.schemas.subjects.state import State
@@ -22,20 +22,20 @@ def find_config(state: State, subject: str | None, *, is_inherited: bool = False
     return state.stored_config(subject)
 
 
-def set_config(state: State, subject: str | None, given: Mapping[str, Any]) -> Change[dict[str, Any]]:
+def set_config(state: State, subject: str | None, given: Mapping[str, Any]) -> SubjectChange[dict[str, Any]]:
     """Change the given settings. Raises Refusal."""
     keys = checked_config(given)
     check_writable(state, subject)
     shown = {key.removesuffix("Level"): value for key, value in keys.items()}
-    return Change(shown, [config_record(subject, state.configs.get(subject, {}) | keys)])
+    return SubjectChange(shown, [config_record(subject, state.configs.get(subject, {}) | keys)])
 
 
-def delete_config(state: State, subject: str | None) -> Change[dict[str, Any]]:
+def delete_config(state: State, subject: str | None) -> SubjectChange[dict[str, Any]]:
     """Delete a configuration, and return the previous settings. Raises Refusal."""
     if subject is not None and subject not in state.configs:
         raise Refusal(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' not found.")
     check_writable(state, subject)
-    return Change(state.stored_config(subject), state.tombstones(config_record(subject, None)))
+    return SubjectChange(state.stored_config(subject), state.tombstones(config_record(subject, None)))
 
 
 def find_mode(state: State, subject: str | None, *, is_inherited: bool = False) -> str:
@@ -45,7 +45,7 @@ def find_mode(state: State, subject: str | None, *, is_inherited: bool = False) 
     return state.mode(subject)
 
 
-def set_mode(state: State, subject: str | None, given: object, *, is_forced: bool) -> Change[str]:
+def set_mode(state: State, subject: str | None, given: object, *, is_forced: bool) -> SubjectChange[str]:
     """Change the mode of a subject. Raises Refusal."""
     mode = checked_mode(given)
     is_starting_import = mode == "IMPORT" != state.mode(subject)
@@ -53,11 +53,11 @@ def set_mode(state: State, subject: str | None, given: object, *, is_forced: boo
     if is_starting_import and not is_forced and any(map(state.versions, subjects)):
         text = "Cannot import since found existing subjects. To add to them, set force=true."
         raise Refusal(Code.NOT_PERMITTED, text)
-    return Change(mode, [mode_record(subject, mode)])
+    return SubjectChange(mode, [mode_record(subject, mode)])
 
 
-def delete_mode(state: State, subject: str | None) -> Change[str]:
+def delete_mode(state: State, subject: str | None) -> SubjectChange[str]:
     """Delete the mode of a subject, and return the previous mode. Raises Refusal."""
     if subject is not None and subject not in state.modes:
         raise Refusal(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' not found.")
-    return Change(state.modes.get(subject, "READWRITE"), state.tombstones(mode_record(subject, None)))
+    return SubjectChange(state.modes.get(subject, "READWRITE"), state.tombstones(mode_record(subject, None)))

@@ -7,7 +7,7 @@ from msgspec import structs
 from ottla.schemas.errors import Code, Refusal
 from ottla.schemas.schema import LATEST, Version
 from ottla.schemas.subjects import records
-from ottla.schemas.subjects.change import Change, check_writable
+from ottla.schemas.subjects.change import SubjectChange, check_writable
 from ottla.schemas.subjects.finding import find_version, find_versions
 from ottla.schemas.subjects.state import State
 
@@ -15,7 +15,7 @@ _SOFT_DELETED = "was soft deleted. Set permanent=true to delete permanently"
 _NOT_SOFT_DELETED = "was not deleted first before being permanently deleted"
 
 
-def delete_subject(state: State, subject: str, *, is_permanent: bool) -> Change[list[int]]:
+def delete_subject(state: State, subject: str, *, is_permanent: bool) -> SubjectChange[list[int]]:
     """Delete all versions, and return their numbers. Raises Refusal."""
     versions = find_versions(state, subject, with_deleted=True)
     live = state.versions(subject)
@@ -24,10 +24,10 @@ def delete_subject(state: State, subject: str, *, is_permanent: bool) -> Change[
     if not is_permanent and not live:
         raise Refusal(Code.SUBJECT_SOFT_DELETED, f"Subject '{subject}' {_SOFT_DELETED}")
     deleted = live or versions
-    return Change([version.version for version in deleted], _delete(state, deleted, is_permanent))
+    return SubjectChange([version.version for version in deleted], _delete(state, deleted, is_permanent))
 
 
-def delete_version(state: State, subject: str, number: int, *, is_permanent: bool) -> Change[int]:
+def delete_version(state: State, subject: str, number: int, *, is_permanent: bool) -> SubjectChange[int]:
     """Delete one version, and return its number. Raises Refusal."""
     version = find_version(state, subject, number, with_deleted=is_permanent or number != LATEST)
     name = f"Subject '{subject}' Version {version.version}"
@@ -35,7 +35,7 @@ def delete_version(state: State, subject: str, number: int, *, is_permanent: boo
         raise Refusal(Code.VERSION_NOT_SOFT_DELETED, f"{name} {_NOT_SOFT_DELETED}")
     if not is_permanent and version.is_deleted:
         raise Refusal(Code.VERSION_SOFT_DELETED, f"{name} {_SOFT_DELETED}")
-    return Change(version.version, _delete(state, [version], is_permanent))
+    return SubjectChange(version.version, _delete(state, [version], is_permanent))
 
 
 def _delete(state: State, versions: Sequence[Version], is_permanent: bool) -> list[records.Record]:

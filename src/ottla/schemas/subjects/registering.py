@@ -6,7 +6,7 @@ from msgspec import structs
 
 from ottla.schemas.errors import Code, InvalidSchema, Refusal, shown
 from ottla.schemas.schema import LATEST, NUMBER_MAX, Reference, SchemaDefinition, Version
-from ottla.schemas.subjects.change import Change, check_writable
+from ottla.schemas.subjects.change import SubjectChange, check_writable
 from ottla.schemas.subjects.compatibility import incompatibilities
 from ottla.schemas.subjects.finding import find_version, find_versions
 from ottla.schemas.subjects.parser import Parser
@@ -47,7 +47,7 @@ class Registrar:
 
     def register(
         self, subject: str, schema: SchemaDefinition, number: int = 0, *, normalize: bool = False
-    ) -> Change[Version]:
+    ) -> SubjectChange[Version]:
         """Add a schema as the next version, unless the subject has it. `number` is the expected version."""
         state = self._state
         config = self._state.config(subject)
@@ -55,7 +55,7 @@ class Registrar:
         normalize |= config.normalizes
         schema = self._prepared(schema, normalize)
         if (found := self._among(versions, schema, normalize)) and number in (0, found.version):
-            return Change(found)
+            return SubjectChange(found)
         check_writable(state, subject)
         if state.mode(subject) == "IMPORT":
             raise Refusal(Code.NOT_PERMITTED, f"Subject {subject} is not in read-write mode")
@@ -77,7 +77,7 @@ class Registrar:
 
     def import_(
         self, subject: str, schema: SchemaDefinition, id_: int, number: int = 0, guid: str = ""
-    ) -> Change[Version]:
+    ) -> SubjectChange[Version]:
         """Add a schema of another registry with its id, and without a check of compatibility."""
         state = self._state
         schema = self._prepared(schema, normalize=False)
@@ -85,7 +85,7 @@ class Registrar:
         is_same = self._all_have([*namesakes, *state.with_id(guid)], schema)
         for namesake in namesakes if is_same else ():
             if namesake.subject == subject and number in (0, namesake.version) and not namesake.is_deleted:
-                return Change(namesake)
+                return SubjectChange(namesake)
         if state.mode(subject) != "IMPORT":
             raise Refusal(Code.NOT_PERMITTED, f"Subject {subject} is not in import mode")
         if not is_same:
@@ -99,14 +99,14 @@ class Registrar:
 
     def _add(
         self, subject: str, number: int, schema: SchemaDefinition, id_: int, guid: str
-    ) -> Change[Version]:
+    ) -> SubjectChange[Version]:
         if max(id_, number) > NUMBER_MAX:
             raise Refusal(Code.NOT_PERMITTED, f"An id or a version can't be greater than {NUMBER_MAX}.")
         if namesakes := self._state.with_id(id_):  # an id always has the same text
             schema = namesakes[0]
         fields = {name: getattr(schema, name) for name in SchemaDefinition.__struct_fields__}
         version = Version(**fields, subject=subject, version=number, id=id_, guid=guid)
-        return Change(version, [version_record(version)])
+        return SubjectChange(version, [version_record(version)])
 
     def _ids_for(self, schema: SchemaDefinition) -> tuple[int, str]:
         """Return the id and GUID of a schema if any subject has it already.

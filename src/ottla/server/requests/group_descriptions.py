@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 
 from ottla.protocol.authorization import Operation, Resource, ResourceType
 from ottla.protocol.errors import ErrorCode
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import authorized_operations, permitted_topics
@@ -30,7 +30,7 @@ def describe_each(
 
     def read(group_id: str) -> Deferred[Entry]:
         def translate(result: object) -> Entry:
-            if isinstance(result, Refused):
+            if isinstance(result, CommandRefused):
                 return entry_class(group_id=group_id, error_code=result.error, error_message=result.message)
             return describe(group_id, result)
 

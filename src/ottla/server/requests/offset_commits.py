@@ -6,7 +6,7 @@ from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.server.core.groups.offsets.commit import OffsetToCommit
 from ottla.server.core.metadata.topics import Topic
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.requests.context import RequestContext
 
 
@@ -36,9 +36,9 @@ class OffsetCommits:
         """The offsets that the group's coordinator must decide on."""
         return tuple([offset for offset, _ in self._accepted])
 
-    def fill(self, errors: tuple[ErrorCode, ...] | Refused) -> None:
+    def fill(self, errors: tuple[ErrorCode, ...] | CommandRefused) -> None:
         """Write the coordinator's decision into the response."""
-        if isinstance(errors, Refused):
+        if isinstance(errors, CommandRefused):
             errors = (errors.error,) * len(self._accepted)
         for (_, result), error in zip(self._accepted, errors, strict=True):
             result.error_code = error

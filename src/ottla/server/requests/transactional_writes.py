@@ -15,14 +15,14 @@ from ottla.server.requests.context import RequestContext
 from ottla.server.runtime.partitions.partition import Partition
 
 Response = TypeVar("Response")
-Refused = Mapping[TopicPartition, ErrorCode]
+PartitionErrors = Mapping[TopicPartition, ErrorCode]
 
 
 def when_verified(
     transactional_id: str,
     producer: ProducerIdAndEpoch,
     partitions: Sequence[Partition],
-    write: Callable[[Refused], Response | Deferred[Response]],
+    write: Callable[[PartitionErrors], Response | Deferred[Response]],
     keep_request: Callable[[], None],
     context: RequestContext,
     *,
@@ -51,7 +51,7 @@ def when_verified(
         return write(verified.available)
     keep_request()
 
-    def on_verified(errors: Refused) -> Deferred[Response]:
+    def on_verified(errors: PartitionErrors) -> Deferred[Response]:
         refused = dict(errors)
         if not add:
             # The transaction may have ended meanwhile. The log does not notice, because older clients use one

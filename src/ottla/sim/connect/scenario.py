@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from ottla.client import Consumer, KafkaError, Topic
 from ottla.client.core.admin.topics import create_topic
-from ottla.connect.core.config_state import Restart, Target
+from ottla.connect.core.config_state import Restart, TargetState
 from ottla.connect.core.status_state import State
 from ottla.connect.herder.errors import NotFound, OtherWorker, Unavailable
 from ottla.connect.herder.herder import Herder
@@ -130,7 +130,7 @@ class CopyingWorkers:
         self.systems.has_faults = False
         for name in ("rows", "copies"):
             await self._until_done(self._put(name))
-            await self._until_done(partial(Herder.set_target, name=name, target=Target.STARTED))
+            await self._until_done(partial(Herder.set_target, name=name, target=TargetState.STARTED))
         await self._check_topic()
         while not self._is_settled():  # noqa: ASYNC110  # there is no event for this
             await asyncio.sleep(_CHECK_S)
@@ -156,7 +156,7 @@ class CopyingWorkers:
 
     def _random_request(self) -> _Request:
         name = self._random.choice(["rows", "rows", "copies"])
-        target = self._random.choice([Target.STARTED] * 4 + [Target.PAUSED, Target.STOPPED])
+        target = self._random.choice([TargetState.STARTED] * 4 + [TargetState.PAUSED, TargetState.STOPPED])
         requests: list[_Request] = [
             *[self._put(name)] * 4,
             *[lambda herder: herder.set_target(name, target)] * 2,

@@ -28,7 +28,15 @@ from ottla.protocol.wire.messages.streams_group_topology_description_update_requ
 )
 from ottla.streams.group.problems import Problem, read_problems
 from ottla.streams.group.progress_reports import ProgressReports
-from ottla.streams.group.tasks import NO_TASKS, Endpoint, Progress, TaskId, Tasks, read_tasks, write_tasks
+from ottla.streams.group.tasks import (
+    NO_TASKS,
+    ChangelogProgress,
+    Endpoint,
+    TaskId,
+    Tasks,
+    read_tasks,
+    write_tasks,
+)
 
 _JOIN: Final = 0
 _LEAVE: Final = -1
@@ -119,7 +127,9 @@ class StreamsMember:
             self.must_stop = False
         return before != (self.owned, self.must_stop)
 
-    def heartbeat(self, progress: Mapping[TaskId, Progress] | None = None) -> StreamsGroupHeartbeatRequest:
+    def heartbeat(
+        self, progress: Mapping[TaskId, ChangelogProgress] | None = None
+    ) -> StreamsGroupHeartbeatRequest:
         """Return the next heartbeat request, which includes the tasks' `progress` if that is given."""
         own = self._description
         request = StreamsGroupHeartbeatRequest(

@@ -16,8 +16,8 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.streams.group.member import MemberDescription, StreamsMember
-from ottla.streams.group.problems import PROBLEM_TIMEOUT_MS, Problem, Status
-from ottla.streams.group.tasks import NO_TASKS, Endpoint, Progress, TaskId, Tasks
+from ottla.streams.group.problems import PROBLEM_TIMEOUT_MS, Problem, ProblemCode
+from ottla.streams.group.tasks import NO_TASKS, ChangelogProgress, Endpoint, TaskId, Tasks
 from ottla.streams.topology.graph import TopologyError
 
 _LEAVE_TIMEOUT_S = 5
@@ -54,7 +54,7 @@ class Membership:
         self,
         cluster: Cluster,
         description: MemberDescription,
-        progress: Callable[[], Mapping[TaskId, Progress]],
+        progress: Callable[[], Mapping[TaskId, ChangelogProgress]],
     ) -> None:
         """`run` closes `cluster` when it exits. `progress` returns the restoration progress of each task."""
         self._cluster = cluster
@@ -100,7 +100,7 @@ class Membership:
     def is_waiting(self) -> bool:
         """Whether the coordinator will assign tasks later, for example when it has created the topics."""
         return self.assigned is None or any(
-            problem.status is not Status.STALE_TOPOLOGY for problem in self._member.problems
+            problem.status is not ProblemCode.STALE_TOPOLOGY for problem in self._member.problems
         )
 
     def confirm(self, owned: Tasks) -> None:

@@ -5,7 +5,7 @@ from enum import IntEnum
 from typing import Any, Final, NamedTuple
 
 
-class Status(IntEnum):
+class ProblemCode(IntEnum):
     """Kinds of problems, with the numbers in Kafka's protocol."""
 
     STALE_TOPOLOGY = 0
@@ -18,14 +18,14 @@ class Status(IntEnum):
     """A status that this client does not know, sent by a newer version of Kafka."""
 
     @classmethod
-    def _missing_(cls, value: object) -> "Status":
+    def _missing_(cls, value: object) -> "ProblemCode":
         return cls.UNKNOWN
 
 
 class Problem(NamedTuple):
     """A problem, with the coordinator's message."""
 
-    status: Status
+    status: ProblemCode
     detail: str
 
     def text(self, topics_command: str) -> str:
@@ -38,23 +38,23 @@ class Problem(NamedTuple):
 
 
 _ADVICE: Final = {
-    Status.STALE_TOPOLOGY: "Other members run a newer version of the application.",
-    Status.MISSING_SOURCE_TOPICS: "Create them first, such as with {topics_command} --create.",
-    Status.INCORRECTLY_PARTITIONED_TOPICS: (
+    ProblemCode.STALE_TOPOLOGY: "Other members run a newer version of the application.",
+    ProblemCode.MISSING_SOURCE_TOPICS: "Create them first, such as with {topics_command} --create.",
+    ProblemCode.INCORRECTLY_PARTITIONED_TOPICS: (
         "Topics that are joined need the same number of partitions: call `repartition` on one of the streams."
         " The number of an internal topic can't be changed: give its step another name, or stop all processes"
         " and run the command `reset`."
     ),
 }
 PROBLEM_TIMEOUT_MS: Final = {
-    Status.MISSING_SOURCE_TOPICS: 2_000,
-    Status.INCORRECTLY_PARTITIONED_TOPICS: 2_000,
-    Status.MISSING_INTERNAL_TOPICS: 30_000,
-    Status.SHUTDOWN_APPLICATION: 0,
+    ProblemCode.MISSING_SOURCE_TOPICS: 2_000,
+    ProblemCode.INCORRECTLY_PARTITIONED_TOPICS: 2_000,
+    ProblemCode.MISSING_INTERNAL_TOPICS: 30_000,
+    ProblemCode.SHUTDOWN_APPLICATION: 0,
 }
 """How long each kind of problem may last before the application fails. Unlisted kinds never time out."""
 
 
 def read_problems(statuses: Iterable[Any]) -> Sequence[Problem]:
     """Return the problems in a response."""
-    return tuple([Problem(Status(status.status_code), status.status_detail) for status in statuses])
+    return tuple([Problem(ProblemCode(status.status_code), status.status_detail) for status in statuses])

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from ottla.streams.group.tasks import Progress, TaskId
+from ottla.streams.group.tasks import ChangelogProgress, TaskId
 
 
 class ProgressReports:
@@ -13,7 +13,7 @@ class ProgressReports:
 
     def __init__(self) -> None:
         self._interval_ms = self._acceptable_lag = 0
-        self._last: Mapping[TaskId, Progress] | None = None
+        self._last: Mapping[TaskId, ChangelogProgress] | None = None
         self._last_s = 0.0
 
     def configure(self, interval_ms: int, acceptable_lag: int) -> None:
@@ -22,8 +22,8 @@ class ProgressReports:
         self._acceptable_lag = acceptable_lag
 
     def next_report(
-        self, progress: Mapping[TaskId, Progress], now_s: float
-    ) -> Mapping[TaskId, Progress] | None:
+        self, progress: Mapping[TaskId, ChangelogProgress], now_s: float
+    ) -> Mapping[TaskId, ChangelogProgress] | None:
         """Return `progress` if the next heartbeat must report it. Call `reset` if that heartbeat fails."""
         is_recent = now_s < self._last_s + self._interval_ms / 1000
         if self._last is not None and is_recent and self._summary(progress) == self._summary(self._last):
@@ -36,5 +36,5 @@ class ProgressReports:
         """Report with the next heartbeat, because the coordinator may not have the last report."""
         self._last = None
 
-    def _summary(self, progress: Mapping[TaskId, Progress]) -> dict[TaskId, bool]:
+    def _summary(self, progress: Mapping[TaskId, ChangelogProgress]) -> dict[TaskId, bool]:
         return {id_: task.is_within(self._acceptable_lag) for id_, task in progress.items()}

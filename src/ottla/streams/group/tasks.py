@@ -41,7 +41,7 @@ class Endpoint(NamedTuple):
     port: int
 
 
-class Progress(NamedTuple):
+class ChangelogProgress(NamedTuple):
     """How far the changelogs of a task are read. Both fields are sums of offsets."""
 
     offset: int | None

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 from ottla.client.producing.deliveries import RecordMetadata
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.queries.positions import Position
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 
 
 class Replica(NamedTuple):
@@ -19,7 +19,7 @@ class Replica(NamedTuple):
     """The next offset to process, for the partitions where it is known."""
 
     @classmethod
-    def of_task(cls, task: Task, store: str) -> "Replica":
+    def of_task(cls, task: StreamTask, store: str) -> "Replica":
         return cls(task.stores[store], None if task.is_global else task.partition, task.offsets)
 
     def has_partition(self, partition: int | None) -> bool:

@@ -7,14 +7,14 @@ from inspect import isawaitable
 from typing import Any
 
 from ottla.streams.tasks.pipeline import Call
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 
 
 class CallsTimedOut(Exception):
     """Asynchronous calls timed out and were cancelled. This does not count as a failure of their records."""
 
 
-async def finish_calls(task: Task, timeout_s: float | None = None) -> float:
+async def finish_calls(task: StreamTask, timeout_s: float | None = None) -> float:
     """Run the calls and later stages of a task, until all started records are processed.
 
     Returns the latency of one record in seconds: the sum of the longest call of each stage. Raises

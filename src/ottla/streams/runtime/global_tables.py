@@ -18,7 +18,7 @@ from ottla.streams.group.tasks import TaskId
 from ottla.streams.runtime.retries import outlast_outages
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.runtime.task_manager import StateFactory
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.offset_ranges import (
     POSITION_LOST,
     OffsetRange,
@@ -47,10 +47,10 @@ class GlobalTables:
         self._skipper = skipper
         self._create_state = create_state
         self._worker = worker
-        self.tasks: list[Task] = []
+        self.tasks: list[StreamTask] = []
         self.stores: dict[str, Any] = {}
         """The stores by name. Empty until `restore` has run."""
-        self._by_topic: dict[str, Task] = {}
+        self._by_topic: dict[str, StreamTask] = {}
         self._topic_ids: dict[str, bytes] = {}
         """The ids of the topics that the tables were read from, by name."""
         self._offset_ranges: Mapping[TopicPartition, OffsetRange] = {}
@@ -96,14 +96,14 @@ class GlobalTables:
         while self.tasks:
             self.tasks.pop().state.close()
 
-    def _open(self, subtopology: Subtopology, ids: str) -> Task:
+    def _open(self, subtopology: Subtopology, ids: str) -> StreamTask:
         """Add the task of one table. Its stored state is deleted if it has other changelog `ids`."""
         state = self._create_state(TaskId(subtopology.id, self._worker), subtopology)
         if state.changelog_ids != ids:
             if any(state.offsets.values()):
                 _log.warning(_STALE, subtopology.topics[0])
             state.clear(ids)
-        task = Task(
+        task = StreamTask(
             self._topology,
             subtopology,
             partition=0,
@@ -163,7 +163,7 @@ class GlobalTables:
             if task.offsets != task.state.offsets:
                 task.state.commit(task.offsets)
 
-    async def _apply(self, task: Task, record: RawRecord) -> None:
+    async def _apply(self, task: StreamTask, record: RawRecord) -> None:
         """Put a record into its table. Wait for as long as the schema registry is unavailable."""
         decision = NOT_FAILED
         while True:
@@ -180,7 +180,7 @@ class GlobalTables:
         self.outage = ""
 
 
-def _delete_all_keys(task: Task) -> None:
+def _delete_all_keys(task: StreamTask) -> None:
     """Empty the store in place, because running tasks and views refer to it."""
     for name in task.stores:
         storage = task.state.storage(name)

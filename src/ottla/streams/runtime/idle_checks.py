@@ -15,7 +15,7 @@ from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.runtime.background import Background
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.offset_ranges import find_offset_ranges
 from ottla.streams.topology.graph import ChoosingSink, Sink, Subtopology, Topology
 
@@ -35,7 +35,7 @@ class IdleChecks:
         self._subtopologies = [
             subtopology for subtopology in topology.subtopologies() if not subtopology.is_global
         ]
-        self._checks: dict[Task, tuple[int, asyncio.Task[None]]] = {}
+        self._checks: dict[StreamTask, tuple[int, asyncio.Task[None]]] = {}
         """For each task, the wall-clock start time of its check, and the check."""
 
     @property
@@ -46,7 +46,7 @@ class IdleChecks:
     def has_result(self) -> bool:
         return any(check.done() for _, check in self._checks.values())
 
-    def update(self, tasks: Collection[Task], now_ms: int) -> None:
+    def update(self, tasks: Collection[StreamTask], now_ms: int) -> None:
         """Start the checks that are due, and cancel those of tasks that have stopped."""
         for task in [task for task in self._checks if task not in tasks]:
             self._checks.pop(task)[1].cancel()
@@ -54,7 +54,7 @@ class IdleChecks:
             if task.idle_timers.next_ms <= now_ms and task not in self._checks:
                 self._checks[task] = now_ms, self._background.start(self._check(task))
 
-    def pop_result(self, task: Task) -> int | None:
+    def pop_result(self, task: StreamTask) -> int | None:
         """Return the result of a task's idle check, if the check has finished.
 
         The result is a time: all records written before that time have reached the task.
@@ -65,7 +65,7 @@ class IdleChecks:
         check.result()
         return began_ms
 
-    async def _check(self, task: Task) -> None:
+    async def _check(self, task: StreamTask) -> None:
         while True:
             try:
                 for earlier in self._writers_of(task.subtopology, {task.subtopology.id}):

@@ -9,7 +9,7 @@ from ottla.client.consumer import Consumer
 from ottla.client.runtime.background import Background
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 
 _STALL_S: Final = 0.5
 """After this time without a poll, the end offsets that the consumer knows are out of date."""
@@ -46,7 +46,7 @@ class InputEnds:
             and (self._consumer.position(partition) or 0) >= self._ends.get(partition, 0)
         )
 
-    def after_poll(self, tasks: Collection[Task]) -> None:
+    def after_poll(self, tasks: Collection[StreamTask]) -> None:
         """Start to look up the end offsets if more than `_STALL_S` has passed since the previous poll."""
         before_s = self._polled_s
         self._polled_s = self._now_s()

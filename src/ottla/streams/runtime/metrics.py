@@ -14,7 +14,7 @@ from ottla.metrics.collector import Collector
 from ottla.metrics.sensors import Latency, MetricName, Sensors
 from ottla.streams.group.restore_progress import RestoreProgress
 from ottla.streams.group.tasks import NO_TASKS, TaskId, Tasks
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.results import Change
 from ottla.streams.topology.timers import TimerCallback
@@ -47,7 +47,7 @@ class StreamsMetrics:
         for operation in ("process", "poll", "commit", "punctuate"):
             self._process_sensors.totals[MetricName(operation, _THREAD)] = 0
         self._by_task = defaultdict[str, Sensors](lambda: Sensors(self._now_s()))
-        self._counted_drops: dict[Task, int] = {}
+        self._counted_drops: dict[StreamTask, int] = {}
         """For each running task, how many of its `dropped_records` were already added to the metrics."""
         self._stores = {topology.changelog(name): name for name in topology.stores}
         self._sources = {
@@ -70,7 +70,7 @@ class StreamsMetrics:
         state = _NOT_RUNNING if has_ended else _REBALANCING if is_rebalancing else _RUNNING
         self.pushed.gauges |= {"client.state": state, "alive.stream.threads": int(not has_ended)}
 
-    def set_tasks(self, tasks: Collection[Task]) -> None:
+    def set_tasks(self, tasks: Collection[StreamTask]) -> None:
         """Count the tasks that have started or stopped, and measure the timers of new ones."""
         created = [task for task in tasks if task not in self._counted_drops]
         self._count("task-created", len(created))
@@ -104,7 +104,7 @@ class StreamsMetrics:
 
     def count_batch(
         self,
-        task: Task,
+        task: StreamTask,
         records: Sequence[RawRecord],
         outputs: Sequence[EncodedRecord],
         changes: Sequence[Change],
@@ -134,7 +134,7 @@ class StreamsMetrics:
         name = MetricName("restore-remaining-records-total", _TASK, str(progress.task))
         self._by_task[str(progress.task)].gauges[name] = progress.total - progress.restored
 
-    def _measure_e2e_latency(self, task: Task, records: Sequence[RawRecord]) -> None:
+    def _measure_e2e_latency(self, task: StreamTask, records: Sequence[RawRecord]) -> None:
         """Estimate the end-to-end latency of each source, from evenly spaced records and the last one."""
         now_ms = self._wall_s() * 1000
         step = len(records) // _SAMPLES_MAX + 1
@@ -146,13 +146,13 @@ class StreamsMetrics:
             latency = Latency(len(ages_ms) * step, sum(ages_ms) * step, min(ages_ms), max(ages_ms))
             self._by_task[task.id].measure(name, latency)
 
-    def _punctuate(self, task: Task, function: TimerCallback, now_ms: int) -> None:
+    def _punctuate(self, task: StreamTask, function: TimerCallback, now_ms: int) -> None:
         began_s = self._now_s()
         function(now_ms)
         self.measure("punctuate", self._now_s() - began_s)
         self._count_drops(task)
 
-    def _count_drops(self, task: Task) -> None:
+    def _count_drops(self, task: StreamTask) -> None:
         new = task.dropped_records - self._counted_drops[task]
         self._counted_drops[task] = task.dropped_records
         self._by_task[task.id].totals[MetricName("dropped-records", _TASK, task.id)] += new

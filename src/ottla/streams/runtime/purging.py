@@ -14,7 +14,7 @@ from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.call import raise_error
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.offset_metadata import decode_metadata, short_id
 
@@ -24,7 +24,7 @@ _log = logging.getLogger("ottla.streams")
 
 
 async def purge_repartition_topics(
-    cluster: Cluster, topology: Topology, tasks: Callable[[], Iterable[Task]]
+    cluster: Cluster, topology: Topology, tasks: Callable[[], Iterable[StreamTask]]
 ) -> None:
     """Delete the records before the committed offsets of `tasks` every 30 seconds, until cancelled."""
     topics = set(map(topology.topic, topology.repartition_topics))

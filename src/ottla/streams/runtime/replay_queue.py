@@ -4,19 +4,19 @@ import asyncio
 from collections.abc import Iterable, Sequence
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.dead_letter import DeadLetter, Obstacle
+from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.dead_letters.replays import Replay, ReplayTarget
 from ottla.client.dead_letters.states import StateRecord
 from ottla.client.producer import Producer
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 
 
-class ReplayQueue(ReplayTarget):
+class DeadLetterReplays(ReplayTarget):
     """The replays for one `TaskExecutor`. After an aborted transaction, the next executor gets them again."""
 
     def __init__(self) -> None:
-        self._tasks: dict[TopicPartition, Task] = {}
+        self._tasks: dict[TopicPartition, StreamTask] = {}
         self._waiting: list[Replay] = []
         self._receipts: list[StateRecord] = []
         """The receipts of the replays in the open transaction."""
@@ -28,9 +28,9 @@ class ReplayQueue(ReplayTarget):
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
         return origins & self._tasks.keys()
 
-    def obstacle(self, letter: DeadLetter) -> Obstacle | None:
+    def obstacle(self, letter: DeadLetter) -> ReplayObstacle | None:
         task = self._tasks.get(letter.origin)
-        return Obstacle.TABLE if task and letter.origin in task.changelogs() else None
+        return ReplayObstacle.TABLE if task and letter.origin in task.changelogs() else None
 
     async def replay(self, replays: Sequence[Replay]) -> None:
         self._waiting = [replay for replay in replays if replay.letter.origin in self._tasks]
@@ -38,13 +38,13 @@ class ReplayQueue(ReplayTarget):
             self._is_committed.clear()
             await self._is_committed.wait()
 
-    def set_tasks(self, tasks: Iterable[Task]) -> None:
+    def set_tasks(self, tasks: Iterable[StreamTask]) -> None:
         """Called between transactions. Drops the waiting replays, because their owners may have changed."""
         self._tasks = {partition: task for task in tasks for partition in task.inputs()}
         self._waiting.clear()
         self._is_committed.set()
 
-    def pop(self, task: Task) -> list[RawRecord]:
+    def pop(self, task: StreamTask) -> list[RawRecord]:
         """Return the next replayed record if it is for `task`, which must process it in this transaction."""
         if not self._waiting or self._tasks[self._waiting[0].letter.origin] is not task:
             return []

@@ -20,7 +20,7 @@ from ottla.client.runtime.background import Background
 from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.restore_progress import RestoreProgress
-from ottla.streams.group.tasks import Progress, TaskId
+from ottla.streams.group.tasks import ChangelogProgress, TaskId
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.runtime.metrics import StreamsMetrics
 from ottla.streams.runtime.retries import outlast_outages
@@ -163,7 +163,7 @@ class Restorer:
         self.copies: dict[TaskId, StateCopy] = {}
         self._by_changelog: dict[TopicPartition, StateCopy] = {}
         """The copies whose changelogs are read now."""
-        self.progress: Mapping[TaskId, Progress] = {}
+        self.progress: Mapping[TaskId, ChangelogProgress] = {}
         """How far each copy is restored, if known. Replaced as a whole, so that other threads can read it."""
         self._failure: Exception | None = None
         self._background = Background(self._on_error)
@@ -341,7 +341,7 @@ class Restorer:
             ends = [self._end(copy, partition) for partition in copy.stores]
             if None not in ends:
                 restored = sum(copy.state.offsets.get(partition, 0) for partition in copy.stores)
-                progress[copy.id] = Progress(restored, sum(filter(None, ends)))
+                progress[copy.id] = ChangelogProgress(restored, sum(filter(None, ends)))
         self.progress = progress
 
     def _end(self, copy: StateCopy, changelog: TopicPartition) -> int | None:

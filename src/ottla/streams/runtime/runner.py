@@ -48,7 +48,7 @@ from ottla.streams.runtime.topic_limits import REFUSED_RECORD
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.cleaning import clean_regularly, delete_unused_state
 from ottla.streams.tasks.record_cache import RECORD_CACHE
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.offset_ranges import POSITION_LOST
 from ottla.streams.topics.partition_counts import exists, refresh_regularly
 from ottla.streams.topics.start_offsets import StartOffsets
@@ -175,7 +175,7 @@ class Runner:
         return f"{self._process_id}-{self._worker}"
 
     @property
-    def tasks(self) -> list[Task]:
+    def tasks(self) -> list[StreamTask]:
         """The tasks that process records here."""
         return [] if self._manager is None else list(self._manager.tasks.values())
 

@@ -8,7 +8,7 @@ from typing import Final
 
 from ottla.client.core.dead_letter import (
     STREAMS,
-    Obstacle,
+    ReplayObstacle,
     earlier_attempts,
     letter_headers,
     origin_of,
@@ -94,7 +94,7 @@ class Skipper:
         return response == "continue"
 
     def report(
-        self, failure: Failure, now_ms: int, *, is_global: bool, obstacle: Obstacle | None
+        self, failure: Failure, now_ms: int, *, is_global: bool, obstacle: ReplayObstacle | None
     ) -> list[Output]:
         """Log a skipped record, and return its dead letter, if any.
 

@@ -25,11 +25,11 @@ from ottla.streams.runtime.changelog_buffer import ChangelogBuffer
 from ottla.streams.runtime.idle_checks import IdleChecks
 from ottla.streams.runtime.input_ends import InputEnds
 from ottla.streams.runtime.metrics import StreamsMetrics
-from ottla.streams.runtime.replay_queue import ReplayQueue
+from ottla.streams.runtime.replay_queue import DeadLetterReplays
 from ottla.streams.runtime.task_feeder import TaskFeeder
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.tasks.waiting_records import WaitingRecords, partition_of
 from ottla.streams.topics.partitioner_check import PartitionerCheck
 from ottla.streams.topology.graph import Topology
@@ -86,7 +86,7 @@ class TaskExecutor:
         self._ends = InputEnds(consumer, background)
         self._idle_checks = IdleChecks(topology, consumer.cluster, background)
         self._partitioners = PartitionerCheck(topology, consumer.cluster.view)
-        self._feeders: dict[Task, TaskFeeder] = {}
+        self._feeders: dict[StreamTask, TaskFeeder] = {}
         self._turns: deque[TaskFeeder] = deque()
         """The feeders in round-robin order."""
         self._by_input: Mapping[TopicPartition, WaitingRecords] = {}
@@ -94,18 +94,18 @@ class TaskExecutor:
         """The results that have not been passed to the producer yet."""
         self._deferring_transactions = _DEFERRING_TRANSACTIONS if follows_abort else 0
         """How many more transactions defer their writes."""
-        self._changed_tasks: dict[Task, None] = {}
+        self._changed_tasks: dict[StreamTask, None] = {}
         """The tasks that have new offsets or results since the last commit."""
         self._changelogs = ChangelogBuffer(producer)
         self._is_in_transaction = False
         self._warned_subtopologies: set[int] = set()
         """The sub-topologies whose incomplete offset metadata has already caused a warning."""
-        self._replays = ReplayQueue()
+        self._replays = DeadLetterReplays()
         if topic := settings.errors_dead_letter_queue_topic_name:
             reader = reader_name("streams", topology.application_id)
             background.start(follow_replays(settings, topic, reader, self._replays))
 
-    def set_tasks(self, tasks: Iterable[Task]) -> None:
+    def set_tasks(self, tasks: Iterable[StreamTask]) -> None:
         before = self._feeders
         self._feeders = {task: before.get(task) or TaskFeeder(task, self._calls_timeout_s) for task in tasks}
         self._turns = deque(self._feeders.values())
@@ -295,11 +295,11 @@ class TaskExecutor:
             await self._write_outputs()
         return True
 
-    async def _evict(self, task: Task, bytes_max: int) -> None:
+    async def _evict(self, task: StreamTask, bytes_max: int) -> None:
         task.evict(bytes_max)
         await finish_calls(task, self._calls_timeout_s)
 
-    def _collect_results(self, task: Task, records: Sequence[RawRecord]) -> bool:
+    def _collect_results(self, task: StreamTask, records: Sequence[RawRecord]) -> bool:
         """Take the results of a task after it has processed `records`. Returns whether it had work."""
         outputs, changes = task.take_results()
         if not (records or outputs or changes):
@@ -325,7 +325,7 @@ class TaskExecutor:
                 self._consumer.resume([partition])
 
 
-def _warn_of_drops(task: Task, before: int) -> None:
+def _warn_of_drops(task: StreamTask, before: int) -> None:
     """Log when the number of dropped records reaches 1, 10, 100 and so on. `before` is the previous count."""
     if task.dropped_records >= (10 ** len(str(before)) if before else 1):
         _log.warning(

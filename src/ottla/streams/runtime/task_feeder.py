@@ -8,7 +8,7 @@ from typing import Final
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.runtime.async_calls import finish_calls
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.tasks.waiting_records import WaitingRecords
 
 _BATCH_RECORDS_MAX: Final = 2_000
@@ -31,7 +31,7 @@ class TaskFeeder:
     adapted to the duration of the previous batch.
     """
 
-    def __init__(self, task: Task, calls_timeout_s: float | None = None) -> None:
+    def __init__(self, task: StreamTask, calls_timeout_s: float | None = None) -> None:
         self._calls_timeout_s = calls_timeout_s
         self.task = task
         self.waiting = WaitingRecords(task.inputs(), task.timestamp_of)

@@ -8,14 +8,14 @@ from typing import Any
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import seek_in_topic
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.group.tasks import NO_TASKS, Progress, TaskId, Tasks
+from ottla.streams.group.tasks import NO_TASKS, ChangelogProgress, TaskId, Tasks
 from ottla.streams.runtime.restoring import Restorer, StateCopy
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.disk import DiskState
 from ottla.streams.state.rocksdb import RocksState
 from ottla.streams.state.task_state import MemoryState, TaskState
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.start_offsets import TaskStart
 from ottla.streams.topology.graph import Subtopology, Topology
 from ottla.streams.topology.stored_formats import committed_formats, disk_formats, kept_times
@@ -59,7 +59,7 @@ class TaskManager:
         self._global_stores = global_stores
         self._now_ms = now_ms
         self._subtopologies = {subtopology.id: subtopology for subtopology in topology.subtopologies()}
-        self.tasks: dict[TaskId, Task] = {}
+        self.tasks: dict[TaskId, StreamTask] = {}
         """The tasks that process records."""
         self._states: dict[TaskId, TaskState] = {}
         """The state of these tasks."""
@@ -75,13 +75,13 @@ class TaskManager:
         """The input partitions that do not exist, because their topic has fewer partitions than tasks."""
         return [partition for task in self.tasks.values() for partition in task.absent_inputs]
 
-    def progress(self) -> dict[TaskId, Progress]:
+    def progress(self) -> dict[TaskId, ChangelogProgress]:
         """Return the changelog progress of the running tasks and of the state copies.
 
         Other threads may call this.
         """
         running = {
-            id_: Progress(None, sum(dict(state.offsets).values()))
+            id_: ChangelogProgress(None, sum(dict(state.offsets).values()))
             for id_, state in dict(self._states).items()
             if self._subtopologies[id_.subtopology].stores
         }
@@ -148,7 +148,7 @@ class TaskManager:
     def _copy(self, id_: TaskId, state: TaskState) -> StateCopy:
         return StateCopy(self._topology, self._subtopologies[id_.subtopology], id_, state)
 
-    def _create_task(self, copy: StateCopy, start: TaskStart) -> Task:
+    def _create_task(self, copy: StateCopy, start: TaskStart) -> StreamTask:
         subtopology = self._subtopologies[copy.id.subtopology]
         state = copy.state
         self._states[copy.id] = state
@@ -156,7 +156,7 @@ class TaskManager:
         metadata = metadata._replace(
             times={**metadata.times, **kept_times(self._topology, subtopology.stores)}
         )
-        task = Task(
+        task = StreamTask(
             self._topology,
             subtopology,
             partition=copy.id.partition,

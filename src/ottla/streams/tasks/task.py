@@ -6,7 +6,7 @@ from itertools import groupby
 from typing import Any, Literal
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.core.dead_letter import Obstacle
+from ottla.client.core.dead_letter import ReplayObstacle
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.serdes.invalid_data import describe_error
 from ottla.client.serdes.schema_ids import ids_from_headers
@@ -53,7 +53,7 @@ _StartedSource = tuple[_Decoder, _Decoder, TimestampExtractor | None, RecordHand
 """The decoders of key and value, the extractor of timestamps, the handler of records, and `id_headers`."""
 
 
-class Task:
+class StreamTask:
     """One partition of a sub-topology, with its state.
 
     Task ids have the same form as in Kafka Streams, such as `0_3` for partition 3 of sub-topology 0.
@@ -353,14 +353,14 @@ class Task:
             return False
         return True
 
-    def _replay_obstacle(self, error: Exception) -> Obstacle | None:
+    def _replay_obstacle(self, error: Exception) -> ReplayObstacle | None:
         """Return why the current record, which is skipped, must not be processed again later."""
         if self.record.offset < 0:
-            return Obstacle.NO_INPUT
+            return ReplayObstacle.NO_INPUT
         if self.record.topic in self._decoded_tables:
-            return Obstacle.TABLE
+            return ReplayObstacle.TABLE
         if self.pipeline.keeps_early_effects and not isinstance(error, UndecodableRecord):
-            return Obstacle.PARTLY_PROCESSED
+            return ReplayObstacle.PARTLY_PROCESSED
         return None
 
     def write_dead_letter(self, error: Exception) -> None:
@@ -368,7 +368,10 @@ class Task:
         assert self._skipper is not None, "an application with a dead-letter topic can skip records"
         self._write_dead_letters(
             self._skipper.report(
-                Failure(self.record, error), self.now_ms, is_global=False, obstacle=Obstacle.PARTLY_PROCESSED
+                Failure(self.record, error),
+                self.now_ms,
+                is_global=False,
+                obstacle=ReplayObstacle.PARTLY_PROCESSED,
             )
         )
 

@@ -11,13 +11,13 @@ from ottla.streams.topology.timers import Timer, TimerCallback
 from ottla.streams.topology.user_function import discard
 
 if TYPE_CHECKING:
-    from ottla.streams.tasks.task import Task
+    from ottla.streams.tasks.task import StreamTask
 
 
 class TaskContext:
     """The `ProcessorContext` of one node."""
 
-    def __init__(self, task: "Task", node: Node) -> None:
+    def __init__(self, task: "StreamTask", node: Node) -> None:
         self._task = task
         self._node = node
         self.partition = task.partition
@@ -90,7 +90,7 @@ class TaskContext:
         return partial(_forward_to_all, branches)
 
 
-def _is_plain_sink(task: "Task", parent: Node, child: Node) -> bool:
+def _is_plain_sink(task: "StreamTask", parent: Node, child: Node) -> bool:
     stages = task.pipeline.stages
     return isinstance(child, Sink) and child.partitioner is None and stages[child.name] == stages[parent.name]
 

@@ -23,7 +23,7 @@ from ottla.streams.runtime.async_calls import finish_calls, has_running_loop
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.state.task_state import MemoryState
 from ottla.streams.state.window_definitions import milliseconds
-from ottla.streams.tasks.task import Task
+from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import ChoosingSink, Sink
 from ottla.streams.topology.results import Output
 from ottla.streams.topology.subjects import register_schemas
@@ -137,10 +137,10 @@ class TopologyTestDriver(Driver):
         topology = app.topology
         subtopologies = app.topology.subtopologies()
         skipper = Skipper(topology, app.settings) if app.settings.can_skip_records else None
-        self._tasks: list[Task] = []
+        self._tasks: list[StreamTask] = []
         stores: dict[str, Any] = {}
         for subtopology in sorted(subtopologies, key=lambda subtopology: not subtopology.is_global):
-            task = Task(
+            task = StreamTask(
                 topology,
                 subtopology,
                 partition=0,
@@ -181,7 +181,7 @@ class TopologyTestDriver(Driver):
                 waiting.extend(self._commit(task))
                 task.offsets[TopicPartition(record.topic, 0)] = record.offset + 1
 
-    def _commit(self, task: Task) -> list[Output]:
+    def _commit(self, task: StreamTask) -> list[Output]:
         """Commit a task, and return the records that it writes: its outputs, then those of its changelogs.
 
         As in Java's test driver, a commit follows each record. So the record cache holds nothing back.
@@ -213,7 +213,7 @@ class TopologyTestDriver(Driver):
         else:
             self._loop.run_until_complete(call())
 
-    def _finish_calls(self, task: Task) -> None:
+    def _finish_calls(self, task: StreamTask) -> None:
         """Run all calls of a test in one event loop, so that they can share connections and locks."""
         if not task.pipeline.queue:
             return
@@ -240,7 +240,7 @@ class TopologyTestDriver(Driver):
 
 
 @contextmanager
-def _discarding_results_on_error(task: Task) -> Iterator[None]:
+def _discarding_results_on_error(task: StreamTask) -> Iterator[None]:
     """Let a test continue after an error, without the results of the failed record."""
     try:
         yield

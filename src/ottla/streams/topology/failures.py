@@ -5,7 +5,7 @@ from traceback import format_tb
 from typing import Literal, NamedTuple, Protocol
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.dead_letter import Obstacle
+from ottla.client.core.dead_letter import ReplayObstacle
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.serdes.invalid_data import describe_error, text_of
 from ottla.client.serdes.serde import RegistryError
@@ -82,7 +82,7 @@ class SkipPolicy(Protocol):
     def should_skip(self, failure: Failure) -> bool: ...
 
     def report(
-        self, failure: Failure, now_ms: int, *, is_global: bool, obstacle: Obstacle | None
+        self, failure: Failure, now_ms: int, *, is_global: bool, obstacle: ReplayObstacle | None
     ) -> list[Output]: ...
 
 

@@ -3,7 +3,7 @@ import pytest
 from ottla.config.config_exception import ConfigException
 from ottla.connect.connectors.postgres.events import Events, Place
 from ottla.connect.connectors.postgres.masks import parse_masks
-from ottla.connect.connectors.postgres.pgoutput import Change, Relation
+from ottla.connect.connectors.postgres.pgoutput import Relation, TableChange
 from ottla.connect.connectors.postgres.tables import Column, Table, field_of
 from ottla.connect.connectors.postgres.types import Codecs, PgType
 
@@ -17,7 +17,7 @@ def test_an_invalid_record_has_no_excluded_or_masked_value() -> None:
     fields.append(mask.in_value(field_of(2, dose._replace(name="kg"), codec), dose.type))
     table = Table(relation, prefix="db", fields=fields, key=[], identity=[], placeholder="?")
     events = Events(prefix="db", database="db", has_tombstones=True, has_context=False, skipped=())
-    (record,) = events.of(table, Change("c", 1, None, ["Ada", "NaN", "70"]), Place(1, 1, 0), None)
+    (record,) = events.of(table, TableChange("c", 1, None, ["Ada", "NaN", "70"]), Place(1, 1, 0), None)
     assert record.value == b'{"op":"c","before":null,"after":{"dose":"NaN","kg":"*"}}'
 
 

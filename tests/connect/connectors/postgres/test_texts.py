@@ -6,7 +6,7 @@ from hypothesis import given, strategies
 from ottla.connect import ConnectError
 from ottla.connect.connectors.postgres import texts
 from ottla.connect.connectors.postgres.pgoutput import parse_copy_row
-from ottla.connect.connectors.postgres.progress import KeyPart, Progress, from_debezium
+from ottla.connect.connectors.postgres.progress import CaptureProgress, KeyPart, from_debezium
 from ottla.connect.connectors.sql.debezium import EPOCH
 
 
@@ -36,8 +36,8 @@ def test_a_row_of_copy_tells_null_from_its_sign() -> None:
 
 
 def test_an_offset_reads_back() -> None:
-    progress = Progress(7, 2, 16_400, (KeyPart("1 N 0", "id", "5"),))
-    assert Progress.of(progress.offset()) == progress
+    progress = CaptureProgress(7, 2, 16_400, (KeyPart("1 N 0", "id", "5"),))
+    assert CaptureProgress.of(progress.offset()) == progress
 
 
 @pytest.mark.parametrize(
@@ -45,9 +45,9 @@ def test_an_offset_reads_back() -> None:
 )
 def test_a_wrong_offset_is_refused(offset: dict[str, object]) -> None:
     with pytest.raises(ConnectError):
-        Progress.of(offset)
+        CaptureProgress.of(offset)
 
 
 def test_an_offset_of_debezium_continues_at_the_slot() -> None:
-    assert from_debezium({"lsn": 9}, 7) == Progress(7)
-    assert from_debezium({"lsn": 9, "snapshot": "INITIAL"}, 7) == Progress(7, table_oid=0)
+    assert from_debezium({"lsn": 9}, 7) == CaptureProgress(7)
+    assert from_debezium({"lsn": 9, "snapshot": "INITIAL"}, 7) == CaptureProgress(7, table_oid=0)

@@ -21,7 +21,7 @@ from ottla.server.core.groups.consumer_protocol import decode_assignment, encode
 from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING, LEAVING_FOR_RESTART
 from ottla.server.core.groups.types.classic import Protocol
 from ottla.server.core.groups.types.consumer import ConsumerGroup
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from tests.server.core.groups.consumers import heartbeat, join, topic_id, with_topics
 from tests.server.core.groups.coordinator import FAILED, Coordinator
 from tests.server.core.groups.members import beats, commits, fetches, joins, leaves, syncs
@@ -237,7 +237,7 @@ class ConsumerHistory:
                 client.step = "work"
             case (ErrorCode.NONE,) if client.commit is not None:
                 self.committed[client.commit[0]] = client.commit[1]
-            case Joined() | Synced() | Refused():
+            case Joined() | Synced() | CommandRefused():
                 self._on_error(client, response.error)
             case (_,):
                 client.begin_anew()  # it has left

@@ -15,7 +15,7 @@ from ottla.server.core.groups.classic.leave import LeavingMember
 from ottla.server.core.groups.classic.responses import Joined, Synced
 from ottla.server.core.groups.config import GroupsConfig
 from ottla.server.core.groups.types.classic import Protocol
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from tests.server.core.groups.coordinator import FAILED, Coordinator
 from tests.server.core.groups.members import beats, commits, fetches, joins, leaves, subscription, syncs
 
@@ -206,9 +206,11 @@ class History:
             self._on_synced(consumer, response)
         elif response != FAILED:
             errors = (
-                response if isinstance(response, tuple) and not isinstance(response, Refused) else (response,)
+                response
+                if isinstance(response, tuple) and not isinstance(response, CommandRefused)
+                else (response,)
             )
-            error = errors[0].error if isinstance(errors[0], Refused) else errors[0]
+            error = errors[0].error if isinstance(errors[0], CommandRefused) else errors[0]
             self._on_error(consumer, error)
 
     def _on_joined(self, consumer: Consumer, response: Joined) -> None:

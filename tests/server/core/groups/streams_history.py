@@ -22,7 +22,7 @@ from ottla.server.core.groups.tasks.task import NO_TASKS, TaskId, Tasks
 from ottla.server.core.groups.tasks.topology import Topology
 from ottla.server.core.groups.types.streams import StreamsGroup
 from ottla.server.core.groups.types.streams_records import epoch_record, target_epoch_record, target_record
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from tests.server.core.groups.applications import heartbeat, internal, join, override, subtopology
 from tests.server.core.groups.consumers import with_topics
 from tests.server.core.groups.coordinator import FAILED, Coordinator
@@ -242,7 +242,7 @@ class StreamsHistory:
         if self.group is not None and member.epoch != JOINING and member.member_id in self.group.members:
             self._check_warmups(self.group, member, before)
         match response:
-            case None | Refused(error=ErrorCode.UNRELEASED_INSTANCE_ID):
+            case None | CommandRefused(error=ErrorCode.UNRELEASED_INSTANCE_ID):
                 pass  # the member sends another heartbeat
             case HeartbeatResponse(member_epoch=epoch) if epoch < JOINING:
                 member.restart()
@@ -252,7 +252,7 @@ class StreamsHistory:
                 if response.tasks is not None:
                     member.assigned = response.tasks
             case _:
-                assert isinstance(response, Refused)
+                assert isinstance(response, CommandRefused)
                 member.abandon_tasks()
 
     def _ask(self, request: Any) -> Any:

@@ -6,7 +6,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.server.core.groups.config import GroupsConfig
 from ottla.server.core.groups.types.classic import ClassicGroupState
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from tests.server.core.groups.coordinator import AnyCommand, Coordinator
 from tests.server.core.groups.members import TOPIC_ID, a_member, a_stable_group, commits, fetches, joins
 
@@ -31,11 +31,11 @@ def test_a_simple_group_has_only_records_of_offsets() -> None:
 @pytest.mark.parametrize(
     ("version", "refusal"),
     [
-        (8, Refused(ErrorCode.ILLEGAL_GENERATION)),
-        (9, Refused(ErrorCode.GROUP_ID_NOT_FOUND, "Group g not found.")),
+        (8, CommandRefused(ErrorCode.ILLEGAL_GENERATION)),
+        (9, CommandRefused(ErrorCode.GROUP_ID_NOT_FOUND, "Group g not found.")),
     ],
 )
-def test_a_member_can_t_commit_to_a_missing_group(version: int, refusal: Refused) -> None:
+def test_a_member_can_t_commit_to_a_missing_group(version: int, refusal: CommandRefused) -> None:
     coordinator = Coordinator()
     assert coordinator.ask(commits(member_id="a", generation=3, version=version)) == refusal
     assert "g" not in coordinator.state.groups
@@ -58,7 +58,7 @@ def test_only_members_of_the_generation_commit_to_a_group_with_members(
 ) -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
-    assert coordinator.ask(ask) == Refused(error)
+    assert coordinator.ask(ask) == CommandRefused(error)
     assert coordinator.ask(fetches())[0].offset == -1
 
 
@@ -73,7 +73,9 @@ def test_a_member_without_an_assignment_can_t_commit() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     coordinator.ask(joins("a"))
-    assert coordinator.ask(commits(member_id="a", generation=2)) == Refused(ErrorCode.REBALANCE_IN_PROGRESS)
+    assert coordinator.ask(commits(member_id="a", generation=2)) == CommandRefused(
+        ErrorCode.REBALANCE_IN_PROGRESS
+    )
 
 
 def test_a_commit_of_an_older_generation_changes_nothing() -> None:
@@ -81,7 +83,9 @@ def test_a_commit_of_an_older_generation_changes_nothing() -> None:
     a_stable_group(coordinator, "a")
     coordinator.ask(commits(50, member_id="a", generation=1))
     coordinator.ask(joins("a"))
-    assert coordinator.ask(commits(10, member_id="a", generation=1)) == Refused(ErrorCode.ILLEGAL_GENERATION)
+    assert coordinator.ask(commits(10, member_id="a", generation=1)) == CommandRefused(
+        ErrorCode.ILLEGAL_GENERATION
+    )
     assert coordinator.ask(fetches())[0].offset == 50
 
 

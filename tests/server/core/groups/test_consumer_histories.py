@@ -8,7 +8,7 @@ import pytest
 from ottla.server.core.groups import machine
 from ottla.server.core.groups.consumer import heartbeat, members, upgrade
 from ottla.server.core.groups.modern.member_assignment import MemberAssignment
-from ottla.server.core.groups.modern.reconcile import Heartbeat, Target, reconcile
+from ottla.server.core.groups.modern.reconcile import Heartbeat, TargetAssignment, reconcile
 from ottla.server.core.groups.types.consumer import ConsumerGroup
 from tests.server.core.groups.consumer_history import ConsumerHistory
 from tests.support.seeded import blocks
@@ -33,7 +33,7 @@ def test_random_histories_keep_the_invariants(block: int) -> None:
 
 def a_partition_is_assigned_before_it_is_released(patch: pytest.MonkeyPatch) -> None:
     def assign_at_once(
-        current: MemberAssignment, target: Target, sent: Heartbeat, _: Any
+        current: MemberAssignment, target: TargetAssignment, sent: Heartbeat, _: Any
     ) -> MemberAssignment:
         return reconcile(current, target, sent, lambda partition: False)
 

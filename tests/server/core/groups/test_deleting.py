@@ -8,7 +8,7 @@ from ottla.server.core.groups.delete_group import DeleteGroup
 from ottla.server.core.groups.offsets.delete import DeleteOffsets
 from ottla.server.core.groups.offsets.delete_of_topics import DeletedTopic, DeleteOffsetsOfTopics
 from ottla.server.core.groups.types.classic import GroupMetadata, Protocol
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from tests.server.core.groups.coordinator import Coordinator
 from tests.server.core.groups.members import TOPIC_ID, a_member, a_stable_group, commits, fetches, joins
 from tests.server.core.groups.transactions import commit, pending
@@ -38,7 +38,7 @@ def test_offsets_of_an_empty_group_can_be_deleted() -> None:
 
 
 def test_offsets_of_a_missing_group_can_t_be_deleted() -> None:
-    refusal = Refused(ErrorCode.GROUP_ID_NOT_FOUND, "Group g not found.")
+    refusal = CommandRefused(ErrorCode.GROUP_ID_NOT_FOUND, "Group g not found.")
     assert delete_offsets(Coordinator(), ("t", 0)) == refusal
 
 
@@ -56,7 +56,7 @@ def test_offsets_can_t_be_deleted_while_there_are_members_that_are_not_consumers
     coordinator = Coordinator()
     a_member(coordinator, "w", protocol_type="connect", protocols=(Protocol("p", b""),))
     coordinator.advance(3_000)
-    assert delete_offsets(coordinator, ("t", 0)) == Refused(ErrorCode.NON_EMPTY_GROUP)
+    assert delete_offsets(coordinator, ("t", 0)) == CommandRefused(ErrorCode.NON_EMPTY_GROUP)
 
 
 def test_pending_offsets_are_deleted_with_the_offset() -> None:

@@ -28,7 +28,7 @@ from ottla.server.core.log.partition_log import Origin
 from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.replay import apply
 from ottla.server.core.replication.leader import Fetched
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.runtime.coordinators.loader import RECORDS_PER_STEP
 from ottla.server.runtime.partitions.partition import Partition
 from tests.server.core.groups.members import (
@@ -51,9 +51,9 @@ from tests.server.core.log.memory_disk import MemoryDisk, MemoryFile
 
 DONE = (ErrorCode.NONE,)
 PARTITION_OF_G = partition_for_key("g", 4)
-LOADING = Refused(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
-NOT_COORDINATOR = Refused(ErrorCode.NOT_COORDINATOR)
-NOT_AVAILABLE = Refused(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+LOADING = CommandRefused(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
+NOT_COORDINATOR = CommandRefused(ErrorCode.NOT_COORDINATOR)
+NOT_AVAILABLE = CommandRefused(ErrorCode.COORDINATOR_NOT_AVAILABLE)
 
 
 async def load_partition(host: CoordinatorHost, partition: Partition | None = None) -> Partition:
@@ -492,7 +492,7 @@ def test_after_a_fault_one_command_is_refused_and_the_partition_is_loaded_again(
         await host.ask(commits(5, member_id="m", generation=1))
         with monkeypatch.context() as patch:
             patch.setattr(LeaveGroup, "decide", broken)
-            assert await host.ask(leaves("m")) == Refused(ErrorCode.UNKNOWN_SERVER_ERROR)
+            assert await host.ask(leaves("m")) == CommandRefused(ErrorCode.UNKNOWN_SERVER_ERROR)
         await asyncio.sleep(0.1)
         assert await host.ask(beats("m", 1)) is ErrorCode.NONE
         assert (await host.ask(fetches()))[0].offset == 5

@@ -13,14 +13,14 @@ from ottla.server.core.groups.share.heartbeat import ShareHeartbeat
 from ottla.server.core.groups.tasks.topic_plan import plan_topics
 from ottla.server.core.groups.tasks.topology import CopartitionGroup, Subtopology, Topology
 from ottla.server.core.groups.types.classic import Protocol
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from tests.server.core.groups import applications, consumers
 from tests.server.core.groups.applications import internal, subtopology
 from tests.server.core.groups.coordinator import Coordinator
 from tests.server.core.groups.members import a_stable_group, commits, joins, subscription, syncs
 from tests.server.core.groups.offsets_partition import CoordinatorHost, in_virtual_time
 
-_TOO_LARGE = Refused(ErrorCode.UNKNOWN_SERVER_ERROR)
+_TOO_LARGE = CommandRefused(ErrorCode.UNKNOWN_SERVER_ERROR)
 _MANY = 300
 
 
@@ -50,7 +50,7 @@ def test_a_record_that_is_too_large_leaves_nothing_behind_and_harms_no_other_gro
 def test_a_commit_may_not_repeat_a_long_group_id_in_thousands_of_records() -> None:
     commit = commits(group="g" * 32_000)
     response = Coordinator().ask(commit._replace(offsets=commit.offsets * 1_000))
-    assert isinstance(response, Refused)
+    assert isinstance(response, CommandRefused)
     assert response.error is ErrorCode.UNKNOWN_SERVER_ERROR
 
 
@@ -68,7 +68,7 @@ def test_a_group_whose_leader_has_invented_thousands_of_partitions_is_not_upgrad
     invented = encode_assignment([TopicPartition("t", index) for index in range(11_000)], subscription("t"))
     assert coordinator.ask(syncs("old", generation + 1, {"old": invented})).error is ErrorCode.NONE
     response = coordinator.ask(consumers.join("new"))
-    assert isinstance(response, Refused)
+    assert isinstance(response, CommandRefused)
     assert response.error is ErrorCode.GROUP_ID_NOT_FOUND
 
 
@@ -115,8 +115,8 @@ def _shares(member_id: str, *topics: str) -> ShareHeartbeat:
 @pytest.mark.parametrize("join", [consumers.join, _shares])
 def test_members_cannot_collect_names_of_topics_that_do_not_exist(join: Any) -> None:
     coordinator, names = Coordinator(), list(map(str, range(6_000)))
-    assert not isinstance(coordinator.ask(join("a", *names[:3_000])), Refused)
+    assert not isinstance(coordinator.ask(join("a", *names[:3_000])), CommandRefused)
     response = coordinator.ask(join("b", *names[3_000:]))
-    assert isinstance(response, Refused)
+    assert isinstance(response, CommandRefused)
     assert response.error is ErrorCode.INVALID_REQUEST
-    assert not isinstance(coordinator.ask(join("c", *names[:3_000])), Refused)
+    assert not isinstance(coordinator.ask(join("c", *names[:3_000])), CommandRefused)

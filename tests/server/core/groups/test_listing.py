@@ -5,7 +5,7 @@ import pytest
 from ottla.protocol.errors import ErrorCode
 from ottla.server.core.groups.describe_group import DescribedGroup, DescribedMember, DescribeGroup
 from ottla.server.core.groups.list_groups import GroupFilter, ListedGroup, ListGroups
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from tests.server.core.groups.coordinator import Coordinator
 from tests.server.core.groups.members import a_member, a_stable_group, commits, joins, subscription
 
@@ -89,7 +89,7 @@ def test_a_simple_group_is_described_as_empty() -> None:
 
 
 def test_a_missing_group_can_t_be_described() -> None:
-    refusal = Refused(ErrorCode.GROUP_ID_NOT_FOUND, "Group nowhere not found.")
+    refusal = CommandRefused(ErrorCode.GROUP_ID_NOT_FOUND, "Group nowhere not found.")
     assert described(some_groups(), "nowhere") == refusal
 
 

@@ -23,7 +23,7 @@ from ottla.server.core.groups.records import (
 )
 from ottla.server.core.groups.state import GroupsState
 from ottla.server.core.groups.types.consumer_records import epoch_record
-from ottla.server.core.state_machine.replay_queue import ReplayQueue
+from ottla.server.core.state_machine.replay_queue import LogReplayQueue
 from ottla.server.core.state_machine.transaction_marker import TransactionMarker
 
 PRODUCER = ProducerIdAndEpoch(7, 0)
@@ -44,8 +44,8 @@ _ENTRIES = st.one_of(
 )
 
 
-def queue_of(log: list[LogEntry], committed_end: int) -> ReplayQueue:
-    queue = ReplayQueue(frozenset({OffsetCommitKey.KEY}), committed_end)
+def queue_of(log: list[LogEntry], committed_end: int) -> LogReplayQueue:
+    queue = LogReplayQueue(frozenset({OffsetCommitKey.KEY}), committed_end)
     for offset, entry in enumerate(log):
         key, value = encode_record(entry) if isinstance(entry, GroupRecord) else (b"\0\0\0\1", b"")
         batch = build_batch(

@@ -15,7 +15,7 @@ from ottla.server.core.groups.share.initialize import PartitionsInitialized
 from ottla.server.core.groups.share.simple import assign_shared
 from ottla.server.core.groups.types.share import ShareGroup
 from ottla.server.core.metadata.image import EMPTY
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from tests.server.core.groups.consumers import partitions, topic_id, with_topics
 from tests.server.core.groups.coordinator import Coordinator
 from tests.server.core.groups.members import commits, fetches, joins
@@ -114,7 +114,7 @@ def test_a_new_coordinator_continues_the_group() -> None:
 def test_a_share_group_is_no_consumer_group() -> None:
     group = Group(t=1)
     group.beat("ann", "t")
-    refusal = Refused(ErrorCode.GROUP_ID_NOT_FOUND, "Group g is not a consumer group.")
+    refusal = CommandRefused(ErrorCode.GROUP_ID_NOT_FOUND, "Group g is not a consumer group.")
     assert group.coordinator.ask(commits(7)) == refusal
     assert group.coordinator.ask(fetches())[0].offset == -1
     assert group.coordinator.ask(joins()) == Joined(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)

@@ -6,7 +6,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.server.core.groups.classic.leave import LeavingMember
 from ottla.server.core.groups.classic.responses import Joined, Synced
 from ottla.server.core.groups.types.classic import ClassicGroupState, Protocol
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from tests.server.core.groups.coordinator import FAILED, AnyCommand, Coordinator
 from tests.server.core.groups.members import (
     a_member,
@@ -114,8 +114,11 @@ def test_a_static_member_that_joins_again_without_changes_causes_no_rebalance() 
         (syncs("b", 1, instance="ia"), Synced(ErrorCode.FENCED_INSTANCE_ID)),
         (beats("b", 1, instance="ia"), ErrorCode.FENCED_INSTANCE_ID),
         (leaves(LeavingMember("b", "ia")), (ErrorCode.FENCED_INSTANCE_ID,)),
-        (commits(member_id="b", generation=1, instance="ia"), Refused(ErrorCode.FENCED_INSTANCE_ID)),
-        (commits(member_id="b", generation=1, instance="unknown"), Refused(ErrorCode.UNKNOWN_MEMBER_ID)),
+        (commits(member_id="b", generation=1, instance="ia"), CommandRefused(ErrorCode.FENCED_INSTANCE_ID)),
+        (
+            commits(member_id="b", generation=1, instance="unknown"),
+            CommandRefused(ErrorCode.UNKNOWN_MEMBER_ID),
+        ),
     ],
     ids=["join", "join-unknown", "sync", "heartbeat", "leave", "commit", "commit-unknown"],
 )

@@ -14,7 +14,7 @@ from ottla.server.core.groups.delete_group import DeleteGroup
 from ottla.server.core.groups.modern.member_assignment import LEAVING_FOR_RESTART
 from ottla.server.core.groups.offsets.delete import DeleteOffsets
 from ottla.server.core.groups.tasks.task import Tasks
-from ottla.server.core.groups.tasks.topic_plan import Status
+from ottla.server.core.groups.tasks.topic_plan import StreamsStatusCode
 from ottla.server.core.groups.types.classic import ClassicGroup
 from tests.server.core.groups.applications import (
     COUNT,
@@ -46,13 +46,13 @@ def configure(coordinator: Coordinator, **values: Any) -> None:
     coordinator.config = replace(coordinator.config, group_streams=streams)
 
 
-def statuses(response: Any) -> list[Status]:
+def statuses(response: Any) -> list[StreamsStatusCode]:
     return [problem.status for problem in response.problems]
 
 
 def test_a_new_group_waits_for_more_members_before_it_assigns_tasks(coordinator: Coordinator) -> None:
     first = coordinator.ask(join("a"))
-    assert (first.tasks, statuses(first)) == (Tasks(), [Status.ASSIGNMENT_DELAYED])
+    assert (first.tasks, statuses(first)) == (Tasks(), [StreamsStatusCode.ASSIGNMENT_DELAYED])
     coordinator.ask(join("b"))
     coordinator.advance(3_000)
     assert coordinator.ask(heartbeat("a", 1)).tasks == Tasks(tasks(0, 2))
@@ -116,7 +116,7 @@ def test_missing_internal_topics_are_named_and_then_used() -> None:
     override(coordinator, "assignment.interval.ms", 0)
     response = coordinator.ask(join("a"))
     assert [(topic.name, topic.partitions) for topic in response.missing_topics] == [("changelog", 2)]
-    assert Status.MISSING_INTERNAL_TOPICS in statuses(response)
+    assert StreamsStatusCode.MISSING_INTERNAL_TOPICS in statuses(response)
     assert streams_group(coordinator).state_name == "NotReady"
     coordinator.image = with_topics(coordinator.image, changelog=2)
     coordinator.advance(3_000)
@@ -125,14 +125,16 @@ def test_missing_internal_topics_are_named_and_then_used() -> None:
 
 def test_a_member_with_an_older_topology_is_told_so(coordinator: Coordinator) -> None:
     coordinator.ask(join("a", COUNT._replace(epoch=1)))
-    assert Status.STALE_TOPOLOGY in statuses(coordinator.ask(join("b")))
+    assert StreamsStatusCode.STALE_TOPOLOGY in statuses(coordinator.ask(join("b")))
 
 
 def test_a_member_can_stop_the_whole_application(coordinator: Coordinator, application: Application) -> None:
     application.join("a")
     application.join("b")
     application.leave("a", stops_application=True)
-    assert Status.SHUTDOWN_APPLICATION in statuses(coordinator.ask(heartbeat("b", application.epochs["b"])))
+    assert StreamsStatusCode.SHUTDOWN_APPLICATION in statuses(
+        coordinator.ask(heartbeat("b", application.epochs["b"]))
+    )
 
 
 def test_members_learn_where_queries_are_answered(coordinator: Coordinator, application: Application) -> None:
@@ -206,7 +208,7 @@ def test_tasks_are_assigned_once_per_interval(coordinator: Coordinator, applicat
     override(coordinator, "assignment.interval.ms", 15_000)
     application.join("a")
     application.settle()
-    assert Status.ASSIGNMENT_DELAYED in statuses(coordinator.ask(join("b")))
+    assert StreamsStatusCode.ASSIGNMENT_DELAYED in statuses(coordinator.ask(join("b")))
     coordinator.advance(15_000)
     assert coordinator.ask(join("b")).problems == ()
 

@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.protocol.errors import ApiError
-from ottla.server.core.groups.tasks.topic_plan import Status, TopicPlan, plan_topics
+from ottla.server.core.groups.tasks.topic_plan import StreamsStatusCode, TopicPlan, plan_topics
 from ottla.server.core.groups.tasks.topology import CopartitionGroup, Subtopology, Topology
 from tests.server.core.groups.applications import internal, subtopology
 
@@ -36,7 +36,7 @@ def test_joined_topics_need_equally_many_partitions() -> None:
     assert plan(joined, a=2, b=2).problem is None
     problem = plan(joined, a=2, b=3).problem
     assert problem is not None
-    assert problem.status is Status.INCORRECTLY_PARTITIONED_TOPICS
+    assert problem.status is StreamsStatusCode.INCORRECTLY_PARTITIONED_TOPICS
 
 
 def test_a_repartition_topic_adapts_to_the_topic_that_it_is_joined_with() -> None:
@@ -49,7 +49,7 @@ def test_a_repartition_topic_adapts_to_the_topic_that_it_is_joined_with() -> Non
 def test_missing_source_topics_are_named() -> None:
     problem = plan(subtopology("0", "a", "b", "c", "d", "e"), c=1).problem
     assert problem == (
-        Status.MISSING_SOURCE_TOPICS,
+        StreamsStatusCode.MISSING_SOURCE_TOPICS,
         "Source topics a, b, d and 1 additional topics are missing.",
     )
 

@@ -14,7 +14,7 @@ from ottla.protocol.wire.messages.streams_group_topology_description_update_requ
 from ottla.server.core.groups.delete_group import DeleteGroup
 from ottla.server.core.groups.streams.describe import DescribeStreamsGroup
 from ottla.server.core.groups.streams.topology_description import UpdateTopologyDescription
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from tests.server.core.groups.applications import Application, heartbeat, with_changelog
 from tests.server.core.groups.coordinator import Coordinator
 
@@ -43,7 +43,7 @@ def application(coordinator: Coordinator) -> Application:
 def is_asked(coordinator: Coordinator, application: Application, **fields: Any) -> bool:
     """Send a heartbeat, and return whether the coordinator asks for the description."""
     response = coordinator.ask(heartbeat("a", application.epochs["a"], **fields))
-    assert not isinstance(response, Refused)
+    assert not isinstance(response, CommandRefused)
     application.epochs["a"] = response.member_epoch
     return bool(response.needs_description)
 
@@ -71,7 +71,7 @@ def test_a_description_that_needs_much_memory_is_not_stored(
     response = coordinator.ask(
         DESCRIPTION._replace(description=TopologyDescription(subtopologies=[subtopology]))
     )
-    assert isinstance(response, Refused)
+    assert isinstance(response, CommandRefused)
     assert response.error is ErrorCode.STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED
     assert coordinator.ask(DescribeStreamsGroup("g")).progress.description is None
 

@@ -10,7 +10,7 @@ from ottla.protocol.wire.messages.partition_change_record import PartitionChange
 from ottla.protocol.wire.messages.partition_record import PartitionRecord
 from ottla.protocol.wire.messages.remove_topic_record import RemoveTopicRecord
 from ottla.protocol.wire.messages.topic_record import TopicRecord
-from ottla.server.core.metadata.delta import Change, MetadataDelta, between
+from ottla.server.core.metadata.delta import MetadataDelta, ValueChange, between
 from ottla.server.core.metadata.image import EMPTY
 from ottla.server.core.metadata.loader import MetadataLoader
 from ottla.server.core.metadata.local_changes import local_changes
@@ -85,7 +85,7 @@ def test_a_changed_feature_has_both_levels() -> None:
     delta = delta_of(
         [FeatureLevelRecord(name=level, feature_level=25)], [FeatureLevelRecord(name=level, feature_level=30)]
     )
-    assert delta.features() == [Change(level, 25, 30)]
+    assert delta.features() == [ValueChange(level, 25, 30)]
 
 
 def test_a_broker_leads_follows_and_loses_partitions() -> None:

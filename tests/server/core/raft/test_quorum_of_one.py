@@ -11,7 +11,7 @@ from ottla.server.core.raft.effects import (
     HighWatermarkAdvanced,
     LostLeadership,
     PersistQuorumState,
-    Refused,
+    ProposalRefused,
     ShutdownCompleted,
     SyncLog,
 )
@@ -89,7 +89,9 @@ def test_a_proposal_of_an_old_epoch_is_refused() -> None:
     replica.start()
     replica.restart()
     ticket = replica.ticket()
-    assert replica.step(Proposed(ticket, 1, (records("a"),))) == [Refused(ticket, ErrorCode.NOT_CONTROLLER)]
+    assert replica.step(Proposed(ticket, 1, (records("a"),))) == [
+        ProposalRefused(ticket, ErrorCode.NOT_CONTROLLER)
+    ]
 
 
 def test_a_controller_that_resigns_leads_again_in_a_new_epoch() -> None:
@@ -109,5 +111,7 @@ def test_a_single_voter_shuts_down_immediately() -> None:
     replica.start()
     assert replica.step(ShutdownRequested(5_000)) == [LostLeadership(1), ShutdownCompleted(in_order=True)]
     ticket = replica.ticket()
-    assert replica.step(Proposed(ticket, 1, (records("a"),))) == [Refused(ticket, ErrorCode.NOT_CONTROLLER)]
+    assert replica.step(Proposed(ticket, 1, (records("a"),))) == [
+        ProposalRefused(ticket, ErrorCode.NOT_CONTROLLER)
+    ]
     assert replica.core.next_deadline() is None

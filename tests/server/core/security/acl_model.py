@@ -7,7 +7,7 @@ from typing import NamedTuple
 from ottla.protocol.acls import ALL_OPERATIONS, Acl, PatternType, PermissionType
 from ottla.protocol.authorization import Operation, Principal, Resource, ResourceType, Session
 from ottla.protocol.uuid import Uuid
-from ottla.server.core.metadata.delta import Change
+from ottla.server.core.metadata.delta import ValueChange
 from ottla.server.core.security.authorizer import StandardAuthorizer
 from tests.support.seeded import must
 
@@ -63,7 +63,7 @@ class Scenario(NamedTuple):
     """Random ACLs, in the order in which they are created and deleted, and questions about them."""
 
     allows_without_acls: bool
-    changes: list[Change[Uuid, Acl]]
+    changes: list[ValueChange[Uuid, Acl]]
     questions: list[tuple[Session, Operation, Resource]]
 
     @property
@@ -80,15 +80,15 @@ class Scenario(NamedTuple):
 
 
 def random_scenario(seed: int) -> Scenario:
-    random, changes, left = Random(seed), list[Change[Uuid, Acl]](), dict[Uuid, Acl]()
+    random, changes, left = Random(seed), list[ValueChange[Uuid, Acl]](), dict[Uuid, Acl]()
     for number in range(random.randint(0, 12)):
         if left and random.random() < 0.2:
             removed = random.choice(sorted(left))
-            changes.append(Change(removed, left.pop(removed), None))
+            changes.append(ValueChange(removed, left.pop(removed), None))
         acl, acl_id = _random_acl(random), Uuid(number.to_bytes(16))
         if acl not in left.values():
             left[acl_id] = acl
-            changes.append(Change(acl_id, None, acl))
+            changes.append(ValueChange(acl_id, None, acl))
     sessions = [*SESSIONS, SUPER_USER]
     questions = [
         (random.choice(sessions), random.choice(_ASKED), _random_resource(random)) for _ in range(10)

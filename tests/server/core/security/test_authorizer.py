@@ -5,7 +5,7 @@ import pytest
 from ottla.protocol.acls import ALL_OPERATIONS, Acl
 from ottla.protocol.authorization import Operation, Principal, Resource, ResourceType, Session
 from ottla.protocol.uuid import Uuid
-from ottla.server.core.metadata.delta import Change
+from ottla.server.core.metadata.delta import ValueChange
 from ottla.server.core.security import authorizer as subject
 from ottla.server.core.security.authorizer import AclsNotLoaded, StandardAuthorizer
 from tests.server.core.security.acl_model import ALLOW, DENY, LITERAL, PREFIXED, compare
@@ -30,7 +30,7 @@ def acl(
 
 def authorizer(*acls: Acl, allows_without_acls: bool = False) -> StandardAuthorizer:
     found = StandardAuthorizer(["User:root"], allows_without_acls=allows_without_acls)
-    found.update(Change(Uuid(number.to_bytes(16)), None, each) for number, each in enumerate(acls))
+    found.update(ValueChange(Uuid(number.to_bytes(16)), None, each) for number, each in enumerate(acls))
     return found
 
 
@@ -95,7 +95,7 @@ def test_each_change_has_a_new_version() -> None:
     found, granted = authorizer(), acl(READ)
     versions = [found.version]
     for before, after in ((None, granted), (granted, None)):
-        found.update([Change(Uuid(bytes(16)), before, after)])
+        found.update([ValueChange(Uuid(bytes(16)), before, after)])
         versions.append(found.version)
     assert versions == sorted(set(versions))
     assert not found.authorize(ALICE, READ, ORDERS)

@@ -15,7 +15,7 @@ from ottla.server.core.transactions.init_producer_id import InitializedProducer,
 from ottla.server.core.transactions.machine import TransactionMachine, WriteMarkers
 from ottla.server.core.transactions.records import TransactionRecord
 from ottla.server.core.transactions.state import Soft, TransactionsState
-from ottla.server.core.transactions.transaction_metadata import LAST_EPOCH, Status
+from ottla.server.core.transactions.transaction_metadata import LAST_EPOCH, TransactionStatus
 
 ID = "lab"
 A, B = TopicPartition("results", 0), TopicPartition("results", 1)
@@ -121,6 +121,6 @@ class Coordinator:
         for effect in written:
             self.submit(MarkersWritten(effect.transactional_id, effect.producer))
 
-    def is_in(self, status: Status) -> bool:
+    def is_in(self, status: TransactionStatus) -> bool:
         """Return whether the transaction has this status."""
         return self.state.transactions[ID].status is status

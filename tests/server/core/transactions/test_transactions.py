@@ -5,7 +5,7 @@ import pytest
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import ProducerIdAndEpoch
 from ottla.server.core.transactions.add_partitions import VerifyPartitions
-from ottla.server.core.transactions.transaction_metadata import Status
+from ottla.server.core.transactions.transaction_metadata import TransactionStatus
 from tests.server.core.transactions.coordinator import ID, A, B, Coordinator
 
 BOTH_VERSIONS = pytest.mark.parametrize("version", [1, 2])
@@ -21,9 +21,9 @@ def test_a_committed_transaction_has_commit_markers_in_all_its_partitions(versio
     [markers] = coordinator.markers
     assert markers.is_commit
     assert markers.partitions == {A, B}
-    assert coordinator.is_in(Status.PREPARE_COMMIT)
+    assert coordinator.is_in(TransactionStatus.PREPARE_COMMIT)
     coordinator.write_markers()
-    assert coordinator.is_in(Status.COMPLETE_COMMIT)
+    assert coordinator.is_in(TransactionStatus.COMPLETE_COMMIT)
 
 
 @BOTH_VERSIONS
@@ -35,7 +35,7 @@ def test_an_aborted_transaction_has_abort_markers(version: int) -> None:
     [markers] = coordinator.markers
     assert not markers.is_commit
     coordinator.write_markers()
-    assert coordinator.is_in(Status.COMPLETE_ABORT)
+    assert coordinator.is_in(TransactionStatus.COMPLETE_ABORT)
 
 
 def test_the_next_transaction_starts_when_the_last_one_has_its_markers() -> None:
@@ -46,7 +46,7 @@ def test_the_next_transaction_starts_when_the_last_one_has_its_markers() -> None
     assert coordinator.add(producer, B) is None
     coordinator.write_markers()
     assert coordinator.last_response is ErrorCode.NONE
-    assert coordinator.is_in(Status.ONGOING)
+    assert coordinator.is_in(TransactionStatus.ONGOING)
     assert coordinator.state.transactions[ID].partitions == {B}
 
 
@@ -61,7 +61,7 @@ def test_the_next_transaction_is_refused_if_the_markers_take_as_long_as_a_retry(
     coordinator.wait(1)
     assert coordinator.last_response is ErrorCode.CONCURRENT_TRANSACTIONS
     coordinator.write_markers()
-    assert coordinator.is_in(Status.COMPLETE_COMMIT)
+    assert coordinator.is_in(TransactionStatus.COMPLETE_COMMIT)
 
 
 def test_a_request_that_was_refused_while_it_waited_has_no_effect() -> None:
@@ -72,7 +72,7 @@ def test_a_request_that_was_refused_while_it_waited_has_no_effect() -> None:
     coordinator.add(producer, B)
     coordinator.refuse_last()
     coordinator.write_markers()
-    assert coordinator.is_in(Status.COMPLETE_COMMIT)
+    assert coordinator.is_in(TransactionStatus.COMPLETE_COMMIT)
 
 
 def test_brokers_need_not_wait_for_markers() -> None:
@@ -126,7 +126,7 @@ def test_a_transaction_that_has_not_started_can_be_aborted_from_version_2_on() -
     producer = coordinator.start_producer()
     assert coordinator.end(producer, is_commit=False).producer.epoch == producer.epoch + 1
     coordinator.wait(1)
-    assert coordinator.is_in(Status.COMPLETE_ABORT)
+    assert coordinator.is_in(TransactionStatus.COMPLETE_ABORT)
     assert not coordinator.markers
 
 
@@ -152,9 +152,9 @@ def test_a_transaction_is_aborted_after_its_timeout(version: int) -> None:
     coordinator.wait(10_000)
     coordinator.add(producer, A)
     coordinator.wait(4_999)
-    assert coordinator.is_in(Status.ONGOING)
+    assert coordinator.is_in(TransactionStatus.ONGOING)
     coordinator.wait(1)
-    assert coordinator.is_in(Status.PREPARE_ABORT)
+    assert coordinator.is_in(TransactionStatus.PREPARE_ABORT)
     assert coordinator.state.transactions[ID].producer.epoch == producer.epoch + 1
 
 
@@ -168,7 +168,7 @@ def test_a_new_coordinator_completes_what_the_old_one_decided(version: int) -> N
     coordinator.fail_over()
     assert coordinator.markers == before
     coordinator.write_markers()
-    assert coordinator.is_in(Status.COMPLETE_COMMIT)
+    assert coordinator.is_in(TransactionStatus.COMPLETE_COMMIT)
 
 
 def test_a_new_coordinator_keeps_the_timeout_of_ongoing_transactions() -> None:
@@ -178,7 +178,7 @@ def test_a_new_coordinator_keeps_the_timeout_of_ongoing_transactions() -> None:
     coordinator.wait(3_000)
     coordinator.fail_over()
     coordinator.wait(2_000)
-    assert coordinator.is_in(Status.PREPARE_ABORT)
+    assert coordinator.is_in(TransactionStatus.PREPARE_ABORT)
 
 
 def test_a_transaction_times_out_although_the_clock_of_its_first_coordinator_was_ahead() -> None:
@@ -189,7 +189,7 @@ def test_a_transaction_times_out_although_the_clock_of_its_first_coordinator_was
     coordinator.now_ms = 0
     coordinator.fail_over()
     coordinator.wait(5_000)
-    assert coordinator.is_in(Status.PREPARE_ABORT)
+    assert coordinator.is_in(TransactionStatus.PREPARE_ABORT)
 
 
 def test_an_unused_transactional_id_expires() -> None:
@@ -237,10 +237,10 @@ def test_a_transaction_times_out_later_if_no_new_producer_id_is_available_yet() 
     coordinator.add(producer, A)
     coordinator.machine = coordinator.machine._replace(new_producer_id=_refuse)
     coordinator.wait(60_000)
-    assert coordinator.is_in(Status.ONGOING)
+    assert coordinator.is_in(TransactionStatus.ONGOING)
     coordinator.machine = coordinator.machine._replace(new_producer_id=lambda: 7)
     coordinator.wait(1_000)
-    assert coordinator.is_in(Status.PREPARE_ABORT)
+    assert coordinator.is_in(TransactionStatus.PREPARE_ABORT)
 
 
 def _refuse() -> int:

@@ -10,8 +10,8 @@ from ottla.cli.shared.connect.files import read_connector
 from ottla.cli.toolkit.changes import make_changes, show_changes
 from ottla.cli.toolkit.http_access import Endpoint
 from ottla.cli.toolkit.options import confirm, yes_option
-from ottla.connect.core.config_state import Target
-from ottla.operations.apply.change import Refused
+from ottla.connect.core.config_state import TargetState
+from ottla.operations.apply.change import ApplyRefused
 from ottla.operations.apply.connectors import plan_connectors
 from ottla.operations.apply.declarations import ConnectorDeclaration
 
@@ -51,11 +51,15 @@ def _read_directory(directory: Path) -> dict[str, ConnectorDeclaration]:
     for path in sorted([*directory.glob("[!.]*.json"), *directory.glob("[!.]*.properties")]):
         properties, target = read_connector(str(path))
         if (first := paths.setdefault(properties["name"], path)) != path:
-            raise Refused(f"{first} and {path} have the same name. Change one of them.")
+            raise ApplyRefused(f"{first} and {path} have the same name. Change one of them.")
         wanted[properties["name"]] = ConnectorDeclaration(
             properties,
-            "PAUSED" if target is Target.PAUSED else "STOPPED" if target is Target.STOPPED else "RUNNING",
+            "PAUSED"
+            if target is TargetState.PAUSED
+            else "STOPPED"
+            if target is TargetState.STOPPED
+            else "RUNNING",
         )
     if not wanted:  # a mistyped path would delete all connectors
-        raise Refused(f"There is no .json or .properties file in {directory}.")
+        raise ApplyRefused(f"There is no .json or .properties file in {directory}.")
     return dict(sorted(wanted.items()))

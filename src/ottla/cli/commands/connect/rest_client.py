@@ -15,7 +15,7 @@ from ottla.cli.toolkit.http_access import Endpoint, endpoint_options
 from ottla.client import Admin
 from ottla.client.configuring.properties import client_properties
 from ottla.config.config_exception import ConfigException
-from ottla.operations.apply.change import Refused
+from ottla.operations.apply.change import ApplyRefused
 from ottla.ottla_command import ottla_command
 from ottla.web import rest_client
 from ottla.web.errors import HttpError
@@ -36,19 +36,19 @@ class RestClient:
         self._client = rest_client.RestClient([url], peers, login)
 
     async def call(self, method: str, path: str, body: object = None) -> Any:
-        """Return the JSON of the response. Raises Refused and PeerUnreachable."""
+        """Return the JSON of the response. Raises ApplyRefused and PeerUnreachable."""
         try:
             return await self._client.call(method, path, body, timeout_s=_TIMEOUT_S)
         except HttpError as error:
             if error.status == HTTPStatus.UNAUTHORIZED:
-                raise Refused(
+                raise ApplyRefused(
                     "The worker needs a valid login. Give it with --user or --command-config."
                 ) from None
             if error.status == HTTPStatus.NOT_FOUND and path == "/ottla/overview":
-                raise Refused(f"The program at {self._url} is not a worker of Ottla.") from None
-            raise Refused(str(error)) from None
+                raise ApplyRefused(f"The program at {self._url} is not a worker of Ottla.") from None
+            raise ApplyRefused(str(error)) from None
         except rest_client.UnexpectedResponse:
-            raise Refused(f"The program at {self._url} is not a Connect worker.") from None
+            raise ApplyRefused(f"The program at {self._url} is not a Connect worker.") from None
 
 
 def run_with_client(endpoint: Endpoint, work: Callable[[RestClient], Awaitable[int]]) -> int:
@@ -58,7 +58,7 @@ def run_with_client(endpoint: Endpoint, work: Callable[[RestClient], Awaitable[i
     except PeerUnreachable as error:
         start = ottla_command("connect", "start")
         sys.stderr.write(f"{error}\nTo start a worker: {start}\nTo name another, use --url.\n")
-    except (Refused, ConfigException) as error:
+    except (ApplyRefused, ConfigException) as error:
         sys.stderr.write(f"ottla connect: {error}\n")
     return 1
 
@@ -97,4 +97,4 @@ async def _login(endpoint: Endpoint, properties: dict[str, str]) -> dict[str, st
     try:
         return await own_authorization(Admin(properties=client_properties(properties)).cluster.settings)
     except (ValueError, TypeError) as error:
-        raise Refused(str(error)) from None
+        raise ApplyRefused(str(error)) from None

@@ -22,13 +22,15 @@ from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 
-class Refused(Exception):
+class TransactionCommandRefused(Exception):
     """The command was refused. The message says why."""
 
 
-def failed(what: str, error: Exception) -> Refused:
+def failed(what: str, error: Exception) -> TransactionCommandRefused:
     """Return the refusal for an error of the cluster."""
-    return Refused(f"{what}: {message_of(error)}. Enable debug logging for additional detail.")
+    return TransactionCommandRefused(
+        f"{what}: {message_of(error)}. Enable debug logging for additional detail."
+    )
 
 
 _Errors = (ApiError, CallTimedOut, UnsupportedVersion)
@@ -124,7 +126,7 @@ async def _abort(cluster: Cluster, given: Namespace) -> Iterable[str]:
         view = await cluster.refresh([partition.topic])
         leader = view.leader(partition)
         if leader == NO_LEADER:
-            raise Refused(f"Partition {partition} has no leader")
+            raise TransactionCommandRefused(f"Partition {partition} has no leader")
         await cluster.call(abort_transaction(leader, partition, producer, epoch))
     except _Errors as error:
         specification = (
@@ -139,7 +141,7 @@ def _given_producer(given: Namespace) -> tuple[ProducerIdAndEpoch, int]:
     """Return the producer and its coordinator's epoch from the command line."""
     producer_id = given.producer_id
     if producer_id is None:
-        raise Refused(
+        raise TransactionCommandRefused(
             "The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or "
             "above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)"
         )
@@ -148,7 +150,7 @@ def _given_producer(given: Namespace) -> tuple[ProducerIdAndEpoch, int]:
         ("coordinator-epoch", given.coordinator_epoch),
     ):
         if epoch is None:
-            raise Refused(f"Missing required argument --{name}")
+            raise TransactionCommandRefused(f"Missing required argument --{name}")
     producer = ProducerIdAndEpoch(producer_id, given.producer_epoch)
     return producer, max(0, given.coordinator_epoch)
 
@@ -162,19 +164,21 @@ async def _open(cluster: Cluster, partition: TopicPartition, start: int) -> tupl
     for state in producers:
         if state.transaction_start == start:
             return state.producer, max(0, state.coordinator_epoch)
-    raise Refused(f"Could not find any open transactions starting at offset {start} on partition {partition}")
+    raise TransactionCommandRefused(
+        f"Could not find any open transactions starting at offset {start} on partition {partition}"
+    )
 
 
 async def _find_hanging(cluster: Cluster, given: Namespace) -> Iterable[str]:
     topic = given.topic
     broker = given.broker_id
     if topic is None and broker is None:
-        raise Refused(
+        raise TransactionCommandRefused(
             "The `find-hanging` command requires either --topic or --broker-id to limit the scope of the "
             "search"
         )
     if given.partition is not None and topic is None:
-        raise Refused("The --partition argument requires --topic to be provided")
+        raise TransactionCommandRefused("The --partition argument requires --topic to be provided")
     try:
         hanging = await find_hanging_transactions(
             cluster,

@@ -33,13 +33,13 @@ class _PrintVersion(Action):
 
 
 def run(arguments: list[str]) -> int:
-    from ottla.cli.kafka.transactions.commands import Refused
+    from ottla.cli.kafka.transactions.commands import TransactionCommandRefused
 
     try:
         _run_action(_parser().parse(with_full_command(arguments, _COMMANDS)))
     except Ended as ended:
         return ended.code
-    except Refused as refusal:
+    except TransactionCommandRefused as refusal:
         sys.stderr.write(f"{refusal}\n")
         return 1
     except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
@@ -91,13 +91,13 @@ def _parser() -> ToolParser:
 
 
 def _run_action(given: Namespace) -> None:
-    from ottla.cli.kafka.transactions.commands import COMMANDS, Refused
+    from ottla.cli.kafka.transactions.commands import COMMANDS, TransactionCommandRefused
     from ottla.cli.shared.client_properties import read_properties
     from ottla.cli.shared.cluster_connection import with_admin
 
     config = given.command_config
     if config is not None and not Path(config).exists():
-        raise Refused("Failed to load admin client properties")
+        raise TransactionCommandRefused("Failed to load admin client properties")
 
     async def run_action(cluster: Cluster) -> None:
         sys.stdout.writelines(await COMMANDS[given.command](cluster, given))

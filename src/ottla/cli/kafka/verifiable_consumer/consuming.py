@@ -19,7 +19,7 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 
-class Task(NamedTuple):
+class ConsumerParameters(NamedTuple):
     """Parameters of the consumer. Negative `records` means no limit."""
 
     topic: str
@@ -43,7 +43,7 @@ class _Partitions(RebalanceListener):
         await self.on_partitions_revoked(partitions)
 
 
-async def consume(task: Task, properties: dict[str, str]) -> None:
+async def consume(task: ConsumerParameters, properties: dict[str, str]) -> None:
     """Read until all records have arrived or the process gets a stop signal. Raises Failure."""
     partitions = _Partitions()
     stop = stop_event()
@@ -63,7 +63,7 @@ async def consume(task: Task, properties: dict[str, str]) -> None:
         emit("shutdown_requested")
 
 
-async def _read(client: Consumer, task: Task, stop: asyncio.Event) -> None:
+async def _read(client: Consumer, task: ConsumerParameters, stop: asyncio.Event) -> None:
     left = task.records
     while left and not stop.is_set():
         polled = await until_stopped(client.poll(), stop)
@@ -71,7 +71,9 @@ async def _read(client: Consumer, task: Task, stop: asyncio.Event) -> None:
             left -= await _print_and_commit(client, task, polled, left)
 
 
-async def _print_and_commit(client: Consumer, task: Task, polled: list[RawRecord], left: int) -> int:
+async def _print_and_commit(
+    client: Consumer, task: ConsumerParameters, polled: list[RawRecord], left: int
+) -> int:
     """Print and commit up to `left` records, or all if `left` is negative. Return their number."""
     wanted = polled if left < 0 else polled[:left]
     found = []

@@ -14,7 +14,7 @@ _RANGE: Final = "org.apache.kafka.clients.consumer.RangeAssignor"
 
 
 def run(arguments: list[str]) -> int:
-    from ottla.cli.kafka.verifiable_consumer.consuming import Task, consume
+    from ottla.cli.kafka.verifiable_consumer.consuming import ConsumerParameters, consume
 
     parser = _parser()
     if not arguments:
@@ -22,7 +22,7 @@ def run(arguments: list[str]) -> int:
         return 0
     try:
         given = parser.parse(arguments)
-        task = Task(
+        task = ConsumerParameters(
             topic=given.topic,
             records=given.max_messages,
             commits=not given.enable_autocommit,

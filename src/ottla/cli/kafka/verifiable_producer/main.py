@@ -11,7 +11,7 @@ from ottla.cli.shared.verifiable_clients import client_parser, command_config
 from ottla.config.config_exception import ConfigException
 
 if TYPE_CHECKING:
-    from ottla.cli.kafka.verifiable_producer.sending import Task
+    from ottla.cli.kafka.verifiable_producer.sending import ProducerParameters
 
 
 def run(arguments: list[str]) -> int:
@@ -54,11 +54,11 @@ def _parser() -> ToolParser:
     return parser
 
 
-def _task(given: Namespace) -> "Task":
-    from ottla.cli.kafka.verifiable_producer.sending import Task
+def _task(given: Namespace) -> "ProducerParameters":
+    from ottla.cli.kafka.verifiable_producer.sending import ProducerParameters
 
     stamp_ms = given.message_create_time
-    return Task(
+    return ProducerParameters(
         topic=given.topic,
         records=given.max_messages,
         rate=given.throughput,

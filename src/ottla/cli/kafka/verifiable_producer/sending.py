@@ -16,7 +16,7 @@ from ottla.protocol.errors import ApiError
 from ottla.server.runtime.loop.clock import Clock
 
 
-class Task(NamedTuple):
+class ProducerParameters(NamedTuple):
     """Parameters of the producer. Negative `records` or `rate` means no limit."""
 
     topic: str
@@ -33,7 +33,7 @@ class _Tally:
     acknowledged: int = 0
 
 
-async def send_numbers(task: Task, properties: dict[str, str]) -> None:
+async def send_numbers(task: ProducerParameters, properties: dict[str, str]) -> None:
     """Send until all records are sent or the process gets a stop signal. Raises Failure."""
     clock = Clock()
     tally = _Tally()
@@ -52,7 +52,7 @@ async def send_numbers(task: Task, properties: dict[str, str]) -> None:
     )
 
 
-async def _send_all(client: Producer, task: Task, tally: _Tally) -> None:
+async def _send_all(client: Producer, task: ProducerParameters, tally: _Tally) -> None:
     clock = Clock()
     stop = stop_event()
     began_ms = clock.mono_ms()

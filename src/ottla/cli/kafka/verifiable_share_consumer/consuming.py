@@ -24,7 +24,7 @@ _LOGGER = "org.apache.kafka.tools.VerifiableShareConsumer"
 _POLL_MS = 5_000
 
 
-class Task(NamedTuple):
+class ShareConsumerParameters(NamedTuple):
     """Parameters of the consumer. Negative `records` means no limit."""
 
     topic: str
@@ -38,7 +38,7 @@ class Task(NamedTuple):
     """What to do with records, by offset. If it is empty, all are accepted."""
 
 
-async def consume(task: Task, properties: dict[str, str]) -> None:
+async def consume(task: ShareConsumerParameters, properties: dict[str, str]) -> None:
     """Read until enough records are acknowledged or the process gets a stop signal. Raises Failure."""
     stop = stop_event()
     async with share_consumer(properties, "consumer-1", task.topic) as client:
@@ -71,7 +71,9 @@ async def _set_offset_reset(policy: str, properties: dict[str, str]) -> None:
 class _Acknowledger:
     """Acknowledges records as `--ack-pattern` says, and prints the outcomes."""
 
-    def __init__(self, client: ShareConsumer[bytes | None, bytes | None], task: Task) -> None:
+    def __init__(
+        self, client: ShareConsumer[bytes | None, bytes | None], task: ShareConsumerParameters
+    ) -> None:
         self._client = client
         self._task = task
         self._renewals: Counter[tuple[TopicPartition, int]] = Counter()

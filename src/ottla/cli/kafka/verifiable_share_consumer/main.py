@@ -17,7 +17,7 @@ _TYPES: Final = ("ACCEPT", "RELEASE", "REJECT", "RENEW")
 
 
 def run(arguments: list[str]) -> int:
-    from ottla.cli.kafka.verifiable_share_consumer.consuming import Task, consume
+    from ottla.cli.kafka.verifiable_share_consumer.consuming import ShareConsumerParameters, consume
 
     parser = _parser()
     if not arguments:
@@ -27,7 +27,7 @@ def run(arguments: list[str]) -> int:
         given = parser.parse(arguments)
         mode = _choice(given.acknowledgement_mode or "auto", _MODES, _MODE_CLASS)
         pattern = _pattern(parser, given.ack_pattern, mode)
-        task = Task(
+        task = ShareConsumerParameters(
             topic=given.topic,
             records=given.max_messages,
             commits=mode != "AUTO",

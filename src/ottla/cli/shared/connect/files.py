@@ -6,7 +6,7 @@ from pathlib import Path
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
-from ottla.connect.core.config_state import Target
+from ottla.connect.core.config_state import TargetState
 
 
 def read_properties(path: str) -> dict[str, str]:
@@ -17,7 +17,7 @@ def read_properties(path: str) -> dict[str, str]:
         raise ConfigException(f"{path}: {error}") from None
 
 
-def read_connector(path: str) -> tuple[dict[str, str], Target | None]:
+def read_connector(path: str) -> tuple[dict[str, str], TargetState | None]:
     """Return the configuration of a connector, and its initial state. Raises ConfigException.
 
     As in Kafka, the file has properties, or JSON: the settings alone, or the body of `POST /connectors`.
@@ -35,7 +35,7 @@ def read_connector(path: str) -> tuple[dict[str, str], Target | None]:
     return properties | {"name": properties["name"].strip()}, target
 
 
-def _from_json(content: object) -> tuple[dict[str, str], Target | None]:
+def _from_json(content: object) -> tuple[dict[str, str], TargetState | None]:
     match content:
         case {"config": dict(keys), **more}:
             named = {"name": more["name"]} if "name" in more else {}
@@ -45,8 +45,8 @@ def _from_json(content: object) -> tuple[dict[str, str], Target | None]:
     raise ValueError("The file must contain a JSON object.")
 
 
-def _target(state: object) -> Target | None:
-    targets = {"RUNNING": Target.STARTED, "PAUSED": Target.PAUSED, "STOPPED": Target.STOPPED}
+def _target(state: object) -> TargetState | None:
+    targets = {"RUNNING": TargetState.STARTED, "PAUSED": TargetState.PAUSED, "STOPPED": TargetState.STOPPED}
     if state is not None and str(state).upper() not in targets:
         raise ValueError(f"initial_state must be one of {', '.join(targets)}.")
     return targets.get(str(state).upper())

@@ -23,7 +23,7 @@ Resources beyond this limit are read again after a restart.
 _BEGINNING: Final = datetime.min.replace(tzinfo=UTC)
 
 
-class Change(NamedTuple):
+class ResourceChange(NamedTuple):
     """A version of a resource, and the offset after it."""
 
     resource: Resource
@@ -75,7 +75,7 @@ class Cursor:
     def offset(self) -> Position:
         return {"last_updated": self._text, "seen": " ".join(islice(self._seen, _STORED_MAX))}
 
-    def read(self, page: Resource, horizon_s: float) -> list[Change]:
+    def read(self, page: Resource, horizon_s: float) -> list[ResourceChange]:
         """Return the new resources in the response to `url`. Raises ConnectError.
 
         Args:
@@ -83,7 +83,7 @@ class Cursor:
         """
         is_following = self.next_page is not None
         start = self._time
-        changes = list[Change]()
+        changes = list[ResourceChange]()
         known = len(self._pass)
         self._horizon_s = self._horizon_s if is_following else horizon_s
         horizon = datetime.fromtimestamp(max(self._horizon_s, 0), UTC)
@@ -123,7 +123,7 @@ class Cursor:
         self.restart()
         self.has_more = False
 
-    def _advance(self, time: datetime, resource: Resource) -> Change | None:
+    def _advance(self, time: datetime, resource: Resource) -> ResourceChange | None:
         name = _name(resource)
         if time > self._time:
             self._time = time
@@ -133,7 +133,7 @@ class Cursor:
         elif time < self._time or name in self._seen:
             return None
         self._seen[name] = None
-        return Change(resource, self.offset)
+        return ResourceChange(resource, self.offset)
 
     def _matches(self, page: Resource) -> list[tuple[datetime, Resource]]:
         resources = [entry.get("resource") for entry in objects(page, "entry")]

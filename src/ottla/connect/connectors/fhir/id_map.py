@@ -21,7 +21,7 @@ from ottla.connect.connectors.fhir.resources import (
     objects,
 )
 from ottla.connect.connectors.fhir.server import GONE
-from ottla.connect.connectors.fhir.target import Target, if_unchanged
+from ottla.connect.connectors.fhir.target import FhirServer, if_unchanged
 
 _ABSENT: Final = "http://hl7.org/fhir/StructureDefinition/data-absent-reason"
 _AWAITED: Final = {"url": _ABSENT, "valueCode": "temp-unknown"}
@@ -45,7 +45,7 @@ class Alias(NamedTuple):
 class IdMap:
     """The copies, aliases and placeholders of one origin. A `reference` has an id of the origin."""
 
-    def __init__(self, target: Target, origin: str, *, keeps_ids: bool) -> None:
+    def __init__(self, target: FhirServer, origin: str, *, keeps_ids: bool) -> None:
         self._target = target
         self.origin = origin
         self.keeps_ids = keeps_ids

@@ -18,7 +18,7 @@ from ottla.connect.connectors.fhir.references import (
     without_version,
 )
 from ottla.connect.connectors.fhir.resources import Resource, child, is_reference
-from ottla.connect.connectors.fhir.target import Target
+from ottla.connect.connectors.fhir.target import FhirServer
 
 _ABSOLUTE_OR_CONTAINED: Final = re.compile("#|https?://|urn:")
 
@@ -26,7 +26,7 @@ _ABSOLUTE_OR_CONTAINED: Final = re.compile("#|https?://|urn:")
 class Plan:
     """The requests for one record. Planning only reads from the target."""
 
-    def __init__(self, target: Target, ids: IdMap, systems: Sequence[str]) -> None:
+    def __init__(self, target: FhirServer, ids: IdMap, systems: Sequence[str]) -> None:
         self._target = target
         self._ids = ids
         self._systems = systems

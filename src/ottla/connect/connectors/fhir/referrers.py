@@ -9,22 +9,24 @@ from collections.abc import Container
 from contextlib import suppress
 from typing import Final
 
-from ottla.connect.api.errors import Refused
+from ottla.connect.api.errors import RefusedByReceiver
 from ottla.connect.connectors.fhir.references import references_in, replace_references
 from ottla.connect.connectors.fhir.resources import Resource, child, derived_id, is_reference, reference_to
 from ottla.connect.connectors.fhir.server import GONE
-from ottla.connect.connectors.fhir.target import Target, if_unchanged
+from ottla.connect.connectors.fhir.target import FhirServer, if_unchanged
 
 _BACKLINK: Final = "urn:ottla:backlink"
 
 
-async def add_backlinks(target: Target, resource: Resource, placeholders: Container[str]) -> None:
+async def add_backlinks(target: FhirServer, resource: Resource, placeholders: Container[str]) -> None:
     """Store a backlink for each reference from a stored resource to a placeholder, unless it is indexed."""
     unindexed = {reference for reference in references_in(resource) if reference in placeholders}
     if not unindexed:
         return
     referrer = str(reference_to(resource))
-    with suppress(Refused):  # A type that can't be searched, such as Binary, has no indexed references
+    with suppress(
+        RefusedByReceiver
+    ):  # A type that can't be searched, such as Binary, has no indexed references
         included = await target.search(f"{_search_for(referrer)}&_include=*")
         unindexed.difference_update(map(reference_to, included))
     for placeholder in unindexed:
@@ -38,13 +40,13 @@ async def add_backlinks(target: Target, resource: Resource, placeholders: Contai
         await target.call("PUT", str(reference_to(backlink)), backlink)
 
 
-async def delete_backlinks(target: Target, placeholder: str) -> None:
+async def delete_backlinks(target: FhirServer, placeholder: str) -> None:
     while backlinks := await _backlinks(target, placeholder):
         for backlink in backlinks:
             await target.call("DELETE", str(reference_to(backlink)), tolerated=GONE)
 
 
-async def move_referrers(target: Target, placeholder: str, match: str) -> None:
+async def move_referrers(target: FhirServer, placeholder: str, match: str) -> None:
     """Change all references to a placeholder, so that they lead to its match."""
 
     async def move(referrer: Resource) -> None:
@@ -64,7 +66,7 @@ async def move_referrers(target: Target, placeholder: str, match: str) -> None:
             await target.call("DELETE", str(reference_to(backlink)), tolerated=GONE)
 
 
-async def _backlinks(target: Target, placeholder: str) -> list[Resource]:
+async def _backlinks(target: FhirServer, placeholder: str) -> list[Resource]:
     """Return one page of backlinks. Check each result, because a server may ignore a search parameter."""
     found = await target.search(f"Basic?identifier={_BACKLINK}%7C{placeholder}")
     identifier = {"system": _BACKLINK, "value": placeholder}

@@ -6,7 +6,7 @@ from typing import Final, Literal
 from ottla import __version__
 from ottla.config.settings import not_empty, setting
 from ottla.connect.api.connector import Sink
-from ottla.connect.api.errors import DataError, Refused, Retry
+from ottla.connect.api.errors import DataError, RefusedByReceiver, Retry
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.connectors.fhir.bundles import interactions_of, is_request
 from ottla.connect.connectors.fhir.id_map import IdMap
@@ -24,7 +24,7 @@ from ottla.connect.connectors.fhir.resources import (
     reference_to,
 )
 from ottla.connect.connectors.fhir.server import GONE, Server, ServerConfig
-from ottla.connect.connectors.fhir.target import Target
+from ottla.connect.connectors.fhir.target import FhirServer
 from ottla.connect.connectors.http.bodies import as_bytes, parse_json
 from ottla.connect.connectors.http.client_config import status_codes
 from ottla.connect.connectors.tls_config import JAVA_TLS_KEYS
@@ -75,14 +75,14 @@ class FhirSink(Sink, ServerConfig):
 
     async def open(self) -> None:
         self._server = Server(self, self.task.count)
-        self._target = Target(self._server)
+        self._target = FhirServer(self._server)
         self._conflicts = 0
 
     async def write(self, records: Sequence[SinkRecord]) -> None:
         [record] = records
         try:
             await self._write(record)
-        except Refused as refusal:
+        except RefusedByReceiver as refusal:
             if refusal.code == "409" and self._conflicts < _CONFLICTS_MAX:
                 self._conflicts += 1
                 raise Retry(str(refusal)) from None
@@ -109,7 +109,7 @@ class FhirSink(Sink, ServerConfig):
             raise DataError(f"The record refers to a resource that has not arrived from its origin.{advice}")
         try:
             await self._execute(plan, ids, bundle)
-        except Refused:
+        except RefusedByReceiver:
             # Another task may have created a match or replaced a placeholder since the plan was made.
             new_plan = await self._plan(interactions, ids)
             if new_plan.entries == plan.entries:
@@ -188,7 +188,7 @@ class FhirSink(Sink, ServerConfig):
         if failures:
             code, text = failures[0]
             summary = f"The FHIR server returned {text}. It has stored the valid entries."
-            raise Refused(summary, code=str(code), response=as_bytes(response))
+            raise RefusedByReceiver(summary, code=str(code), response=as_bytes(response))
 
 
 def _interactions(record: SinkRecord) -> tuple[list[Interaction], Resource | None]:

@@ -12,7 +12,7 @@ from ottla.config.settings import setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.api.records import Position, SourceRecord
-from ottla.connect.connectors.fhir.cursor import Change, Cursor, parse_instant
+from ottla.connect.connectors.fhir.cursor import Cursor, ResourceChange, parse_instant
 from ottla.connect.connectors.fhir.deletions import Deletions
 from ottla.connect.connectors.fhir.interactions import Interaction, update_of
 from ottla.connect.connectors.fhir.resources import TYPE, Resource, checked
@@ -99,7 +99,7 @@ class FhirSource(Source, ServerConfig, SourceConfig):
     async def close(self) -> None:
         await self._server.aclose()
 
-    async def _search(self, cursor: Cursor) -> list[Change]:
+    async def _search(self, cursor: Cursor) -> list[ResourceChange]:
         began_s = _now_s()
         response = await self._server.call("GET", cursor.url)
         if response.resource.get("resourceType") != "Bundle":
@@ -129,7 +129,7 @@ class FhirSource(Source, ServerConfig, SourceConfig):
                 records += self.to_records(Interaction("DELETE", reference), self._origin)
         return self._with_offset(records, cursor, cursor.offset)
 
-    def _records(self, cursor: Cursor, change: Change) -> list[SourceRecord]:
+    def _records(self, cursor: Cursor, change: ResourceChange) -> list[SourceRecord]:
         try:
             update = update_of(checked(change.resource))
             # The ids in a stored bundle were given by its author, and not by the server.

@@ -4,7 +4,7 @@ from collections.abc import Container, Mapping
 from http import HTTPStatus
 from typing import Final
 
-from ottla.connect.api.errors import ConnectError, DataError, Refused, Retry
+from ottla.connect.api.errors import ConnectError, DataError, RefusedByReceiver, Retry
 from ottla.connect.connectors.fhir.cursor import next_link
 from ottla.connect.connectors.fhir.resources import Resource, checked, child, objects, reference_to
 from ottla.connect.connectors.fhir.server import GONE, FhirResponse, Server
@@ -13,7 +13,7 @@ _INVALID_URL_STATUSES: Final = (404, 405, 410)
 _INVALID_FORMAT_STATUSES: Final = (406, 415)
 
 
-class Target:
+class FhirServer:
     """Reads and writes resources. Methods raise DataError, Retry and ConnectError."""
 
     def __init__(self, server: Server) -> None:
@@ -29,7 +29,7 @@ class Target:
         headers: Mapping[str, str] | None = None,
         tolerated: Container[int] = (),
     ) -> FhirResponse:
-        """Send a request. Raises Refused for an error status that is not in `tolerated`."""
+        """Send a request. Raises RefusedByReceiver for an error status that is not in `tolerated`."""
         response = await self._server.call(method, url, resource, preconditions=headers)
         if response.status in _INVALID_FORMAT_STATUSES:
             raise ConnectError(
@@ -40,7 +40,7 @@ class Target:
         if response.status in _INVALID_URL_STATUSES and not is_from_fhir_server:
             await self._check_server()
         if response.status >= HTTPStatus.BAD_REQUEST and not is_tolerated:
-            raise Refused(response.describe(), code=str(response.status), response=response.body)
+            raise RefusedByReceiver(response.describe(), code=str(response.status), response=response.body)
         return response
 
     async def read(self, reference: str) -> Resource | None:

@@ -3,7 +3,7 @@
 import re
 from typing import Final, Literal, NamedTuple
 
-from ottla.connect.api.errors import Refused
+from ottla.connect.api.errors import RefusedByReceiver
 from ottla.schemas.hl7.delimiters import STANDARD
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import Message, Segment
@@ -26,9 +26,9 @@ class Acknowledgement(NamedTuple):
     """The error code (HL7 table 0357) in the ERR segment, if that code means an invalid message."""
     data: bytes
 
-    def refusal(self, detail: str = "", *, attempts: int = 1) -> Refused:
+    def refusal(self, detail: str = "", *, attempts: int = 1) -> RefusedByReceiver:
         fault = f", with the error {self.fault}" if self.fault else ""
-        return Refused(
+        return RefusedByReceiver(
             f"The receiver returned {self.code}{detail}{fault}.",
             code=self.code,
             response=self.data,

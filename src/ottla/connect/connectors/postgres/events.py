@@ -9,7 +9,7 @@ from ottla import __version__
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.connectors.postgres.pgoutput import UNCHANGED, Change, Origin
+from ottla.connect.connectors.postgres.pgoutput import UNCHANGED, Origin, TableChange
 from ottla.connect.connectors.postgres.tables import Table
 from ottla.connect.connectors.postgres.types import named
 
@@ -48,7 +48,7 @@ class Events:
     def of(
         self,
         table: Table,
-        change: Change,
+        change: TableChange,
         place: Place,
         offset: Position | None,
         ops: Collection[str] = "rcudt",
@@ -80,7 +80,7 @@ class Events:
         )
 
     def _records(
-        self, table: Table, change: Change, place: Place, offset: Position | None, ops: Collection[str]
+        self, table: Table, change: TableChange, place: Place, offset: Position | None, ops: Collection[str]
     ) -> list[SourceRecord]:
         op, old, new = change.op, change.old, change.new
         is_full = table.relation.identity == "f"
@@ -152,14 +152,14 @@ class Events:
         }
 
 
-def completed(change: Change) -> Change:
+def completed(change: TableChange) -> TableChange:
     """Return an update with its unchanged large (TOAST) values filled in from the old row."""
     old, new = change.old, change.new
     if old is None or new is None or UNCHANGED not in new:
         return change
     pairs = zip(old, new, strict=True)
     filled = [was if now is UNCHANGED and was is not None else now for was, now in pairs]
-    return Change(change.op, change.oid, old, filled)
+    return TableChange(change.op, change.oid, old, filled)
 
 
 def _null(_: object) -> None:

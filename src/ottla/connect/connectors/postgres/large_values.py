@@ -8,7 +8,7 @@ import logging
 from typing import Final
 
 from ottla.connect.api.errors import ConnectError, Retry
-from ottla.connect.connectors.postgres.pgoutput import UNCHANGED, Change
+from ottla.connect.connectors.postgres.pgoutput import UNCHANGED, TableChange
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 from ottla.connect.connectors.postgres.tables import Table
 
@@ -16,7 +16,7 @@ _log: Final = logging.getLogger("ottla.connect")
 _IS_RUNNING: Final = "SELECT 1 FROM pg_locks WHERE transactionid::text = %s"
 
 
-def lacks_values(table: Table, change: Change) -> bool:
+def lacks_values(table: Table, change: TableChange) -> bool:
     """Return whether a change gives a row a new key, and omits a captured value."""
     old, new = change.old, change.new
     if old is None or new is None:
@@ -25,7 +25,7 @@ def lacks_values(table: Table, change: Change) -> bool:
     return has_new_key and any(new[field.at] is UNCHANGED for field in table.fields)
 
 
-async def with_current_values(session: Session, table: Table, change: Change, xid: int) -> Change:
+async def with_current_values(session: Session, table: Table, change: TableChange, xid: int) -> TableChange:
     """Fill in the omitted values from the table. If the row has changed since, a later event follows."""
     if await session.query(_IS_RUNNING, str(xid)):
         raise Retry("A transaction is in PostgreSQL's log, but other sessions can't see it yet.")
@@ -47,4 +47,4 @@ async def with_current_values(session: Session, table: Table, change: Change, xi
         return change
     for at, text in zip(omitted, found[0] if found else (), strict=False):
         row[at] = text
-    return Change(change.op, change.oid, change.old, row)
+    return TableChange(change.op, change.oid, change.old, row)

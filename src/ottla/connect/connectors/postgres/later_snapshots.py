@@ -8,7 +8,7 @@ import msgspec
 from ottla.connect.connectors.postgres import inventory
 from ottla.connect.connectors.postgres.config import CaptureConfig, matches
 from ottla.connect.connectors.postgres.pgoutput import Row
-from ottla.connect.connectors.postgres.progress import Progress
+from ottla.connect.connectors.postgres.progress import CaptureProgress
 from ottla.connect.connectors.postgres.session import Session
 
 _log: Final = logging.getLogger("ottla.connect")
@@ -19,7 +19,9 @@ class _SnapshotSignal(msgspec.Struct, rename="kebab", forbid_unknown_fields=True
     type: str = "incremental"
 
 
-async def plan_snapshot(session: Session, config: CaptureConfig, progress: Progress) -> Progress:
+async def plan_snapshot(
+    session: Session, config: CaptureConfig, progress: CaptureProgress
+) -> CaptureProgress:
     """Return the progress with the current inventory, and with a snapshot of the tables that need one."""
     earlier = inventory.decode(progress.inventory)
     await session.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
@@ -49,7 +51,7 @@ async def plan_snapshot(session: Session, config: CaptureConfig, progress: Progr
     return planned
 
 
-def requested_tables(signal: Row, progress: Progress) -> list[int]:
+def requested_tables(signal: Row, progress: CaptureProgress) -> list[int]:
     """Return the oids of the captured tables that a row of Debezium's signal table wants a snapshot of."""
     tables = inventory.decode(progress.inventory)
     try:

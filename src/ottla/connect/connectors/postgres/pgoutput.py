@@ -57,7 +57,7 @@ class Relation(NamedTuple):
     columns: list[RelationColumn]
 
 
-class Change(msgspec.Struct, frozen=True):
+class TableChange(msgspec.Struct, frozen=True):
     """A change of one table. It is created several times as fast as a NamedTuple."""
 
     op: str
@@ -67,7 +67,7 @@ class Change(msgspec.Struct, frozen=True):
     new: Row | None
 
 
-Message = Begin | Commit | Origin | Relation | Change
+Message = Begin | Commit | Origin | Relation | TableChange
 
 
 def parse(data: bytes, at: int = 0) -> list[Message]:
@@ -88,7 +88,7 @@ def parse(data: bytes, at: int = 0) -> list[Message]:
             return [Origin(unpack_from(">Q", data, at)[0], _name(data, at + 8)[0])]
         case "T":
             oids = unpack_from(f">{_LENGTH(data, at)[0]}I", data, at + 5)
-            return [Change("t", oid, None, None) for oid in oids]
+            return [TableChange("t", oid, None, None) for oid in oids]
     return []
 
 
@@ -112,15 +112,15 @@ def _unescape(found: re.Match[str]) -> str:
     return _ESCAPED.get(found[1], found[1])
 
 
-def _change(kind: str, data: bytes, at: int) -> Change:
+def _change(kind: str, data: bytes, at: int) -> TableChange:
     (oid,) = _LENGTH(data, at)
     at = at + 4
     old = None
     if data[at] in b"KO":
         old, at = _row(data, at + 1)
     if kind == "D":
-        return Change("d", oid, old, None)
-    return Change("c" if kind == "I" else "u", oid, old, _row(data, at + 1)[0])
+        return TableChange("d", oid, old, None)
+    return TableChange("c" if kind == "I" else "u", oid, old, _row(data, at + 1)[0])
 
 
 def _row(data: bytes, at: int) -> tuple[Row, int]:

@@ -20,7 +20,7 @@ class KeyPart(NamedTuple):
     text: str
 
 
-class Progress(NamedTuple):
+class CaptureProgress(NamedTuple):
     """The capture position: for rows that the snapshot has read, Kafka has all changes up to `position`."""
 
     position: int
@@ -79,8 +79,8 @@ class Progress(NamedTuple):
         repeated = (*self.repeated, oid) if is_repeat else self.repeated
         return self._replace(table_oid=0, only=(*self.only, oid), repeated=repeated)
 
-    def after_snapshot(self, position: int) -> "Progress":
-        return Progress(position, requested=self.requested, inventory=self.inventory)
+    def after_snapshot(self, position: int) -> "CaptureProgress":
+        return CaptureProgress(position, requested=self.requested, inventory=self.inventory)
 
     def offset(self) -> Position:
         offset: dict[str, Any] = {
@@ -98,9 +98,9 @@ class Progress(NamedTuple):
         return offset
 
 
-def from_debezium(offset: Position, confirmed_lsn: int) -> Progress:
+def from_debezium(offset: Position, confirmed_lsn: int) -> CaptureProgress:
     """Resume at the LSN that Debezium last confirmed for its slot. Changes may repeat, but none is lost."""
     is_in_snapshot = offset.get("snapshot") and not (
         offset.get("snapshot_completed") or offset.get("last_snapshot_record")
     )
-    return Progress(confirmed_lsn, table_oid=0 if is_in_snapshot else None)
+    return CaptureProgress(confirmed_lsn, table_oid=0 if is_in_snapshot else None)

@@ -13,8 +13,14 @@ from ottla.connect.connectors.postgres import inventory
 from ottla.connect.connectors.postgres.catalog import Catalog
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.events import Events, Place
-from ottla.connect.connectors.postgres.pgoutput import Change, Relation, RelationColumn, Row, parse_copy_row
-from ottla.connect.connectors.postgres.progress import KeyPart, Progress
+from ottla.connect.connectors.postgres.pgoutput import (
+    Relation,
+    RelationColumn,
+    Row,
+    TableChange,
+    parse_copy_row,
+)
+from ottla.connect.connectors.postgres.progress import CaptureProgress, KeyPart
 from ottla.connect.connectors.postgres.publication import Published, published_tables
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 from ottla.connect.connectors.postgres.tables import Table
@@ -71,7 +77,7 @@ class Snapshot:
         """For each key column of the interrupted table, the cast that makes a literal sort like the column.
         """
 
-    async def prepare(self, catalog: Catalog, progress: Progress) -> None:
+    async def prepare(self, catalog: Catalog, progress: CaptureProgress) -> None:
         """Lock the remaining tables against changes of their columns, and describe them."""
         self.progress = progress
         config = self._config
@@ -136,7 +142,7 @@ class Snapshot:
                     progress = self._after(part, row)
                     if is_end and row is rows[-1]:
                         marker, progress = self._end_of(part, marker)
-                    change = Change("r", part.table.relation.oid, None, row)
+                    change = TableChange("r", part.table.relation.oid, None, row)
                     place = Place(self.position, xid, now_us, snapshot="incremental" if is_repeat else marker)
                     records += self._events.of(part.table, change, place, progress.offset())
                     marker = "true"
@@ -144,14 +150,14 @@ class Snapshot:
                     yield records
                     records = []
 
-    def _after(self, part: _Part, row: Row) -> Progress:
+    def _after(self, part: _Part, row: Row) -> CaptureProgress:
         key = tuple(KeyPart(order, name, row[at]) for order, name, at in part.key)
-        return Progress(self.position, 0, part.table.relation.oid, key, *self.progress[4:])
+        return CaptureProgress(self.position, 0, part.table.relation.oid, key, *self.progress[4:])
 
-    def _end_of(self, part: _Part, marker: str) -> tuple[str, Progress]:
+    def _end_of(self, part: _Part, marker: str) -> tuple[str, CaptureProgress]:
         if part is self._parts[-1]:
             return "last", self.progress.after_snapshot(self.position)
-        progress = Progress(self.position, 0, part.table.relation.oid + 1, (), *self.progress[4:])
+        progress = CaptureProgress(self.position, 0, part.table.relation.oid + 1, (), *self.progress[4:])
         return (marker if marker == "first" else "last_in_data_collection"), progress
 
     async def _rows(self, part: _Part) -> AsyncIterator[tuple[list[Row], bool]]:

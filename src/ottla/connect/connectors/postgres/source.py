@@ -17,7 +17,7 @@ from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.events import Events
 from ottla.connect.connectors.postgres.later_snapshots import plan_snapshot
 from ottla.connect.connectors.postgres.masks import MASK_PREFIXES
-from ottla.connect.connectors.postgres.progress import Progress, from_debezium
+from ottla.connect.connectors.postgres.progress import CaptureProgress, from_debezium
 from ottla.connect.connectors.postgres.publication import add_new_tables, ensure_publication
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import Retention, check_no_gap, confirmed_lsn, create_slot
@@ -50,7 +50,7 @@ class PostgresSource(Source, CaptureConfig):
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
         if "lsn" not in offset:
-            Progress.of(offset)
+            CaptureProgress.of(offset)
 
     async def open(self) -> None:
         self._batches: _Batches | None = None
@@ -83,7 +83,7 @@ class PostgresSource(Source, CaptureConfig):
             stored = await self._stored_progress(session)
             has_offset = self.task.offset(self._events.partition) is not None
             await ensure_publication(session, self, has_offset=has_offset)
-            first = Progress(0, table_oid=0 if self.snapshot_mode == "initial" else None)
+            first = CaptureProgress(0, table_oid=0 if self.snapshot_mode == "initial" else None)
             progress = await plan_snapshot(session, self, stored or first)
             if patterns := inventory.unmatched_patterns(inventory.decode(progress.inventory), self):
                 _log.warning(
@@ -108,7 +108,7 @@ class PostgresSource(Source, CaptureConfig):
             async for batch in batches:
                 yield batch
 
-    async def _stream(self, progress: Progress) -> _Batches:
+    async def _stream(self, progress: CaptureProgress) -> _Batches:
         """Yield changes until a table needs a snapshot, which the offset then names."""
         listed_ms = reviewed_ms = wall_ms()
         pause_ms: float = _REVIEW_INTERVAL_MS
@@ -129,7 +129,7 @@ class PostgresSource(Source, CaptureConfig):
                     pause_ms = min(pause_ms, _LISTING_INTERVAL_MS)
         await self.task.advance(self._events.partition, stream.progress.offset())
 
-    async def _reviewed(self, progress: Progress) -> Progress:
+    async def _reviewed(self, progress: CaptureProgress) -> CaptureProgress:
         async with aclosing(await Session.connect(self.libpq_options())) as session:
             return await plan_snapshot(session, self, progress)
 
@@ -142,14 +142,14 @@ class PostgresSource(Source, CaptureConfig):
         except ConnectError as error:
             _log.warning("New tables may be missing in the publication %s: %s", self.publication_name, error)
 
-    async def _stored_progress(self, session: Session) -> Progress | None:
+    async def _stored_progress(self, session: Session) -> CaptureProgress | None:
         """Return the progress in the source offset, or None at the first start."""
         confirmed = await confirmed_lsn(session, self.slot_name)
         offset = self.task.offset(self._events.partition)
         if offset is None:
             table_oid = 0 if self.snapshot_mode == "initial" else None
-            return None if confirmed is None else Progress(confirmed, table_oid=table_oid)
-        progress = from_debezium(offset, confirmed or 0) if "lsn" in offset else Progress.of(offset)
+            return None if confirmed is None else CaptureProgress(confirmed, table_oid=table_oid)
+        progress = from_debezium(offset, confirmed or 0) if "lsn" in offset else CaptureProgress.of(offset)
         await check_no_gap(session, self.slot_name, confirmed, progress.position)
         return progress
 

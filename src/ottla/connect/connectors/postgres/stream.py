@@ -19,14 +19,14 @@ from ottla.connect.connectors.postgres.large_values import lacks_values, with_cu
 from ottla.connect.connectors.postgres.later_snapshots import requested_tables
 from ottla.connect.connectors.postgres.pgoutput import (
     Begin,
-    Change,
     Commit,
     Origin,
     Relation,
+    TableChange,
     lsn_text,
     parse,
 )
-from ottla.connect.connectors.postgres.progress import Progress
+from ottla.connect.connectors.postgres.progress import CaptureProgress
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 from ottla.connect.connectors.postgres.slot import Retention
 from ottla.connect.connectors.postgres.snapshot import Snapshot
@@ -60,7 +60,7 @@ class Stream:
         task: SourceTask,
         config: CaptureConfig,
         events: Events,
-        start: Progress,
+        start: CaptureProgress,
         *,
         retention: Retention,
         snapshot: Snapshot | None = None,
@@ -125,7 +125,7 @@ class Stream:
             for message in parse(data, _DATA_AT):
                 if self._is_at_end:
                     return records
-                if isinstance(message, Change):
+                if isinstance(message, TableChange):
                     records += await self._on_change(message, lsn)
                 else:
                     await self._on_message(message)
@@ -198,13 +198,13 @@ class Stream:
         if position > self.progress.position:
             self.progress = self.progress._replace(position=position, changes=0)
 
-    async def _on_change(self, change: Change, lsn: int) -> list[SourceRecord]:
+    async def _on_change(self, change: TableChange, lsn: int) -> list[SourceRecord]:
         assert self._transaction is not None, "a change is a part of a transaction"
         commit_lsn, committed_us, xid = self._transaction
         self._changes += 1
         if (commit_lsn, self._changes) <= self._start[:2]:
             return []
-        self.progress = Progress(commit_lsn, self._changes, *self.progress[2:])
+        self.progress = CaptureProgress(commit_lsn, self._changes, *self.progress[2:])
         if change.oid == self._signal_oid and change.op == "c":
             oids = {*self.progress.requested, *requested_tables(change.new or [], self.progress)}
             self.progress = self.progress._replace(requested=tuple(oids))

@@ -18,7 +18,7 @@ KAFKA_COLUMNS: Final = ("__connect_topic", "__connect_partition", "__connect_off
 _KAFKA_TYPES: Final = ("string", "int32", "int64")
 
 
-class Change(NamedTuple):
+class RowChange(NamedTuple):
     """One row to write."""
 
     topic: str
@@ -42,7 +42,7 @@ class Planner:
     deletes: bool
     placeholders: tuple[Any, ...]
 
-    def change(self, record: SinkRecord) -> Change:
+    def change(self, record: SinkRecord) -> RowChange:
         """Return the row change for a record. Raises DataError."""
         value = record.value
         is_event = isinstance(value, dict) and debezium.is_event(value)
@@ -53,20 +53,20 @@ class Planner:
         if value is None and not self.deletes:
             raise DataError("The record deletes rows. Set delete.enabled=true, or drop such records.")
         if is_event and record.value["op"] == "t":
-            return Change(record.topic, "truncate", {}, (), {})
+            return RowChange(record.topic, "truncate", {}, (), {})
         if value is not None and not isinstance(value, dict):
             raise DataError(
                 "The value must be a struct or a JSON object. Check value.converter, or use HoistField."
             )
         key, key_types = self._key(record, value)
         if value is None:
-            return Change(record.topic, "delete", key, tuple(key), key_types)
+            return RowChange(record.topic, "delete", key, tuple(key), key_types)
         types = {**field_types(record, record.value_schema, VALUE_HEADER), **key_types}
         if self.fields:
             value = {name: item for name, item in value.items() if name in self.fields}
         known = {name: item for name, item in value.items() if item not in self.placeholders}
         action = "patch" if self.mode == "upsert" and len(known) < len(value) else self.mode
-        return Change(record.topic, action, key | known | key, tuple(key), types, is_event)
+        return RowChange(record.topic, action, key | known | key, tuple(key), types, is_event)
 
     def _key(self, record: SinkRecord, value: Any) -> tuple[dict[str, Any], Types]:
         match self.pk_mode:

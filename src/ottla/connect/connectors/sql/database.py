@@ -14,7 +14,7 @@ from sqlalchemy import exc
 from ottla.config.config_exception import invalid
 from ottla.config.settings import HIDDEN, Configurable, Secret, setting
 from ottla.connect.api.errors import ConnectError, DataError, Retry
-from ottla.connect.api.task import Task
+from ottla.connect.api.task import ConnectorTask
 from ottla.connect.connectors.sql import mysql_session
 from ottla.connect.connectors.sql.errors import translated
 from ottla.connect.connectors.sql.libpq import connection_error, connection_options
@@ -64,7 +64,7 @@ class DatabaseConfig(Configurable):
 class Database:
     """A database connection that is opened on demand, and reopened after a failure."""
 
-    def __init__(self, address: Address, task: Task, *, is_source: bool) -> None:
+    def __init__(self, address: Address, task: ConnectorTask, *, is_source: bool) -> None:
         for path in address.files:
             if not task.allows(path):
                 raise ConnectError(

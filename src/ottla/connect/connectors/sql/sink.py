@@ -19,7 +19,7 @@ from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.connectors.sql import debezium, foreign_settings
 from ottla.connect.connectors.sql.cascades import Cascade, find_cascades
-from ottla.connect.connectors.sql.changes import KAFKA_COLUMNS, Change, Planner
+from ottla.connect.connectors.sql.changes import KAFKA_COLUMNS, Planner, RowChange
 from ottla.connect.connectors.sql.database import Database, DatabaseConfig, time_zone
 from ottla.connect.connectors.sql.errors import ForeignKeyViolation, UniqueViolation
 from ottla.connect.connectors.sql.foreign_keys import Blocked, execute_reordered
@@ -185,7 +185,7 @@ class SqlSink(Sink, DatabaseConfig):
             )
             return connection.execute(query).scalar()
 
-    def _writes(self, changes: list[tuple[SinkRecord, Change]]) -> Iterator[Write]:
+    def _writes(self, changes: list[tuple[SinkRecord, RowChange]]) -> Iterator[Write]:
         """Prepare the tables, and convert the values for their columns."""
         cascades_of = cache(self._cascades)
         for _, group in groupby(changes, lambda member: _shape(member[1])):
@@ -214,7 +214,7 @@ class SqlSink(Sink, DatabaseConfig):
         with self._database.transaction() as connection:
             return find_cascades(connection, table, self.delete_cascade_tables)
 
-    def _bindings(self, change: Change, columns: Columns) -> dict[str, Binding]:
+    def _bindings(self, change: RowChange, columns: Columns) -> dict[str, Binding]:
         """Return the binding of each field, except for columns that the database computes."""
         return {
             field: self._binding(
@@ -297,11 +297,11 @@ class SqlSink(Sink, DatabaseConfig):
         return result
 
 
-def _shape(change: Change) -> tuple[object, ...]:
+def _shape(change: RowChange) -> tuple[object, ...]:
     return change.topic, change.action, change.values.keys(), change.key, change.types, change.is_event
 
 
-def _with_all_values(members: list[tuple[SinkRecord, Change]]) -> Change:
+def _with_all_values(members: list[tuple[SinkRecord, RowChange]]) -> RowChange:
     """Return the first change with its nulls filled from later changes, so that types can be inferred."""
     first = members[0][1]
     values = {

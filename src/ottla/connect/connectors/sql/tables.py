@@ -11,7 +11,7 @@ from sqlalchemy.dialects import mysql, postgresql
 
 from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.connectors.sql import mysql_session
-from ottla.connect.connectors.sql.changes import Change
+from ottla.connect.connectors.sql.changes import RowChange
 from ottla.connect.connectors.sql.database import Database
 from ottla.connect.connectors.sql.new_columns import column_type
 from ottla.connect.converters.values.invalid_value import InvalidValue
@@ -147,7 +147,7 @@ class Tables:
                 f"{table}. Add one, or change pk.fields."
             )
 
-    def columns_for(self, table: TableName, change: Change) -> Columns | None:
+    def columns_for(self, table: TableName, change: RowChange) -> Columns | None:
         """Prepare a table for a change, and return its columns.
 
         Returns None if the change is a delete and the table does not exist.
@@ -180,7 +180,7 @@ class Tables:
         self._known[table] = {column["name"]: column for column in found}
         return self._known[table]
 
-    def _missing(self, change: Change, columns: Columns) -> list[str]:
+    def _missing(self, change: RowChange, columns: Columns) -> list[str]:
         """Return the fields that need a column. A schemaless null has no type, so it gets no column yet."""
         return [
             name
@@ -188,7 +188,7 @@ class Tables:
             if (value is not None or name in change.types) and find_column(name, columns) is None
         ]
 
-    def _define(self, table: TableName, change: Change, columns: Columns | None) -> None:
+    def _define(self, table: TableName, change: RowChange, columns: Columns | None) -> None:
         missing = self._missing(change, columns or {})
         if columns is not None and not self._evolves:
             raise InvalidValue(
@@ -222,7 +222,7 @@ class Tables:
             raise DataError("The name of a field is reserved by the database or its driver. Rename it.")
         return name
 
-    def _execute(self, table: TableName, change: Change, names: dict[str, str], *, is_new: bool) -> None:
+    def _execute(self, table: TableName, change: RowChange, names: dict[str, str], *, is_new: bool) -> None:
         """Create a table or add columns. `names` maps fields to the names of their new columns."""
         with self._database.transaction() as connection:
             quote = connection.dialect.identifier_preparer.quote_identifier

@@ -5,7 +5,7 @@ from typing import NamedTuple
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.types.classic import ClassicGroup, ClassicGroupState, Member
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class DescribedMember(NamedTuple):
@@ -34,7 +34,7 @@ class DescribeGroup(NamedTuple):
 
     group_id: str
 
-    def decide(self, context: GroupsContext) -> DescribedGroup | Refused:
+    def decide(self, context: GroupsContext) -> DescribedGroup | CommandRefused:
         group = context.find_classic_group(self.group_id)
         if group is None:
             is_other = context.find_group(self.group_id) is not None
@@ -42,8 +42,8 @@ class DescribeGroup(NamedTuple):
             raise ApiError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {self.group_id} {problem}.")
         return _describe(group)
 
-    def refused(self, error: ApiError) -> DescribedGroup | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> DescribedGroup | CommandRefused:
+        return CommandRefused.with_error(error)
 
 
 def _describe(group: ClassicGroup) -> DescribedGroup:

@@ -9,7 +9,7 @@ from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.last_rebalance import LastRebalance
 from ottla.server.core.groups.state import GroupsState, Soft
 from ottla.server.core.groups.types.group import ListableGroup
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 _NAMES_IN_FILTERS = {"NotReady": "not_ready"}
 """States whose name in Kafka's filters is not simply the name in lower case."""
@@ -44,11 +44,11 @@ class GroupFilter:
 class ListGroups:
     """List all groups by id. The work is done while the caller iterates, so it can pause at any group."""
 
-    def decide(self, context: GroupsContext) -> Iterator[ListedGroup] | Refused:
+    def decide(self, context: GroupsContext) -> Iterator[ListedGroup] | CommandRefused:
         return _listed(context.state, context.soft)
 
-    def refused(self, error: ApiError) -> Iterator[ListedGroup] | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> Iterator[ListedGroup] | CommandRefused:
+        return CommandRefused.with_error(error)
 
 
 def _listed(state: GroupsState, soft: Soft) -> Iterator[ListedGroup]:

@@ -16,7 +16,7 @@ from ottla.host.ports import Disk, Done
 from ottla.server.core.log.disk_waits import DiskSteps, wait_for
 
 
-class _Change(NamedTuple):
+class _FileChange(NamedTuple):
     start: Callable[[Done], None]
     callbacks: list[Done]
 
@@ -29,7 +29,7 @@ class FileChanges:
     def __init__(self, disk: Disk, directory: str) -> None:
         self._disk = disk
         self._directory = directory
-        self._queue: list[_Change] = []
+        self._queue: list[_FileChange] = []
         """The first change is running."""
         self._failure: OSError | None = None
         self.on_failure: Callable[[OSError], None] | None = None
@@ -69,7 +69,7 @@ class FileChanges:
     def add(self, start: Callable[[Done], None]) -> None:
         """Enqueue an operation that runs in the background by itself."""
         if self._failure is None:
-            self._queue.append(_Change(start, []))
+            self._queue.append(_FileChange(start, []))
             if len(self._queue) == 1:
                 start(self._ended)
 

@@ -31,7 +31,7 @@ Key = TypeVar("Key")
 Value = TypeVar("Value")
 
 
-class Change(NamedTuple, Generic[Key, Value]):
+class ValueChange(NamedTuple, Generic[Key, Value]):
     """A changed value. `before` is None if the key was added, `after` is None if it was removed."""
 
     key: Key
@@ -60,30 +60,30 @@ class MetadataDelta(NamedTuple):
     `partitions` has pairs of topic id and partition number.
     """
 
-    def features(self) -> list[Change[str, int]]:
+    def features(self) -> list[ValueChange[str, int]]:
         return self._changes("features", self.before.features.get, self.after.features.get)
 
-    def brokers(self) -> list[Change[int, BrokerRegistration]]:
+    def brokers(self) -> list[ValueChange[int, BrokerRegistration]]:
         return self._changes("brokers", self.before.brokers.get, self.after.brokers.get)
 
-    def controllers(self) -> list[Change[int, ControllerRegistration]]:
+    def controllers(self) -> list[ValueChange[int, ControllerRegistration]]:
         return self._changes("controllers", self.before.controllers.get, self.after.controllers.get)
 
-    def configs(self) -> list[Change[ConfigResource, Overrides]]:
+    def configs(self) -> list[ValueChange[ConfigResource, Overrides]]:
         return self._changes("configs", self.before.configs.resources.get, self.after.configs.resources.get)
 
-    def client_quotas(self) -> list[Change[QuotaEntity, Quotas]]:
+    def client_quotas(self) -> list[ValueChange[QuotaEntity, Quotas]]:
         return self._changes(
             "client_quotas", self.before.client_quotas.get, self.after.client_quotas.get, entity_order
         )
 
-    def acls(self) -> list[Change[Uuid, Acl]]:
+    def acls(self) -> list[ValueChange[Uuid, Acl]]:
         return self._changes("acls", self.before.acls.get, self.after.acls.get)
 
-    def scram(self) -> list[Change[ScramKey, ScramCredential]]:
+    def scram(self) -> list[ValueChange[ScramKey, ScramCredential]]:
         return self._changes("scram", self.before.scram.get, self.after.scram.get)
 
-    def delegation_tokens(self) -> list[Change[str, DelegationToken]]:
+    def delegation_tokens(self) -> list[ValueChange[str, DelegationToken]]:
         return self._changes(
             "delegation_tokens", self.before.delegation_tokens.get, self.after.delegation_tokens.get
         )
@@ -121,9 +121,9 @@ class MetadataDelta(NamedTuple):
         before: Callable[[Key], Value | None],
         after: Callable[[Key], Value | None],
         order: Callable[[Key], Any] | None = None,
-    ) -> list[Change[Key, Value]]:
+    ) -> list[ValueChange[Key, Value]]:
         keys = sorted(self.touched.get(subject, ()), key=order)
-        return [Change(key, before(key), after(key)) for key in keys if before(key) != after(key)]
+        return [ValueChange(key, before(key), after(key)) for key in keys if before(key) != after(key)]
 
     def _topics_only_in(self, image: MetadataImage, other: MetadataImage) -> list[Topic]:
         found = (image.topics.by_id(topic_id) for topic_id in self.touched.get("topics", ()))

@@ -12,7 +12,7 @@ from ottla.server.core.raft.effects import (
     DeleteBefore,
     Effect,
     LostLeadership,
-    Refused,
+    ProposalRefused,
     ShutdownCompleted,
 )
 from ottla.server.core.raft.election_state import ElectionState, decode_quorum_state
@@ -210,7 +210,7 @@ def _propose(replica: Replica, proposed: Proposed) -> None:
     leader = replica.state
     may_write = isinstance(leader, Leader) and leader.has_announced and replica.shutdown is None
     if not isinstance(leader, Leader) or not may_write or leader.epoch != proposed.epoch:
-        replica.emit(Refused(proposed.ticket, ErrorCode.NOT_CONTROLLER))
+        replica.emit(ProposalRefused(proposed.ticket, ErrorCode.NOT_CONTROLLER))
         return
     base_offset = replica.log.end_offset
     end_offset = base_offset + sum(batch.record_count for batch in proposed.batches)
@@ -236,5 +236,5 @@ def _shutdown_is_over(replica: Replica) -> bool:
 
 def _after_shutdown(event: Event) -> list[Effect]:
     if isinstance(event, Proposed):
-        return [Refused(event.ticket, ErrorCode.NOT_CONTROLLER)]
+        return [ProposalRefused(event.ticket, ErrorCode.NOT_CONTROLLER)]
     return []

@@ -61,7 +61,7 @@ class Accepted(NamedTuple):
 
 
 @distinct
-class Refused(NamedTuple):
+class ProposalRefused(NamedTuple):
     """A proposal was not appended, because this replica no longer leads its epoch."""
 
     ticket: Ticket
@@ -223,7 +223,7 @@ Effect = (
     | SyncLog
     | TruncateTo
     | Accepted
-    | Refused
+    | ProposalRefused
     | HighWatermarkAdvanced
     | LoadSnapshot
     | LeaderChanged

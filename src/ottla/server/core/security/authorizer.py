@@ -13,7 +13,7 @@ from ottla.protocol.authorization import Operation, Resource, ResourceType, Sess
 from ottla.protocol.topics import NAME_LENGTH_MAX
 from ottla.protocol.uuid import Uuid
 from ottla.protocol.wire.primitives import ProtocolError
-from ottla.server.core.metadata.delta import Change
+from ottla.server.core.metadata.delta import ValueChange
 from ottla.server.core.metadata.ip_ranges import is_in_ip_range
 
 _LITERAL = PatternType.LITERAL
@@ -77,7 +77,7 @@ class StandardAuthorizer:
         self._decisions: dict[tuple[Session, Operation, Resource], Decision] = {}
         """Cache of the authorization decisions since the ACLs last changed."""
 
-    def update(self, changes: Iterable[Change[Uuid, Acl]]) -> None:
+    def update(self, changes: Iterable[ValueChange[Uuid, Acl]]) -> None:
         """Apply changes of the metadata."""
         for acl_id, before, after in changes:
             if before is not None:

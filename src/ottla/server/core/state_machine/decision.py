@@ -42,14 +42,14 @@ class Event(Protocol[ContextType]):
     def decide(self, context: ContextType) -> None: ...
 
 
-class Refused(NamedTuple):
+class CommandRefused(NamedTuple):
     """The response to a command that failed as a whole."""
 
     error: ErrorCode
     message: str | None = None
 
     @classmethod
-    def with_error(cls, error: ApiError) -> "Refused":
+    def with_error(cls, error: ApiError) -> "CommandRefused":
         return cls(error.code, error.message)
 
 

@@ -17,7 +17,7 @@ _ENTRY_BYTES: Final = 256
 
 
 @final
-class ReplayQueue:
+class LogReplayQueue:
     """A queue in the order of the log. A record is dropped only where compaction could have removed it."""
 
     def __init__(self, overwriting_types: frozenset[int], committed_end: int) -> None:

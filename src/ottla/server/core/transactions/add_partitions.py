@@ -7,7 +7,7 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
 from ottla.protocol.transaction_version import TV_2
 from ottla.server.core.transactions.context import TransactionsContext
-from ottla.server.core.transactions.transaction_metadata import Status, TransactionMetadata
+from ottla.server.core.transactions.transaction_metadata import TransactionMetadata, TransactionStatus
 from ottla.server.core.transactions.waiting import wait_for_markers
 
 
@@ -28,9 +28,9 @@ class AddPartitions(NamedTuple):
                 raise ApiError(ErrorCode.CONCURRENT_TRANSACTIONS)
             wait_for_markers(context, self.transactional_id, self)
             return None
-        if transaction.status is not Status.ONGOING:
+        if transaction.status is not TransactionStatus.ONGOING:
             transaction = transaction._replace(
-                status=Status.ONGOING, started_at_ms=context.now.wall_ms, partitions=frozenset()
+                status=TransactionStatus.ONGOING, started_at_ms=context.now.wall_ms, partitions=frozenset()
             )
         elif self.partitions <= transaction.partitions:
             return ErrorCode.NONE

@@ -10,7 +10,7 @@ from ottla.server.core.state_machine.now import Now
 from ottla.server.core.transactions.config import TransactionsConfig
 from ottla.server.core.transactions.records import TransactionRecord
 from ottla.server.core.transactions.state import Soft, TransactionsState, apply
-from ottla.server.core.transactions.transaction_metadata import Status, TransactionMetadata
+from ottla.server.core.transactions.transaction_metadata import TransactionMetadata, TransactionStatus
 
 
 class TransactionsContext(Context[TransactionRecord, Soft]):
@@ -64,7 +64,7 @@ class TransactionsContext(Context[TransactionRecord, Soft]):
         self.state = apply(self.state, record)
 
 
-_S = Status
+_S = TransactionStatus
 _COMPLETE: Final = (_S.EMPTY, _S.COMPLETE_COMMIT, _S.COMPLETE_ABORT)
 _VALID_BEFORE: Final = {
     _S.EMPTY: (None, *_COMPLETE),

@@ -5,7 +5,11 @@ from typing import NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.server.core.transactions.context import TransactionsContext
-from ottla.server.core.transactions.transaction_metadata import NOT_STARTED, Status, TransactionMetadata
+from ottla.server.core.transactions.transaction_metadata import (
+    NOT_STARTED,
+    TransactionMetadata,
+    TransactionStatus,
+)
 
 
 class DescribeTransaction(NamedTuple):
@@ -24,7 +28,7 @@ class ListTransactions(NamedTuple):
     """Return the transactions that match the filters. An empty filter matches every transaction."""
 
     producer_ids: frozenset[int]
-    statuses: frozenset[Status] | None
+    statuses: frozenset[TransactionStatus] | None
     running_longer_than_ms: int
     """Only transactions that have run longer than this are listed. -1 disables this filter."""
 

@@ -11,10 +11,14 @@ from ottla.protocol.ids import NO_PRODUCER, ProducerIdAndEpoch
 from ottla.protocol.records.batch import NO_PRODUCER_ID
 from ottla.protocol.transaction_version import TV_0, TV_2
 from ottla.server.core.transactions.context import TransactionsContext
-from ottla.server.core.transactions.transaction_metadata import LAST_EPOCH, Status, TransactionMetadata
+from ottla.server.core.transactions.transaction_metadata import (
+    LAST_EPOCH,
+    TransactionMetadata,
+    TransactionStatus,
+)
 from ottla.server.core.transactions.waiting import decide_waiting
 
-_S = Status
+_S = TransactionStatus
 _OUTCOME = {True: (_S.PREPARE_COMMIT, _S.COMPLETE_COMMIT), False: (_S.PREPARE_ABORT, _S.COMPLETE_ABORT)}
 
 
@@ -131,7 +135,7 @@ def _prepare(
     context: TransactionsContext,
     transactional_id: str,
     transaction: TransactionMetadata,
-    status: Status,
+    status: TransactionStatus,
     client_transaction_version: int,
 ) -> TransactionMetadata:
     """Write the outcome, and return the new state."""

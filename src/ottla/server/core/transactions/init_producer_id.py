@@ -9,8 +9,8 @@ from ottla.server.core.transactions.end_transaction import fence_producer
 from ottla.server.core.transactions.transaction_metadata import (
     LAST_EPOCH,
     NOT_STARTED,
-    Status,
     TransactionMetadata,
+    TransactionStatus,
 )
 
 
@@ -41,9 +41,9 @@ class InitProducerId(NamedTuple):
             )
         if not self._is_current(transaction):
             raise ApiError(ErrorCode.PRODUCER_FENCED)
-        if transaction.status is Status.ONGOING:
+        if transaction.status is TransactionStatus.ONGOING:
             fence_producer(context, self.transactional_id, transaction)
-        if transaction.status is Status.ONGOING or transaction.is_prepared:
+        if transaction.status is TransactionStatus.ONGOING or transaction.is_prepared:
             return InitializedProducer(ErrorCode.CONCURRENT_TRANSACTIONS)
         return InitializedProducer(ErrorCode.NONE, self._start(context, transaction))
 
@@ -81,7 +81,7 @@ class InitProducerId(NamedTuple):
             transaction._replace(
                 producer=producer,
                 timeout_ms=self.timeout_ms,
-                status=Status.EMPTY,
+                status=TransactionStatus.EMPTY,
                 partitions=frozenset(),
                 started_at_ms=NOT_STARTED,
             ),

@@ -13,7 +13,7 @@ from ottla.server.core.transactions.end_transaction import MarkersWritten
 from ottla.server.core.transactions.records import TransactionRecord, decode_record, encode_record
 from ottla.server.core.transactions.state import Soft, TransactionsState, apply, apply_all
 from ottla.server.core.transactions.timeouts import TimeoutReached, timeout_at_ms
-from ottla.server.core.transactions.transaction_metadata import Status, TransactionMetadata
+from ottla.server.core.transactions.transaction_metadata import TransactionMetadata, TransactionStatus
 
 
 class WriteMarkers(NamedTuple):
@@ -144,7 +144,7 @@ def _markers(transactional_id: str, transaction: TransactionMetadata) -> WriteMa
     return WriteMarkers(
         transactional_id,
         transaction.producer,
-        transaction.status is Status.PREPARE_COMMIT,
+        transaction.status is TransactionStatus.PREPARE_COMMIT,
         transaction.partitions,
         transaction.client_transaction_version,
     )

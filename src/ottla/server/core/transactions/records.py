@@ -13,7 +13,7 @@ from ottla.protocol.wire.coordinator_records import (
 from ottla.protocol.wire.messages.transaction_log_key import TransactionLogKey
 from ottla.protocol.wire.messages.transaction_log_value import PartitionsSchema, TransactionLogValue
 from ottla.protocol.wire.primitives import ProtocolError
-from ottla.server.core.transactions.transaction_metadata import BY_ID, Status, TransactionMetadata
+from ottla.server.core.transactions.transaction_metadata import BY_ID, TransactionMetadata, TransactionStatus
 
 _FAMILY: Final = "transaction"
 
@@ -67,7 +67,7 @@ def _value(transaction: TransactionMetadata, version: int) -> TransactionLogValu
 
 
 def _partitions(transaction: TransactionMetadata) -> list[PartitionsSchema] | None:
-    if transaction.status is Status.EMPTY:
+    if transaction.status is TransactionStatus.EMPTY:
         return None
     by_topic = groupby(sorted(transaction.partitions), key=lambda partition: partition.topic)
     return [

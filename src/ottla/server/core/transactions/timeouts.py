@@ -7,7 +7,7 @@ from ottla.server.core.transactions.config import TransactionsConfig
 from ottla.server.core.transactions.context import TransactionsContext
 from ottla.server.core.transactions.end_transaction import fence_producer
 from ottla.server.core.transactions.records import TransactionRecord
-from ottla.server.core.transactions.transaction_metadata import Status, TransactionMetadata
+from ottla.server.core.transactions.transaction_metadata import TransactionMetadata, TransactionStatus
 
 _RETRY_MS: Final = 100
 NO_TIMEOUT_MS: Final = 2**31 - 1
@@ -21,7 +21,7 @@ class TimeoutReached(NamedTuple):
 
     def decide(self, context: TransactionsContext) -> None:
         transaction = context.find(self.transactional_id)
-        if transaction.status is Status.ONGOING:
+        if transaction.status is TransactionStatus.ONGOING:
             try:
                 fence_producer(context, self.transactional_id, transaction)
             except ApiError:  # no new producer id is available yet
@@ -40,7 +40,7 @@ def timeout_at_ms(transaction: TransactionMetadata, config: TransactionsConfig, 
     """Return the wall-clock time at which the transaction must be aborted or its id removed, if any."""
     if transaction.is_prepared:
         return None
-    if transaction.status is not Status.ONGOING:
+    if transaction.status is not TransactionStatus.ONGOING:
         return transaction.updated_at_ms + config.transactional_id_expiration_ms
     if transaction.timeout_ms == NO_TIMEOUT_MS:
         return None

@@ -13,7 +13,7 @@ NOT_STARTED: Final = -1
 """The start time if there is no transaction."""
 
 
-class Status(Enum):
+class TransactionStatus(Enum):
     """The state of a transaction, with Kafka's id and name."""
 
     EMPTY = 0, "Empty"
@@ -30,8 +30,8 @@ class Status(Enum):
         self.kafka_name = kafka_name
 
 
-BY_ID: Final = {status.id: status for status in Status}
-BY_NAME: Final = {status.kafka_name: status for status in Status}
+BY_ID: Final = {status.id: status for status in TransactionStatus}
+BY_NAME: Final = {status.kafka_name: status for status in TransactionStatus}
 
 
 class TransactionMetadata(NamedTuple):
@@ -39,7 +39,7 @@ class TransactionMetadata(NamedTuple):
 
     producer: ProducerIdAndEpoch
     timeout_ms: int
-    status: Status = Status.EMPTY
+    status: TransactionStatus = TransactionStatus.EMPTY
     partitions: frozenset[TopicPartition] = frozenset()
     started_at_ms: int = NOT_STARTED
     """Wall-clock time at which the transaction started, or NOT_STARTED."""
@@ -54,11 +54,15 @@ class TransactionMetadata(NamedTuple):
     @property
     def is_prepared(self) -> bool:
         """Whether the outcome is decided, but not all partitions have a marker yet."""
-        return self.status in (Status.PREPARE_COMMIT, Status.PREPARE_ABORT)
+        return self.status in (TransactionStatus.PREPARE_COMMIT, TransactionStatus.PREPARE_ABORT)
 
     def is_open_for(self, producer: ProducerIdAndEpoch, partition: TopicPartition) -> bool:
         """Return whether `producer` may write to `partition` in this transaction."""
-        return self.status is Status.ONGOING and self.producer == producer and partition in self.partitions
+        return (
+            self.status is TransactionStatus.ONGOING
+            and self.producer == producer
+            and partition in self.partitions
+        )
 
     @property
     def next_producer(self) -> ProducerIdAndEpoch:

@@ -1,7 +1,7 @@
 """Metrics of the transactions that a broker coordinates."""
 
 from ottla.metrics.prometheus import Family, gauge
-from ottla.server.core.transactions.transaction_metadata import NOT_STARTED, Status
+from ottla.server.core.transactions.transaction_metadata import NOT_STARTED, TransactionStatus
 from ottla.server.node.monitoring.slices import Slices
 from ottla.server.requests.broker import Broker
 
@@ -15,7 +15,7 @@ async def families(broker: Broker, wall_ms: int, slices: Slices) -> list[Family]
         transaction for state in states for transaction in state.transactions.unordered()
     ):
         for transaction in some:
-            if transaction.status is Status.ONGOING or transaction.is_prepared:
+            if transaction.status is TransactionStatus.ONGOING or transaction.is_prepared:
                 count += 1
                 if transaction.started_at_ms != NOT_STARTED:
                     oldest_ms = min(oldest_ms, transaction.started_at_ms)

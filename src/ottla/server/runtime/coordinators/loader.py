@@ -16,7 +16,7 @@ from ottla.protocol.wire.coordinator_records import UnknownRecordType
 from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
 from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, when_cached
 from ottla.server.core.state_machine.decision import IllegalReplay
-from ottla.server.core.state_machine.replay_queue import Queued, ReplayQueue
+from ottla.server.core.state_machine.replay_queue import LogReplayQueue, Queued
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorMachine
 from ottla.server.runtime.partitions.partition import Partition
 
@@ -63,7 +63,7 @@ class CoordinatorLoader(Generic[State]):
         Raises OSError and the errors in `BAD_LOG`.
         """
         committed_end = self._partition.high_watermark
-        queue = ReplayQueue(self._machine.overwriting_types, committed_end)
+        queue = LogReplayQueue(self._machine.overwriting_types, committed_end)
         while self.end_offset < self._partition.log.log_end_offset:
             yield from self._read(queue)
             if self.end_offset < self._partition.log.log_end_offset:
@@ -79,7 +79,7 @@ class CoordinatorLoader(Generic[State]):
         # Compaction may have removed everything up to the end.
         return found.read(), found.next_offset if found.length else end
 
-    def _read(self, queue: ReplayQueue) -> DiskSteps[None]:
+    def _read(self, queue: LogReplayQueue) -> DiskSteps[None]:
         start = self.end_offset
         data, end = yield from when_cached(self._partition.log.cache_only, self._next_batches)
         for position, header in batches(data):

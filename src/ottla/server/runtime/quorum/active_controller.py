@@ -17,7 +17,7 @@ from ottla.server.core.metadata.loader import LoadedMetadata
 from ottla.server.core.metadata.partitions import is_unclean_election
 from ottla.server.core.metadata.record import MetadataRecord
 from ottla.server.core.raft.batches import data_batch
-from ottla.server.core.raft.effects import Refused
+from ottla.server.core.raft.effects import ProposalRefused
 from ottla.server.core.state_machine.decision import Command, Event
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.runtime.limited_log import LimitedLog
@@ -62,7 +62,7 @@ class _EpochLog:
     def append(self, records: Sequence[MetadataRecord]) -> int:
         values = [encode_metadata_record(record.message, record.version) for record in records]
         placed = self._driver.propose(self._epoch, (data_batch(values, self._clock.now().wall_ms),))
-        if isinstance(placed, Refused):
+        if isinstance(placed, ProposalRefused):
             raise ApiError(ErrorCode.NOT_CONTROLLER)
         self._on_append(records)
         return placed.end_offset

@@ -27,7 +27,7 @@ from ottla.server.core.raft.effects import (
     LogMessage,
     LostLeadership,
     PersistQuorumState,
-    Refused,
+    ProposalRefused,
     Respond,
     RespondFromLog,
     RespondFromSnapshot,
@@ -157,14 +157,14 @@ class QuorumDriver:
         self.step(RequestReceived(ticket, listener.upper(), version, request))
         return deferred
 
-    def propose(self, epoch: int, batches: tuple[PreparedBatch, ...]) -> Accepted | Refused:
+    def propose(self, epoch: int, batches: tuple[PreparedBatch, ...]) -> Accepted | ProposalRefused:
         """Append as the leader of `epoch`. Return the offsets of the records, which are not committed yet.
 
         Must not be called during a step.
         """
         assert not self._stepping, "the core has one step at a time"
         ticket = self._ticket()
-        refused = Refused(ticket, ErrorCode.NOT_CONTROLLER)
+        refused = ProposalRefused(ticket, ErrorCode.NOT_CONTROLLER)
         try:
             # The caller needs the offsets now, even if earlier effects still wait for the disk.
             effects = list(self.core.step(Proposed(ticket, epoch, batches), self._clock.now()))
@@ -173,7 +173,7 @@ class QuorumDriver:
             return refused
         self._effects += effects
         self._run()
-        return next((effect for effect in effects if isinstance(effect, Accepted | Refused)), refused)
+        return next((effect for effect in effects if isinstance(effect, Accepted | ProposalRefused)), refused)
 
     def when_left(self) -> Deferred[bool]:
         """Return a result that is set when the core has left the quorum after ShutdownRequested."""
@@ -213,7 +213,7 @@ class QuorumDriver:
                 log.sync_later(self._synced)
             case TruncateTo(offset):
                 yield from log.truncate_to(offset)
-            case Accepted() | Refused():
+            case Accepted() | ProposalRefused():
                 pass  # `propose` returns them
             case HighWatermarkAdvanced(offset):
                 self.counts.count_commit(offset, self._clock.mono_ms())

@@ -11,7 +11,7 @@ from ottla.server.core.groups.classic.rebalance import (
 from ottla.server.core.groups.classic.responses import remove_member
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.types.classic import ClassicGroup, ClassicGroupState
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 _S = ClassicGroupState
 
@@ -30,7 +30,7 @@ class LeaveGroup(NamedTuple):
     group_id: str
     members: tuple[LeavingMember, ...]
 
-    def decide(self, context: GroupsContext) -> tuple[ErrorCode, ...] | Refused:
+    def decide(self, context: GroupsContext) -> tuple[ErrorCode, ...] | CommandRefused:
         group = context.find_classic_group(self.group_id)
         if group is None:
             return (ErrorCode.UNKNOWN_MEMBER_ID,) * len(self.members)
@@ -50,8 +50,8 @@ class LeaveGroup(NamedTuple):
         context.keep(_rebalance(context, group, left))
         return tuple(errors)
 
-    def refused(self, error: ApiError) -> tuple[ErrorCode, ...] | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> tuple[ErrorCode, ...] | CommandRefused:
+        return CommandRefused.with_error(error)
 
 
 def _find_member(group: ClassicGroup, leaving: LeavingMember) -> tuple[str, ErrorCode]:

@@ -6,7 +6,7 @@ from ottla.protocol.errors import ApiError
 from ottla.server.core.groups.consumer.members import find_consumer_group
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.types.consumer import ConsumerGroup
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class DescribeConsumerGroup(NamedTuple):
@@ -14,8 +14,8 @@ class DescribeConsumerGroup(NamedTuple):
 
     group_id: str
 
-    def decide(self, context: GroupsContext) -> ConsumerGroup | Refused:
+    def decide(self, context: GroupsContext) -> ConsumerGroup | CommandRefused:
         return find_consumer_group(context, self.group_id)
 
-    def refused(self, error: ApiError) -> ConsumerGroup | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> ConsumerGroup | CommandRefused:
+        return CommandRefused.with_error(error)

@@ -33,13 +33,13 @@ from ottla.server.core.groups.modern.member_assignment import (
     MemberState,
     Partitions,
 )
-from ottla.server.core.groups.modern.reconcile import Heartbeat, Target, reconcile
+from ottla.server.core.groups.modern.reconcile import Heartbeat, TargetAssignment, reconcile
 from ottla.server.core.groups.modern.topic_hash import hash_of_topics
 from ottla.server.core.groups.records import tombstone
 from ottla.server.core.groups.types.classic import ClassicGroup
 from ottla.server.core.groups.types.consumer import ClassicMetadata, Consumer, ConsumerGroup
 from ottla.server.core.groups.types.consumer_records import assignment_record, member_record
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class HeartbeatResponse(NamedTuple):
@@ -74,7 +74,7 @@ class ConsumerHeartbeat(NamedTuple):
     classic: ClassicMetadata | None = None
     """Set for members that use the classic protocol."""
 
-    def decide(self, context: GroupsContext) -> HeartbeatResponse | Refused:
+    def decide(self, context: GroupsContext) -> HeartbeatResponse | CommandRefused:
         if self.member_epoch < JOINING:
             editor = edit(context, self.group_id, find_consumer_group(context, self.group_id))
             _leave(editor, self.member_id, self.instance_id, self.member_epoch)
@@ -102,8 +102,8 @@ class ConsumerHeartbeat(NamedTuple):
             frozenset(after.assigned) if self._is_complete or after.assigned != before.assigned else None,
         )
 
-    def refused(self, error: ApiError) -> HeartbeatResponse | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> HeartbeatResponse | CommandRefused:
+        return CommandRefused.with_error(error)
 
     @property
     def _protocol(self) -> str:
@@ -253,7 +253,7 @@ class ConsumerHeartbeat(NamedTuple):
         def is_taken(partition: TopicIdPartition) -> bool:
             return group.owners.get(partition, member_id) != member_id
 
-        target = Target(group.target_epoch, group.target(member_id))
+        target = TargetAssignment(group.target_epoch, group.target(member_id))
         after = reconcile(before, target, Heartbeat(subscribed, has_new_subscription, self.owned), is_taken)
         if after != before:
             editor.write(assignment_record(self.group_id, member_id, after))

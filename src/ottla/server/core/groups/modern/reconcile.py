@@ -11,7 +11,7 @@ from ottla.protocol.ids import TopicIdPartition
 from ottla.server.core.groups.modern.member_assignment import MemberAssignment, MemberState, Partitions
 
 
-class Target(NamedTuple):
+class TargetAssignment(NamedTuple):
     """The partitions that a member should have, and the epoch in which it should have them."""
 
     epoch: int
@@ -34,7 +34,7 @@ class Heartbeat(NamedTuple):
 
 def reconcile(
     current: MemberAssignment,
-    target: Target,
+    target: TargetAssignment,
     heartbeat: Heartbeat,
     is_taken: Callable[[TopicIdPartition], bool],
 ) -> MemberAssignment:
@@ -75,7 +75,7 @@ def _revoke_unsubscribed(current: MemberAssignment, heartbeat: Heartbeat) -> Mem
 
 def _follow(
     current: MemberAssignment,
-    target: Target,
+    target: TargetAssignment,
     heartbeat: Heartbeat,
     is_taken: Callable[[TopicIdPartition], bool],
 ) -> MemberAssignment:

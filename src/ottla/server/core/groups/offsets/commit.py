@@ -9,7 +9,7 @@ from ottla.server.core.groups.committed_offset import CommittedOffset
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.records import offset_commit
 from ottla.server.core.groups.types.group import Group
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 _GROUP_ID_NOT_FOUND_FROM = 9
 _LONG_MAX = 2**63 - 1
@@ -50,7 +50,7 @@ class CommitOffsets(NamedTuple):
     def is_transactional(self) -> bool:
         return self.producer != NO_PRODUCER
 
-    def decide(self, context: GroupsContext) -> tuple[ErrorCode, ...] | Refused:
+    def decide(self, context: GroupsContext) -> tuple[ErrorCode, ...] | CommandRefused:
         group = context.find_group(self.group_id)
         self._check(group)
         if len(self.group_id.encode()) * len(self.offsets) > _GROUP_ID_BYTES_MAX:
@@ -72,8 +72,8 @@ class CommitOffsets(NamedTuple):
             context.write(record._replace(producer=self.producer) if self.is_transactional else record)
         return tuple(errors)
 
-    def refused(self, error: ApiError) -> tuple[ErrorCode, ...] | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> tuple[ErrorCode, ...] | CommandRefused:
+        return CommandRefused.with_error(error)
 
     def _check(self, group: Group | None) -> None:
         if group is not None:

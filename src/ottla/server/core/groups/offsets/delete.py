@@ -6,7 +6,7 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.records import offset_tombstone
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class DeleteOffsets(NamedTuple):
@@ -15,7 +15,7 @@ class DeleteOffsets(NamedTuple):
     group_id: str
     partitions: tuple[tuple[str, int], ...]
 
-    def decide(self, context: GroupsContext) -> tuple[ErrorCode, ...] | Refused:
+    def decide(self, context: GroupsContext) -> tuple[ErrorCode, ...] | CommandRefused:
         group = context.find_group(self.group_id)
         if group is None:
             raise ApiError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {self.group_id} not found.")
@@ -33,5 +33,5 @@ class DeleteOffsets(NamedTuple):
                 context.write(offset_tombstone(self.group_id, partition))
         return tuple(errors)
 
-    def refused(self, error: ApiError) -> tuple[ErrorCode, ...] | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> tuple[ErrorCode, ...] | CommandRefused:
+        return CommandRefused.with_error(error)

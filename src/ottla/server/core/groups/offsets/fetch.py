@@ -7,7 +7,7 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import ZERO
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.state import GroupsState
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class RequestedOffset(NamedTuple):
@@ -40,7 +40,7 @@ class FetchOffsets(NamedTuple):
     """The partitions to fetch offsets for, or None to fetch all offsets of the group."""
     require_stable: bool
 
-    def decide(self, context: GroupsContext) -> tuple[FetchedOffset, ...] | Refused:
+    def decide(self, context: GroupsContext) -> tuple[FetchedOffset, ...] | CommandRefused:
         group = context.find_group(self.group_id)
         if group is None or not group.has_offsets:
             return tuple(FetchedOffset(*partition) for partition in self.requested or ())
@@ -51,8 +51,8 @@ class FetchOffsets(NamedTuple):
             requested = tuple(RequestedOffset(topic, ZERO, index) for (topic, index), _ in offsets)
         return tuple(self._fetch(context.state, partition) for partition in requested)
 
-    def refused(self, error: ApiError) -> tuple[FetchedOffset, ...] | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> tuple[FetchedOffset, ...] | CommandRefused:
+        return CommandRefused.with_error(error)
 
     def _fetch(self, state: GroupsState, requested: RequestedOffset) -> FetchedOffset:
         partition = TopicPartition(requested.topic, requested.partition)

@@ -6,7 +6,7 @@ from ottla.protocol.errors import ApiError
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.share.members import find_share_group
 from ottla.server.core.groups.types.share import ShareGroup
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class DescribeShareGroup(NamedTuple):
@@ -14,8 +14,8 @@ class DescribeShareGroup(NamedTuple):
 
     group_id: str
 
-    def decide(self, context: GroupsContext) -> ShareGroup | Refused:
+    def decide(self, context: GroupsContext) -> ShareGroup | CommandRefused:
         return find_share_group(context, self.group_id)
 
-    def refused(self, error: ApiError) -> ShareGroup | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> ShareGroup | CommandRefused:
+        return CommandRefused.with_error(error)

@@ -33,7 +33,7 @@ from ottla.server.core.groups.types.share_records import (
     target_record,
 )
 from ottla.server.core.metadata.topics import TopicsImage
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class ShareHeartbeatResponse(NamedTuple):
@@ -64,7 +64,7 @@ class ShareHeartbeat(NamedTuple):
     client_id: str
     client_host: str
 
-    def decide(self, context: GroupsContext) -> ShareHeartbeatResponse | Refused:
+    def decide(self, context: GroupsContext) -> ShareHeartbeatResponse | CommandRefused:
         if self.member_epoch == LEAVING:
             editor = edit(context, self.group_id, find_share_group(context, self.group_id))
             editor.group.member(self.group_id, self.member_id)
@@ -91,8 +91,8 @@ class ShareHeartbeat(NamedTuple):
             tuple(uninitialized),
         )
 
-    def refused(self, error: ApiError) -> ShareHeartbeatResponse | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> ShareHeartbeatResponse | CommandRefused:
+        return CommandRefused.with_error(error)
 
     def _find_or_create_group(self, context: GroupsContext) -> ShareGroup:
         if self.member_epoch == JOINING and context.find_group(self.group_id) is None:

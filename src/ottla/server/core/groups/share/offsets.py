@@ -13,7 +13,7 @@ from ottla.server.core.groups.share.initialize import forget_attempts
 from ottla.server.core.groups.share.members import edit, find_share_group, increment_epoch
 from ottla.server.core.groups.types.share import ShareGroup
 from ottla.server.core.groups.types.share_records import initialized_record
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.maps import PersistentMap
 
 
@@ -22,7 +22,7 @@ class PrepareOffsetChange(NamedTuple):
 
     group_id: str
 
-    def decide(self, context: GroupsContext) -> int | Refused:
+    def decide(self, context: GroupsContext) -> int | CommandRefused:
         is_new = context.find_group(self.group_id) is None
         group = ShareGroup() if is_new else find_share_group(context, self.group_id)
         _check_empty(group)
@@ -31,8 +31,8 @@ class PrepareOffsetChange(NamedTuple):
         increment_epoch(editor)
         return editor.group.epoch
 
-    def refused(self, error: ApiError) -> int | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> int | CommandRefused:
+        return CommandRefused.with_error(error)
 
 
 class ForgetTopics(NamedTuple):
@@ -48,7 +48,7 @@ class ForgetTopics(NamedTuple):
     names: frozenset[str] | None = None
     """The topics to forget, or None for all topics of the group."""
 
-    def decide(self, context: GroupsContext) -> Mapping[bytes, frozenset[int]] | Refused:
+    def decide(self, context: GroupsContext) -> Mapping[bytes, frozenset[int]] | CommandRefused:
         group = find_share_group(context, self.group_id)
         _check_empty(group)
         forget_attempts(context, self.group_id)
@@ -69,8 +69,8 @@ class ForgetTopics(NamedTuple):
     def _includes(self, name: str) -> bool:
         return self.names is None or name in self.names
 
-    def refused(self, error: ApiError) -> Mapping[bytes, frozenset[int]] | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> Mapping[bytes, frozenset[int]] | CommandRefused:
+        return CommandRefused.with_error(error)
 
 
 class StatesDeleted(NamedTuple):

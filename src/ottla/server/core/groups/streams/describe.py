@@ -7,7 +7,7 @@ from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.streams.members import find_streams_group
 from ottla.server.core.groups.tasks.progress import StreamsProgress
 from ottla.server.core.groups.types.streams import StreamsGroup
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class DescribedStreamsGroup(NamedTuple):
@@ -22,9 +22,9 @@ class DescribeStreamsGroup(NamedTuple):
 
     group_id: str
 
-    def decide(self, context: GroupsContext) -> DescribedStreamsGroup | Refused:
+    def decide(self, context: GroupsContext) -> DescribedStreamsGroup | CommandRefused:
         group = find_streams_group(context, self.group_id)
         return DescribedStreamsGroup(group, context.soft.streams.get(self.group_id, StreamsProgress()))
 
-    def refused(self, error: ApiError) -> DescribedStreamsGroup | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> DescribedStreamsGroup | CommandRefused:
+        return CommandRefused.with_error(error)

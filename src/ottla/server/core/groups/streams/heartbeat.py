@@ -23,11 +23,11 @@ from ottla.server.core.groups.streams.target import delay_first_target, update_t
 from ottla.server.core.groups.streams.topology_description import request_description
 from ottla.server.core.groups.tasks.progress import NO_REPORT
 from ottla.server.core.groups.tasks.task import TaskAssignment, TaskId, Tasks
-from ottla.server.core.groups.tasks.topic_plan import Problem, Status, plan_topics
+from ottla.server.core.groups.tasks.topic_plan import Problem, StreamsStatusCode, plan_topics
 from ottla.server.core.groups.tasks.topology import InternalTopic, Topology
 from ottla.server.core.groups.types.streams import NO_EPOCH, StreamsGroup, StreamsMember
 from ottla.server.core.groups.types.streams_records import assignment_record, member_record, topology_record
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class HeartbeatResponse(NamedTuple):
@@ -76,7 +76,7 @@ class StreamsHeartbeat(NamedTuple):
     client_id: str
     client_host: str
 
-    def decide(self, context: GroupsContext) -> HeartbeatResponse | Refused:
+    def decide(self, context: GroupsContext) -> HeartbeatResponse | CommandRefused:
         if self.member_epoch < JOINING:
             editor = edit(context, self.group_id, find_streams_group(context, self.group_id))
             if self.stops_application:
@@ -100,8 +100,8 @@ class StreamsHeartbeat(NamedTuple):
         self._update_endpoint_epoch(editor, before, has_new_tasks=has_new_tasks)
         return self._response(editor, assignment, delayed, has_new_tasks=has_new_tasks)
 
-    def refused(self, error: ApiError) -> HeartbeatResponse | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> HeartbeatResponse | CommandRefused:
+        return CommandRefused.with_error(error)
 
     def _response(
         self, editor: Editor, assignment: TaskAssignment, delayed: Problem | None, *, has_new_tasks: bool
@@ -116,7 +116,7 @@ class StreamsHeartbeat(NamedTuple):
                 f"Streams group member {progress.stopped_by} encountered a fatal error and requested a "
                 "shutdown for the entire application."
             )
-            problems.append(Problem(Status.SHUTDOWN_APPLICATION, detail))
+            problems.append(Problem(StreamsStatusCode.SHUTDOWN_APPLICATION, detail))
         # If a member reports tasks that differ from its assignment, it has missed a response, so send the
         # assignment again. Apache Kafka does not.
         knows_tasks = not has_new_tasks and self.owned in (None, assignment.assigned)
@@ -275,7 +275,7 @@ def _stale(editor: Editor, member_id: str) -> Problem | None:
     if topology is None or epoch >= topology.epoch:
         return None
     detail = f"The member's topology epoch {epoch} is behind the group's topology epoch {topology.epoch}."
-    return Problem(Status.STALE_TOPOLOGY, detail)
+    return Problem(StreamsStatusCode.STALE_TOPOLOGY, detail)
 
 
 def _check_task(task: TaskId, task_counts: Mapping[str, int]) -> None:

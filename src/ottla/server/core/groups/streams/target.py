@@ -7,7 +7,7 @@ from ottla.server.core.groups.modern.checks import has_recent_target
 from ottla.server.core.groups.streams.members import Editor, edit
 from ottla.server.core.groups.tasks.sticky import Demand, StreamsClient, assign
 from ottla.server.core.groups.tasks.task import NO_TASKS
-from ottla.server.core.groups.tasks.topic_plan import Problem, Status
+from ottla.server.core.groups.tasks.topic_plan import Problem, StreamsStatusCode
 from ottla.server.core.groups.types.streams import StreamsGroup
 from ottla.server.core.groups.types.streams_records import target_epoch_record, target_record
 
@@ -46,12 +46,12 @@ def update_target(editor: Editor) -> Problem | None:
     context = editor.context
     group = editor.group
     if editor.progress.is_delayed:
-        return Problem(Status.ASSIGNMENT_DELAYED, f"{_DELAYED}initial rebalance delay.")
+        return Problem(StreamsStatusCode.ASSIGNMENT_DELAYED, f"{_DELAYED}initial rebalance delay.")
     if group.target_epoch >= group.epoch:
         return None
     interval_ms = context.setting(editor.id, context.config.group_streams.assignment_interval_ms)
     if has_recent_target(group.target_since_ms, context.now.wall_ms, interval_ms):
-        return Problem(Status.ASSIGNMENT_DELAYED, f"{_DELAYED}assignment interval.")
+        return Problem(StreamsStatusCode.ASSIGNMENT_DELAYED, f"{_DELAYED}assignment interval.")
     clients = [
         StreamsClient(member_id, member.process_id, group.assignment(member_id).assigned)
         for member_id, member in group.members.sorted_items()

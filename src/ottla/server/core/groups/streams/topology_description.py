@@ -18,7 +18,7 @@ from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.streams.members import Editor, edit, find_streams_group
 from ottla.server.core.groups.tasks.progress import DescriptionRequest
 from ottla.server.core.groups.types.streams import NO_EPOCH
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 
 _BACKOFF: Final = Backoff(initial_ms=30_000, max_ms=3_600_000)
 _BYTES_MAX: Final = 1024 * 1024
@@ -54,7 +54,7 @@ class UpdateTopologyDescription(NamedTuple):
     topology_epoch: int
     description: TopologyDescription
 
-    def decide(self, context: GroupsContext) -> ErrorCode | Refused:
+    def decide(self, context: GroupsContext) -> ErrorCode | CommandRefused:
         group = find_streams_group(context, self.group_id)
         group.member(self.group_id, self.member_id)
         epoch = NO_EPOCH if group.topology is None else group.topology.epoch
@@ -76,8 +76,8 @@ class UpdateTopologyDescription(NamedTuple):
         context.log(f"Stored topology description for group {self.group_id} (epoch={epoch})")
         return ErrorCode.NONE
 
-    def refused(self, error: ApiError) -> ErrorCode | Refused:
-        return Refused.with_error(error)
+    def refused(self, error: ApiError) -> ErrorCode | CommandRefused:
+        return CommandRefused.with_error(error)
 
 
 def _check(description: TopologyDescription) -> None:

@@ -18,7 +18,7 @@ PartitionCounter = Callable[[str], int | None]
 """Returns the number of partitions of an existing topic."""
 
 
-class Status(IntEnum):
+class StreamsStatusCode(IntEnum):
     """Problems of an application, with the numbers in Kafka's responses."""
 
     STALE_TOPOLOGY = 0
@@ -33,7 +33,7 @@ class Status(IntEnum):
 class Problem(NamedTuple):
     """Why the application can't work yet."""
 
-    status: Status
+    status: StreamsStatusCode
     detail: str
 
 
@@ -52,7 +52,7 @@ class TopicPlan(NamedTuple):
 class _IncompatibleTopics(Exception):
     """The existing topics don't fit the topology."""
 
-    def __init__(self, status: Status, detail: str) -> None:
+    def __init__(self, status: StreamsStatusCode, detail: str) -> None:
         super().__init__(detail)
         self.problem = Problem(status, detail)
 
@@ -71,7 +71,7 @@ def _plan(topology: Topology, existing: PartitionCounter) -> TopicPlan:
     absent = sorted(name for name in sources if existing(name) is None)
     if absent:
         raise _IncompatibleTopics(
-            Status.MISSING_SOURCE_TOPICS, f"Source topics {_names(absent)} are missing."
+            StreamsStatusCode.MISSING_SOURCE_TOPICS, f"Source topics {_names(absent)} are missing."
         )
     decided = _repartition_counts(topology, existing)
 
@@ -105,7 +105,7 @@ def _plan(topology: Topology, existing: PartitionCounter) -> TopicPlan:
     missing = _missing(needed.values(), existing)
     if missing:
         names = _names(topic.name for topic in missing)
-        problem = Problem(Status.MISSING_INTERNAL_TOPICS, f"Internal topics are missing: {names}")
+        problem = Problem(StreamsStatusCode.MISSING_INTERNAL_TOPICS, f"Internal topics are missing: {names}")
         return TopicPlan(task_counts, missing, problem=problem)
     partitions = sum(
         map(count, {name for subtopology in topology.subtopologies for name in subtopology.sources})
@@ -180,14 +180,14 @@ def _copartitioned(
     if len(set(given.values())) > 1:
         listed = ", ".join(f"{name}={number}" for name, number in given.items())
         raise _IncompatibleTopics(
-            Status.INCORRECTLY_PARTITIONED_TOPICS,
+            StreamsStatusCode.INCORRECTLY_PARTITIONED_TOPICS,
             f"Following topics do not have the same number of partitions: [{{{listed}}}]",
         )
     common = max(given.values() or map(count, flexible))
     for name in sorted(fixed):
         if count(name) != common:
             raise _IncompatibleTopics(
-                Status.INCORRECTLY_PARTITIONED_TOPICS,
+                StreamsStatusCode.INCORRECTLY_PARTITIONED_TOPICS,
                 f"Number of partitions [{count(name)}] of repartition topic [{name}] doesn't match number of "
                 f"partitions [{common}] of the source topic.",
             )
@@ -202,7 +202,7 @@ def _missing(needed: Iterable[InternalTopic], existing: PartitionCounter) -> tup
             missing.append(topic)
         elif found != topic.partitions:
             raise _IncompatibleTopics(
-                Status.INCORRECTLY_PARTITIONED_TOPICS,
+                StreamsStatusCode.INCORRECTLY_PARTITIONED_TOPICS,
                 f"Existing topic {topic.name} has different number of partitions: expected "
                 f"{topic.partitions}, found {found}",
             )

@@ -19,7 +19,7 @@ OBSERVER_SESSION_MS = 300_000
 
 
 @dataclass(slots=True)
-class Progress:
+class ReplicaProgress:
     """The progress of one replica, from its fetches. DescribeQuorum shows the wall times."""
 
     key: ReplicaKey
@@ -63,8 +63,8 @@ class Leader:
     config: QuorumConfig
     check_quorum_deadline_ms: int
     begin_quorum_epoch_deadline_ms: int
-    voters: dict[int, Progress] = field(default_factory=dict)
-    observers: dict[ReplicaKey, Progress] = field(default_factory=dict)
+    voters: dict[int, ReplicaProgress] = field(default_factory=dict)
+    observers: dict[ReplicaKey, ReplicaProgress] = field(default_factory=dict)
     high_watermark: int | None = None
     """The high watermark, or None until a record of this epoch is committed.
 
@@ -136,12 +136,12 @@ class Leader:
                 progress.endpoints = {}
                 self.observers.setdefault(progress.key, progress)
 
-    def progress_of(self, replica: ReplicaKey) -> Progress:
+    def progress_of(self, replica: ReplicaKey) -> ReplicaProgress:
         """Return the progress of a replica. An unknown replica becomes an observer."""
         voter = self.voters.get(replica.node_id)
         if voter is not None and voter.is_replica(replica):
             return voter
-        return self.observers.setdefault(replica, Progress(replica, {}))
+        return self.observers.setdefault(replica, ReplicaProgress(replica, {}))
 
     def is_voter(self, replica: ReplicaKey) -> bool:
         voter = self.voters.get(replica.node_id)
@@ -197,10 +197,10 @@ class Leader:
             ):
                 del self.observers[key]
 
-    def _progress_before(self, before: dict[int, Progress], voter: Voter) -> Progress:
+    def _progress_before(self, before: dict[int, ReplicaProgress], voter: Voter) -> ReplicaProgress:
         known = before.get(voter.key.node_id)
         # A static voter has no directory id until the first voter set is in the log. It is the same replica.
         if known is not None and (known.is_replica(voter.key) or voter.is_replica(known.key)):
             self.observers.pop(voter.key, None)
             return known
-        return self.observers.pop(voter.key, None) or Progress(voter.key, voter.endpoints)
+        return self.observers.pop(voter.key, None) or ReplicaProgress(voter.key, voter.endpoints)

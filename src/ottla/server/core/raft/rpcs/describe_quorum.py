@@ -6,7 +6,7 @@ from ottla.protocol.wire.messages import describe_quorum_request, describe_quoru
 from ottla.server.core.raft.effects import Respond
 from ottla.server.core.raft.events import RequestReceived
 from ottla.server.core.raft.replica import Replica
-from ottla.server.core.raft.roles.leader import Leader, Progress
+from ottla.server.core.raft.roles.leader import Leader, ReplicaProgress
 from ottla.server.core.raft.rpcs.envelope import PARTITION, only_partition
 
 
@@ -47,7 +47,7 @@ def _describe(
 
 
 def _progress(
-    replica: Replica, leader: Leader, progress: Progress, version: int
+    replica: Replica, leader: Leader, progress: ReplicaProgress, version: int
 ) -> describe_quorum_response.ReplicaState:
     """Return the state of one replica. The leader itself is always caught up now."""
     is_leader = progress.key.node_id == leader.leader_id
@@ -63,7 +63,7 @@ def _progress(
     return state
 
 
-def _node(progress: Progress) -> describe_quorum_response.Node:
+def _node(progress: ReplicaProgress) -> describe_quorum_response.Node:
     listeners = [
         describe_quorum_response.Listener(name=name, host=address.host, port=address.port)
         for name, address in progress.endpoints.items()

@@ -13,7 +13,7 @@ from ottla.server.core.raft.events import RequestReceived
 from ottla.server.core.raft.leader_log import commit_as_leader
 from ottla.server.core.raft.log_view import Diverges, Matches, NeedsSnapshot, compare_position
 from ottla.server.core.raft.replica import ParkedFetch, Replica
-from ottla.server.core.raft.roles.leader import Leader, Progress
+from ottla.server.core.raft.roles.leader import Leader, ReplicaProgress
 from ottla.server.core.raft.rpcs.envelope import (
     PARTITION,
     has_valid_cluster_id,
@@ -135,7 +135,7 @@ def _record_progress(replica: Replica, leader: Leader, fetching: ReplicaKey, off
         commit_as_leader(replica, leader)
 
 
-def _data_loss_message(progress: Progress, offset: int, *, is_voter: bool) -> str:
+def _data_loss_message(progress: ReplicaProgress, offset: int, *, is_voter: bool) -> str:
     """Return the log message for a replica that has lost records in this epoch."""
     fell = f"{progress.key}: {progress.end_offset} -> {offset}"
     text = f"Detected non-monotonic update of fetch offset from nodeId {fell}"

@@ -30,7 +30,7 @@ from ottla.server.core.groups.modern.member_assignment import (
     Partitions,
     by_topic,
 )
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.fast.repeated_heartbeat import REPEATED_BYTES_MAX, RepeatedConsumerHeartbeat
@@ -60,10 +60,10 @@ def consumer_group_heartbeat(
 
 
 def _log_refusal(
-    context: RequestContext, response: HeartbeatResponse | Refused
-) -> HeartbeatResponse | Refused:
+    context: RequestContext, response: HeartbeatResponse | CommandRefused
+) -> HeartbeatResponse | CommandRefused:
     """Log why a group of another type has refused a new member. Some clients show only the error code."""
-    if isinstance(response, Refused) and response.error is ErrorCode.GROUP_ID_NOT_FOUND:
+    if isinstance(response, CommandRefused) and response.error is ErrorCode.GROUP_ID_NOT_FOUND:
         context.refused_consumers.warning(
             context.clock.now(),
             "A consumer with group.protocol=consumer can't join: %s",
@@ -74,7 +74,7 @@ def _log_refusal(
 
 def remember(
     frame: memoryview, request: ConsumerGroupHeartbeatRequest, context: RequestContext
-) -> RepeatedConsumerHeartbeat[HeartbeatResponse | Refused] | None:
+) -> RepeatedConsumerHeartbeat[HeartbeatResponse | CommandRefused] | None:
     """Return a cached form of this heartbeat, so that equal heartbeats can take the fast path."""
     if request.member_epoch <= JOINING or len(frame) > REPEATED_BYTES_MAX:
         return None
@@ -153,8 +153,8 @@ def _partitions(
     )
 
 
-def _response(response: HeartbeatResponse | Refused) -> ConsumerGroupHeartbeatResponse:
-    if isinstance(response, Refused):
+def _response(response: HeartbeatResponse | CommandRefused) -> ConsumerGroupHeartbeatResponse:
+    if isinstance(response, CommandRefused):
         return ConsumerGroupHeartbeatResponse(error_code=response.error, error_message=response.message)
     return ConsumerGroupHeartbeatResponse(
         member_id=response.member_id,

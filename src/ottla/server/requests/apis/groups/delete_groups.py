@@ -14,7 +14,7 @@ from ottla.protocol.wire.messages.delete_groups_request import DeleteGroupsReque
 from ottla.protocol.wire.messages.delete_groups_response import DeletableGroupResult, DeleteGroupsResponse
 from ottla.server.core.groups.delete_group import DeleteGroup
 from ottla.server.core.groups.share.offsets import ForgetTopics
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.share_group_states import Errors, delete_states
@@ -36,13 +36,13 @@ def _delete(group_id: str, context: RequestContext) -> Deferred[DeletableGroupRe
 
 
 def _delete_group(
-    group_id: str, topics: Mapping[bytes, frozenset[int]] | Refused, context: RequestContext
+    group_id: str, topics: Mapping[bytes, frozenset[int]] | CommandRefused, context: RequestContext
 ) -> Deferred[ErrorCode]:
     """Delete a group. The share coordinator must first delete the state of a share group."""
     command = DeleteGroup(group_id)
-    if isinstance(topics, Refused) and topics.error is not ErrorCode.GROUP_ID_NOT_FOUND:
+    if isinstance(topics, CommandRefused) and topics.error is not ErrorCode.GROUP_ID_NOT_FOUND:
         return settled(topics.error)
-    if isinstance(topics, Refused) or not topics:
+    if isinstance(topics, CommandRefused) or not topics:
         return context.broker.groups.submit(group_id, command)
 
     def delete(errors: Errors) -> Deferred[ErrorCode]:

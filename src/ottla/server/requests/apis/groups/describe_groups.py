@@ -17,7 +17,7 @@ from ottla.protocol.wire.messages.describe_groups_response import (
 )
 from ottla.server.core.groups import describe_group
 from ottla.server.core.groups.describe_group import DescribeGroup
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import authorized_operations
@@ -39,7 +39,7 @@ def describe_groups(
 def _describe(
     group_id: str, request: DescribeGroupsRequest, context: RequestContext
 ) -> Deferred[DescribedGroup]:
-    def translate(response: describe_group.DescribedGroup | Refused) -> DescribedGroup:
+    def translate(response: describe_group.DescribedGroup | CommandRefused) -> DescribedGroup:
         group = _group(group_id, response, context.version)
         if request.include_authorized_operations and group.error_code == ErrorCode.NONE:
             resource = Resource(ResourceType.GROUP, group_id)
@@ -51,8 +51,10 @@ def _describe(
     return context.broker.groups.read(group_id, DescribeGroup(group_id)).then(translate)
 
 
-def _group(group_id: str, response: describe_group.DescribedGroup | Refused, version: int) -> DescribedGroup:
-    if isinstance(response, Refused):
+def _group(
+    group_id: str, response: describe_group.DescribedGroup | CommandRefused, version: int
+) -> DescribedGroup:
+    if isinstance(response, CommandRefused):
         return _missing_group(group_id, response, version)
     return DescribedGroup(
         group_id=group_id,
@@ -73,7 +75,7 @@ def _group(group_id: str, response: describe_group.DescribedGroup | Refused, ver
     )
 
 
-def _missing_group(group_id: str, refused: Refused, version: int) -> DescribedGroup:
+def _missing_group(group_id: str, refused: CommandRefused, version: int) -> DescribedGroup:
     if refused.error is not ErrorCode.GROUP_ID_NOT_FOUND:
         return DescribedGroup(group_id=group_id, error_code=refused.error)
     if version < _NOT_FOUND_FROM:

@@ -11,7 +11,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.leave_group_request import LeaveGroupRequest
 from ottla.protocol.wire.messages.leave_group_response import LeaveGroupResponse, MemberResponse
 from ottla.server.core.groups.classic.leave import LeaveGroup, LeavingMember
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import check_group
@@ -38,9 +38,9 @@ def _members(request: LeaveGroupRequest) -> tuple[LeavingMember, ...]:
 
 
 def _response(
-    members: tuple[LeavingMember, ...], errors: tuple[ErrorCode, ...] | Refused, many: bool
+    members: tuple[LeavingMember, ...], errors: tuple[ErrorCode, ...] | CommandRefused, many: bool
 ) -> LeaveGroupResponse:
-    if isinstance(errors, Refused):
+    if isinstance(errors, CommandRefused):
         return LeaveGroupResponse(error_code=errors.error)
     if not many:
         return LeaveGroupResponse(error_code=errors[0])

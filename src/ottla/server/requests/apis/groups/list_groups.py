@@ -15,7 +15,7 @@ from ottla.protocol.wire.messages.list_groups_request import ListGroupsRequest
 from ottla.protocol.wire.messages.list_groups_response import ListedGroup, ListGroupsResponse
 from ottla.server.core.groups import list_groups as groups
 from ottla.server.core.groups.list_groups import GroupFilter, ListGroups
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permission_log import TRACE
@@ -30,7 +30,7 @@ def list_groups(
 
 
 def _response(
-    of_shards: list[Iterator[groups.ListedGroup] | Refused],
+    of_shards: list[Iterator[groups.ListedGroup] | CommandRefused],
     request: ListGroupsRequest,
     context: RequestContext,
 ) -> Steps[ListGroupsResponse]:
@@ -40,7 +40,7 @@ def _response(
     wanted = GroupFilter(request.states_filter, request.types_filter)
     with_earlier = frozenset(request.include_earlier_rebalances_of)
     for listed in of_shards:
-        if not isinstance(listed, Refused):
+        if not isinstance(listed, CommandRefused):
             for group in listed:
                 if wanted.matches(group) and (
                     sees_all or context.authorize_group(Operation.DESCRIBE, group.id, if_denied=TRACE)

@@ -18,7 +18,7 @@ from ottla.protocol.wire.messages.offset_commit_response import (
     OffsetCommitResponseTopic,
 )
 from ottla.server.core.groups.offsets.commit import CommitOffsets
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.offset_commits import OffsetCommits, ResponseTypes, refused_topic
@@ -49,7 +49,7 @@ def offset_commit(
         version,
     )
 
-    def respond(errors: tuple[ErrorCode, ...] | Refused) -> OffsetCommitResponse:
+    def respond(errors: tuple[ErrorCode, ...] | CommandRefused) -> OffsetCommitResponse:
         commits.fill(errors)
         return response
 

@@ -16,7 +16,7 @@ from ottla.protocol.wire.messages.offset_delete_response import (
     OffsetDeleteResponseTopic,
 )
 from ottla.server.core.groups.offsets.delete import DeleteOffsets
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import check_group
@@ -58,9 +58,11 @@ def _topic(
 
 
 def _fill(
-    response: OffsetDeleteResponse, requested: list[_Requested], errors: tuple[ErrorCode, ...] | Refused
+    response: OffsetDeleteResponse,
+    requested: list[_Requested],
+    errors: tuple[ErrorCode, ...] | CommandRefused,
 ) -> OffsetDeleteResponse:
-    if isinstance(errors, Refused):
+    if isinstance(errors, CommandRefused):
         return OffsetDeleteResponse(error_code=errors.error)
     for (_, result), error in zip(requested, errors, strict=True):
         result.error_code = error

@@ -28,7 +28,7 @@ from ottla.protocol.wire.messages.offset_fetch_response import (
     OffsetFetchResponseTopics,
 )
 from ottla.server.core.groups.offsets.fetch import FetchedOffset, FetchOffsets, RequestedOffset
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.steps import Steps, map_in_steps
@@ -94,11 +94,11 @@ def _error_results(topic: OffsetFetchRequestTopics, error: ErrorCode) -> list[Fe
 
 def _group(
     group: OffsetFetchRequestGroup,
-    fetched: tuple[FetchedOffset, ...] | Refused,
+    fetched: tuple[FetchedOffset, ...] | CommandRefused,
     refused: list[FetchedOffset],
     context: RequestContext,
 ) -> OffsetFetchResponseGroup:
-    if isinstance(fetched, Refused):
+    if isinstance(fetched, CommandRefused):
         return _error_group(group, _for_old_clients(fetched.error), context.version)
     offsets: Iterable[FetchedOffset] = [*fetched, *refused]
     if group.topics is None:

@@ -28,10 +28,10 @@ from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING_F
 from ottla.server.core.groups.streams.endpoints import TopicPartitions
 from ottla.server.core.groups.streams.heartbeat import HeartbeatResponse, StreamsHeartbeat
 from ottla.server.core.groups.tasks.task import TaskId, TaskIds, by_subtopology
-from ottla.server.core.groups.tasks.topic_plan import Problem, Status
+from ottla.server.core.groups.tasks.topic_plan import Problem, StreamsStatusCode
 from ottla.server.core.groups.tasks.topology import InternalTopic, Topology, topology_of
 from ottla.server.core.groups.types.streams_records import tasks_of
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.group_protocols import supports_streams_protocol
@@ -53,8 +53,8 @@ def streams_group_heartbeat(
     _check(request, topology)
     heartbeat = _command(request, topology, context)
 
-    def translate(response: HeartbeatResponse | Refused) -> StreamsGroupHeartbeatResponse:
-        if isinstance(response, Refused):
+    def translate(response: HeartbeatResponse | CommandRefused) -> StreamsGroupHeartbeatResponse:
+        if isinstance(response, CommandRefused):
             return StreamsGroupHeartbeatResponse(error_code=response.error, error_message=response.message)
         if response.missing_topics:
             response = _create_topics(response, context)
@@ -176,7 +176,7 @@ def _create_topics(response: HeartbeatResponse, context: RequestContext) -> Hear
             return response._replace(
                 problems=tuple(
                     problem._replace(detail=problem.detail + text)
-                    if problem.status is Status.MISSING_INTERNAL_TOPICS
+                    if problem.status is StreamsStatusCode.MISSING_INTERNAL_TOPICS
                     else problem
                     for problem in response.problems
                 )

@@ -17,7 +17,7 @@ from ottla.protocol.wire.messages.streams_group_topology_description_update_resp
     StreamsGroupTopologyDescriptionUpdateResponse,
 )
 from ottla.server.core.groups.streams.topology_description import UpdateTopologyDescription
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.group_protocols import supports_streams_protocol
@@ -44,8 +44,8 @@ def streams_group_topology_description_update(
     return context.broker.groups.submit(request.group_id, update).then(_response)
 
 
-def _response(response: ErrorCode | Refused) -> StreamsGroupTopologyDescriptionUpdateResponse:
-    if isinstance(response, Refused):
+def _response(response: ErrorCode | CommandRefused) -> StreamsGroupTopologyDescriptionUpdateResponse:
+    if isinstance(response, CommandRefused):
         return StreamsGroupTopologyDescriptionUpdateResponse(
             error_code=response.error, error_message=response.message
         )

@@ -19,7 +19,7 @@ from ottla.protocol.wire.messages.alter_share_group_offsets_response import (
 )
 from ottla.server.core.groups.share.initialize import PartitionsInitialized
 from ottla.server.core.groups.share.offsets import PrepareOffsetChange
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import permitted_topics
@@ -42,8 +42,8 @@ def alter_share_group_offsets(
         if partition.partition_index in topic.partitions
     }
 
-    def initialize(epoch: int | Refused) -> Deferred[AlterShareGroupOffsetsResponse]:
-        if isinstance(epoch, Refused):
+    def initialize(epoch: int | CommandRefused) -> Deferred[AlterShareGroupOffsetsResponse]:
+        if isinstance(epoch, CommandRefused):
             response = AlterShareGroupOffsetsResponse(error_code=epoch.error, error_message=epoch.message)
             return settled(response)
         states = [(partition, epoch, offset) for partition, offset in offsets.items()]

@@ -17,7 +17,7 @@ from ottla.protocol.wire.messages.delete_share_group_offsets_response import (
     DeleteShareGroupOffsetsResponseTopic,
 )
 from ottla.server.core.groups.share.offsets import ForgetTopics, StatesDeleted
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import permitted_topics
@@ -32,9 +32,9 @@ def delete_share_group_offsets(
     permitted = permitted_topics(Operation.READ, names, context)
 
     def delete(
-        forgotten: Mapping[bytes, frozenset[int]] | Refused,
+        forgotten: Mapping[bytes, frozenset[int]] | CommandRefused,
     ) -> Deferred[DeleteShareGroupOffsetsResponse]:
-        if isinstance(forgotten, Refused):
+        if isinstance(forgotten, CommandRefused):
             error, message = forgotten
             return settled(DeleteShareGroupOffsetsResponse(error_code=error, error_message=message))
         return delete_states(request.group_id, forgotten, context).and_then(record)

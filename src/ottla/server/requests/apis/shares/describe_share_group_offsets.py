@@ -30,7 +30,7 @@ from ottla.server.core.metadata.features import SHARE_VERSION
 from ottla.server.core.metadata.topics import Topic
 from ottla.server.core.shares.coordinator.summary import ReadSummary
 from ottla.server.core.shares.partition_key import SharePartitionKey
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import permitted_topics
@@ -67,7 +67,7 @@ def _describe(
     if not context.authorize_group(Operation.DESCRIBE, group_id):
         return settled(Described(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
 
-    def describe_all(group: ShareGroup | Refused) -> Deferred[Described]:
+    def describe_all(group: ShareGroup | CommandRefused) -> Deferred[Described]:
         if isinstance(group, ShareGroup):
             topics = {name: partitions for _, (name, partitions) in group.initialized.sorted_items()}
             visible = permitted_topics(Operation.DESCRIBE, topics, context)

@@ -21,13 +21,13 @@ from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING, 
 from ottla.server.core.groups.share.heartbeat import ShareHeartbeat, ShareHeartbeatResponse
 from ottla.server.core.groups.share.initialize import PartitionsInitialized
 from ottla.server.core.metadata.features import SHARE_VERSION
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import check_group, permitted_topics
 from ottla.server.requests.share_group_states import Errors, initialize_states
 
-Result = ShareHeartbeatResponse | Refused
+Result = ShareHeartbeatResponse | CommandRefused
 
 
 def share_group_heartbeat(
@@ -68,7 +68,7 @@ def _check(request: ShareGroupHeartbeatRequest) -> None:
 
 def _initialize(command: ShareHeartbeat, context: RequestContext, first: Result) -> Deferred[Result]:
     """Initialize new partitions, and then repeat the heartbeat, so that the member gets them immediately."""
-    if isinstance(first, Refused) or not first.uninitialized:
+    if isinstance(first, CommandRefused) or not first.uninitialized:
         return settled(first)
     groups = context.broker.groups
     group_id = command.group_id
@@ -87,13 +87,13 @@ def _initialize(command: ShareHeartbeat, context: RequestContext, first: Result)
 
 def _combined(first: ShareHeartbeatResponse, second: Result) -> Result:
     """Merge the responses to both heartbeats, so that an assignment in the first response is not lost."""
-    if isinstance(second, Refused) or second.assignment is not None:
+    if isinstance(second, CommandRefused) or second.assignment is not None:
         return second
     return second._replace(assignment=first.assignment)
 
 
 def _response(result: Result) -> ShareGroupHeartbeatResponse:
-    if isinstance(result, Refused):
+    if isinstance(result, CommandRefused):
         return ShareGroupHeartbeatResponse(error_code=result.error, error_message=result.message)
     return ShareGroupHeartbeatResponse(
         member_id=result.member_id,

@@ -21,7 +21,7 @@ from ottla.protocol.wire.messages.txn_offset_commit_response import (
     TxnOffsetCommitResponseTopic,
 )
 from ottla.server.core.groups.offsets.commit import CommitOffsets
-from ottla.server.core.state_machine.decision import Refused
+from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.requests import transactional_writes
 from ottla.server.requests.context import RequestContext
@@ -34,7 +34,7 @@ _TOPIC_IDS_FROM = 6
 _MEMBER_ERRORS_FROM = 6
 _MEMBER_ERRORS = (ErrorCode.STALE_MEMBER_EPOCH, ErrorCode.GROUP_ID_NOT_FOUND)
 _TYPES = ResponseTypes(TxnOffsetCommitResponseTopic, TxnOffsetCommitResponsePartition)
-_Errors = tuple[ErrorCode, ...] | Refused
+_Errors = tuple[ErrorCode, ...] | CommandRefused
 
 
 def txn_offset_commit(
@@ -80,7 +80,7 @@ def _commit(
     if index is not None:
         partition, _ = context.broker.partitions.find_leader(GROUP_METADATA_TOPIC, ZERO, index)
     if index is None or partition is None:
-        return Refused(ErrorCode.NOT_COORDINATOR)
+        return CommandRefused(ErrorCode.NOT_COORDINATOR)
     command = CommitOffsets(
         request.group_id,
         request.generation_id_or_member_epoch,
@@ -92,9 +92,9 @@ def _commit(
         producer=producer,
     )
 
-    def write(refused: transactional_writes.Refused) -> Deferred[_Errors]:
+    def write(refused: transactional_writes.PartitionErrors) -> Deferred[_Errors]:
         error = refused.get(TopicPartition(GROUP_METADATA_TOPIC, index))
-        return groups.submit_alone(index, command) if error is None else settled(Refused(error))
+        return groups.submit_alone(index, command) if error is None else settled(CommandRefused(error))
 
     return transactional_writes.when_verified(
         request.transactional_id,
@@ -109,7 +109,7 @@ def _commit(
 
 def _translate(errors: _Errors, version: int) -> _Errors:
     """Replace errors that clients of this version can't handle."""
-    if not isinstance(errors, Refused):
+    if not isinstance(errors, CommandRefused):
         return errors
     error = errors.error
     if error is ErrorCode.PRODUCER_FENCED:
@@ -122,4 +122,4 @@ def _translate(errors: _Errors, version: int) -> _Errors:
         error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS  # clients retry without FindCoordinator
     if error is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS and version < _LOAD_IN_PROGRESS_FROM:
         error = ErrorCode.COORDINATOR_NOT_AVAILABLE
-    return Refused(error)
+    return CommandRefused(error)
