@@ -15,6 +15,7 @@ from ottla.cli import main
 from ottla.client import Topic
 from ottla.client.blocking import Producer
 from ottla.client.schemas import Avro, JsonSchema, OneOf, RegistryError, SchemaRegistry
+from ottla.client.topic import schemas_of
 from ottla.streams import App, TopologyTestDriver
 from ottla.testing import Kafka
 from tests.client.schemas.schema_registry import subjects
@@ -115,7 +116,7 @@ def test_streams_moves_ids_from_and_to_headers() -> None:
     app.stream(vitals).map_values(lambda each: Moved(str(each.pulse))).to(moves)
     driver = TopologyTestDriver(app)
     vitals.register_blocking()
-    value, _, headers = vitals.ids_to_headers(*vitals.serialize(Vital(72), None), ())
+    value, _, headers = schemas_of(vitals).ids_to_headers(*vitals.serialize(Vital(72), None), ())
     driver.send(Topic("in"), value, headers=headers)
     assert driver.read(moves) == [(None, Moved("72"))]
 

@@ -34,7 +34,7 @@ from ottla.client.runtime.background import ignore_outcome
 from ottla.client.runtime.closing import closing
 from ottla.client.runtime.ports import current_ports
 from ottla.client.serdes.serde import RawBytes
-from ottla.client.topic import Key, Topic, Value, name_of
+from ottla.client.topic import Key, Topic, Value, name_of, schemas_of
 from ottla.metrics.sensors import MetricName
 
 _RAW = RawBytes()
@@ -174,7 +174,7 @@ class Producer(TransactionMethods):
             print(written.partition, written.offset)
             ```
         """
-        if isinstance(topic, Topic) and topic.uses_schemas:
+        if isinstance(topic, Topic) and schemas_of(topic).subjects:
             await self._register(topic)
         name, value, key, headers = serialized(topic, value, key, headers)
         if self._trace is None:
@@ -263,7 +263,7 @@ class Producer(TransactionMethods):
         if topic.__class__ is str and value.__class__ is bytes and (key is None or key.__class__ is bytes):
             name = topic  # the usual case, without a call for each record
         else:
-            if isinstance(topic, Topic) and topic.uses_schemas:
+            if isinstance(topic, Topic) and schemas_of(topic).subjects:
                 await self._register(topic)
             name, value, key, headers = serialized(topic, value, key, headers)
         if self._trace is not None:
@@ -344,7 +344,7 @@ def serialized(
     """Return the topic's name, the encoded value and key, and the headers. Raises TypeError."""
     if isinstance(topic, Topic):
         value, key = topic.serialize(value, key)
-        if topic.id_headers:
-            value, key, headers = topic.ids_to_headers(value, key, as_headers(headers))
+        if (schemas := schemas_of(topic)).id_headers:
+            value, key, headers = schemas.ids_to_headers(value, key, as_headers(headers))
         return topic.name, value, key, headers
     return topic, _RAW.serialize(value), _RAW.serialize(key), headers

@@ -1,23 +1,20 @@
 """Topics with the types of their keys and values."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ottla.client.configuring.arguments import check_argument
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.serdes.invalid_data import describe_error
-from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, ids_from_headers
+from ottla.client.serdes.schema_ids import ids_from_headers
 from ottla.client.serdes.serde import (
     RawBytes,
     RegistryError,
     Serde,
-    UsesSchemas,
-    all_schema_serdes,
-    schema_serde,
     serde_for,
 )
+from ottla.client.serdes.topic_schemas import TopicSchemas
 from ottla.protocol.errors import KafkaError
-from ottla.protocol.records.records import Header
 
 if TYPE_CHECKING:  # the standard library has defaults for type variables from Python 3.13 on
     from typing_extensions import TypeVar as TypeVarWithDefault
@@ -52,44 +49,20 @@ class Topic(Generic[Key, Value]):
         self.name = name
         self.key: Serde[Any] = RawBytes() if key is None else serde_for(key)
         self.value: Serde[Any] = RawBytes() if value is None else serde_for(value)
-        self._schema_serdes = schema_serde(self.key), schema_serde(self.value)
-        self._subjects = [
-            (f"{name}-{part}", serde)
-            for part, outer in (("key", self.key), ("value", self.value))
-            for serde in all_schema_serdes(outer)
-        ]
-        self.uses_schemas = bool(self._subjects)
-        pairs = zip((KEY_HEADER, VALUE_HEADER), self._schema_serdes, strict=True)
-        self._by_header = {header: serde for header, serde in pairs if serde is not None}
-        self.id_headers = tuple(self._by_header)
-        """The headers in which the key and the value can have the ids of their schemas."""
+        self._schemas = TopicSchemas(name, self.key, self.value)
 
     def __repr__(self) -> str:
         return f"Topic({self.name!r})"
 
     async def register(self) -> None:
-        """Register the schemas of serdes that need this. Called before records are written."""
-        for subject, serde in self._subjects:
+        """Register the schemas of the serdes. A producer does this itself; call it before `serialize`."""
+        for subject, serde in self._schemas.subjects:
             await serde.register(subject)
 
     def register_blocking(self) -> None:
         """Like `register`, but block the thread until the registry responds."""
-        for subject, serde in self._subjects:
+        for subject, serde in self._schemas.subjects:
             serde.register_blocking(subject)
-
-    def check_has_schemas(self, record: RawRecord) -> None:
-        """Raise SchemaMissing if a schema of the record is not loaded yet, so `deserialize` would block."""
-        if any(serde.needs_look_up(data) for serde, data in self._parts_with_schemas(record)):
-            raise SchemaMissing(self, record)
-
-    async def look_up_and_deserialize(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
-        """Load the schemas of a record, and decode it. Raises UndecodableRecord."""
-        for serde, data in self._parts_with_schemas(record):
-            try:
-                await serde.look_up(data)
-            except ValueError as error:
-                raise UndecodableRecord(record, f"It can't be decoded: {describe_error(error)}") from None
-        return self.deserialize(record)
 
     def serialize(self, value: Value | None, key: Key | None) -> tuple[bytes | None, bytes | None]:
         """Return the bytes of a record's value and key. Raises TypeError."""
@@ -100,25 +73,11 @@ class Topic(Generic[Key, Value]):
                 f"A record for topic {self.name} can't be encoded: {describe_error(error)}"
             ) from None
 
-    def ids_to_headers(
-        self, value: bytes | None, key: bytes | None, headers: Sequence[Header]
-    ) -> tuple[bytes | None, bytes | None, Sequence[Header]]:
-        """Move schema ids into headers, for serdes with `id_in_header`.
-
-        Any schema ids that `headers` already has belong to another record.
-        """
-        parts = {KEY_HEADER: key, VALUE_HEADER: value}
-        kept = [h for h in headers if h[0] not in self._by_header]
-        for name, serde in self._by_header.items():
-            if (data := parts[name]) is not None and (size := serde.header_size(data)):
-                kept.append((name, data[:size]))
-                parts[name] = data[size:]
-        return parts[VALUE_HEADER], parts[KEY_HEADER], kept
-
     def deserialize(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
         """Decode key and value. Raises UndecodableRecord, RegistryError."""
         part = "key"
-        whole = ids_from_headers(record, self.id_headers) if self.id_headers and record.headers else record
+        id_headers = self._schemas.id_headers
+        whole = ids_from_headers(record, id_headers) if id_headers and record.headers else record
         try:
             key = self.key.deserialize(whole.key)
             part = "value"
@@ -133,11 +92,10 @@ class Topic(Generic[Key, Value]):
             record.topic, record.partition, record.offset, record.timestamp, key, value, *whole[6:]
         )
 
-    def _parts_with_schemas(self, record: RawRecord) -> Iterator[tuple[UsesSchemas, bytes]]:
-        whole = ids_from_headers(record, self.id_headers) if record.headers else record
-        for serde, data in zip(self._schema_serdes, (whole.key, whole.value), strict=True):
-            if serde is not None and data is not None:
-                yield serde, data
+
+def schemas_of(topic: Topic[Any, Any]) -> TopicSchemas:
+    """Return the registered schemas of a topic."""
+    return topic._schemas  # noqa: SLF001  # a property would be public
 
 
 def name_of(topic: str | Topic[Any, Any]) -> str:
@@ -152,14 +110,14 @@ RecordDeserializer = Callable[[RawRecord], ConsumerRecord[Key, Value]]
 class SchemaMissing(Exception):
     """The schema of a record must be loaded before it can be decoded."""
 
-    def __init__(self, topic: Topic[Any, Any], record: RawRecord) -> None:
-        super().__init__()
-        self._topic = topic
-        self._record = record
 
-    async def resolve(self) -> ConsumerRecord[Any, Any]:
-        """Load the schema, and return the decoded record. Raises UndecodableRecord."""
-        return await self._topic.look_up_and_deserialize(self._record)
+async def load_and_deserialize(topic: Topic[Key, Value], record: RawRecord) -> ConsumerRecord[Key, Value]:
+    """Load the schemas of a record, and decode it. Raises UndecodableRecord, RegistryError."""
+    try:
+        await schemas_of(topic).load_for(record)
+    except ValueError as error:
+        raise UndecodableRecord(record, f"It can't be decoded: {describe_error(error)}") from None
+    return topic.deserialize(record)
 
 
 class UndecodableRecord(KafkaError):

@@ -14,7 +14,7 @@ from ottla.client.core.admin.topics import create_topic
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.settings import ClientSettings
 from ottla.client.producer import Producer
-from ottla.client.topic import Key, Topic, UndecodableRecord, Value, name_of
+from ottla.client.topic import Key, Topic, UndecodableRecord, Value, load_and_deserialize, name_of
 from ottla.protocol.ids import TopicPartition
 from ottla.server.config.definitions import TOPIC
 from ottla.testing.loop_thread import LoopThread
@@ -187,7 +187,7 @@ async def _encoded(topic: str | Topic[Any, Any], value: Any, key: Any) -> tuple[
     await topic.register()
     encoded = topic.serialize(value, key)
     try:  # the fields of a dataclass are only checked when they are read
-        await topic.look_up_and_deserialize(ConsumerRecord(topic.name, 0, 0, 0, encoded[1], encoded[0]))
+        await load_and_deserialize(topic, ConsumerRecord(topic.name, 0, 0, 0, encoded[1], encoded[0]))
     except UndecodableRecord as error:
         raise TypeError(f"{value!r} does not fit topic {topic.name}: {error.__cause__}") from None
     return encoded

@@ -19,7 +19,7 @@ from ottla.client.core.producer.appender import Headers
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import TransactionState
 from ottla.client.producing.deliveries import DeliveryCallback, RecordMetadata, check_callback
-from ottla.client.topic import Key, Topic, Value
+from ottla.client.topic import Key, Topic, Value, schemas_of
 from ottla.protocol.errors import KafkaError
 
 P = ParamSpec("P")
@@ -243,7 +243,7 @@ class Producer(BlockingClient[producer.Producer]):
 def _serialized(
     topic: str | Topic[Any, Any], value: Any, key: Any, headers: Headers
 ) -> tuple[str, bytes | None, bytes | None, Headers]:
-    if isinstance(topic, Topic) and topic.uses_schemas:
+    if isinstance(topic, Topic) and schemas_of(topic).subjects:
         topic.register_blocking()
     return producer.serialized(topic, value, key, headers)
 

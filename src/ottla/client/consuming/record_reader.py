@@ -9,7 +9,7 @@ from ottla.client.consuming.record_queue import Deserializer
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.runtime.background import ignore_outcome
-from ottla.client.topic import Key, SchemaMissing, Topic, Value
+from ottla.client.topic import Key, SchemaMissing, Topic, Value, load_and_deserialize, schemas_of
 
 TypedTopics = Mapping[str, Topic[Any, Any] | None]
 """The `Topic` for each topic name, or None if the topic's records are not decoded."""
@@ -83,19 +83,17 @@ class RecordReader(Generic[Key, Value]):
         topic = self._topics[record.topic]
         if topic is None:
             return record  # type: ignore[return-value]  # without types, keys and values are bytes
-        if topic.uses_schemas:
+        if (schemas := schemas_of(topic)).subjects:
             if self._look_up is not None and self._look_up[0] is record and self._look_up[1].done():
                 task = self._look_up[1]
                 self._look_up = None
                 return task.result()
-            try:
-                topic.check_has_schemas(record)
-            except SchemaMissing as missing:
+            if not schemas.are_loaded_for(record):
                 if self._look_up is None or self._look_up[0] is not record:
                     self.close()
-                    self._look_up = record, asyncio.create_task(missing.resolve())
+                    self._look_up = record, asyncio.create_task(load_and_deserialize(topic, record))
                     self._look_up[1].add_done_callback(ignore_outcome)
-                raise
+                raise SchemaMissing
         return topic.deserialize(record)
 
     async def _wait_for_schema(self, deadline_s: float | None) -> bool:
@@ -122,11 +120,8 @@ async def decode(topics: TypedTopics, record: RawRecord) -> ConsumerRecord[Any, 
     topic = topics.get(record.topic)
     if topic is None:
         return record
-    try:
-        if topic.uses_schemas:
-            topic.check_has_schemas(record)
-    except SchemaMissing as missing:
-        return await missing.resolve()
+    if (schemas := schemas_of(topic)).subjects and not schemas.are_loaded_for(record):
+        return await load_and_deserialize(topic, record)
     return topic.deserialize(record)
 
 

@@ -7,7 +7,7 @@ from typing import Any, Protocol
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.core.producer.murmur2 import key_hash
 from ottla.client.serdes.invalid_data import describe_error
-from ottla.client.topic import Topic
+from ottla.client.serdes.topic_schemas import TopicSchemas
 from ottla.protocol.records.records import Header
 from ottla.streams.state.subscriptions import Response
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
@@ -34,9 +34,9 @@ def start_sink(
     serialize_value = sink.value.serialize
     topic = topology.topic(sink.topic)
     partitioner = _partitioner(sink, is_output=topic == sink.topic)
-    typed = Topic(topic, key=sink.key, value=sink.value)
-    if typed.id_headers:
-        add = partial(_add_with_id_headers, typed, add)
+    schemas = TopicSchemas(topic, sink.key, sink.value)
+    if schemas.id_headers:
+        add = partial(_add_with_id_headers, schemas, add)
 
     def write(key: Any, value: Any, timestamp: int) -> None:
         try:
@@ -56,10 +56,10 @@ def start_sink(
 
 
 def _add_with_id_headers(
-    topic: Topic[Any, Any], add: Callable[[EncodedRecord], None], record: EncodedRecord
+    schemas: TopicSchemas, add: Callable[[EncodedRecord], None], record: EncodedRecord
 ) -> None:
     name, partition_hash, key, value, timestamp, headers = record
-    value, key, headers = topic.ids_to_headers(value, key, headers)
+    value, key, headers = schemas.ids_to_headers(value, key, headers)
     add((name, partition_hash, key, value, timestamp, headers))
 
 

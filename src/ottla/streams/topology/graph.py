@@ -9,7 +9,7 @@ from typing import Any, Final, Literal, Protocol
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serdes.serde import Serde, all_schema_serdes, writes_sets
-from ottla.client.topic import Topic
+from ottla.client.serdes.topic_schemas import TopicSchemas
 from ottla.protocol.records.records import Header
 from ottla.streams.state.key_value import ChangelogWriter
 from ottla.streams.state.storage import Storage
@@ -125,7 +125,7 @@ class Source:
     @cached_property
     def id_headers(self) -> tuple[str, ...]:
         """The headers in which a record can have the ids of its schemas."""
-        return Topic(self.name, key=self.key, value=self.value).id_headers
+        return TopicSchemas(self.name, self.key, self.value).id_headers
 
 
 @dataclass(slots=True)
