@@ -29,6 +29,7 @@ from bench.results import KAFKA, OURS
 from bench.warm_up import when_warm
 from ottla import client
 from ottla.client import Admin
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 
@@ -218,7 +219,7 @@ async def _add_standby(bootstrap: str, group_id: str) -> None:
         group = ConfigResource(ConfigResourceType.GROUP, group_id)
         await admin.alter_configs(group, {"streams.num.standby.replicas": "1"}, [])
         while True:
-            members = (await admin.cluster.call(describe_streams_group(group_id))).members
+            members = (await cluster_of(admin).call(describe_streams_group(group_id))).members
             if any(member.tasks.standby for member in members):
                 return
             await asyncio.sleep(0.1)

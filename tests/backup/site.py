@@ -11,6 +11,7 @@ from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.nodes import NodeToRestore, restore_nodes
 from ottla.client import Admin, Consumer, Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.server.node.configuration.node_config import node_config
@@ -65,7 +66,7 @@ class Site:
 
         repository = await self.repository()
         async with Admin(**ADDRESS) as admin:
-            await Backup(admin.cluster, repository, BackupOptions(**options), on_point).run()
+            await Backup(cluster_of(admin), repository, BackupOptions(**options), on_point).run()
         return await find_point(repository)
 
     async def add_broker(self) -> SimMachine:

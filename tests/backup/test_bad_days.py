@@ -10,6 +10,7 @@ from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject, St
 from ottla.backup.repository.manifest import Gap
 from ottla.backup.repository.verification import verify
 from ottla.client import Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.findings import findings
 from ottla.server.node.storage.log_directories import StorageError
@@ -244,5 +245,5 @@ async def test_an_excluded_topic_without_a_leader_holds_up_no_restore_point(site
 async def test_a_status_that_can_not_be_read_is_a_finding(site: Site) -> None:
     async with Producer(**ADDRESS) as producer:
         await producer.send("_backup-status", "no status")
-    [finding] = findings(await fetch_cluster(site.admin.cluster))
+    [finding] = findings(await fetch_cluster(cluster_of(site.admin)))
     assert finding.what.startswith("The age of the backup is unknown.")

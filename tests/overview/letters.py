@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager
 
 from ottla.client import Admin
 from ottla.client.blocking import Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.dead_letter import CONNECT, ReplayObstacle, letter_headers
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.dead_letters import DeadLetterTopic, OpenLetter, Requested
@@ -35,7 +36,7 @@ class Operator:
 async def operating(bootstrap: str, topic: str) -> AsyncIterator[Operator]:
     async with Admin(bootstrap_servers=bootstrap) as admin:
         await admin.create_topic(topic, exist_ok=True)
-        yield Operator(DeadLetterTopic(admin.cluster, topic))
+        yield Operator(DeadLetterTopic(cluster_of(admin), topic))
 
 
 def write_letters(

@@ -13,6 +13,7 @@ from uuid import uuid4
 
 from ottla.client import Admin, Consumer, Producer
 from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.client.core.producer.murmur2 import partition_for_key
 from ottla.protocol.errors import ApiError
@@ -101,7 +102,7 @@ class CountingUnderLoad:
         async def has_members() -> bool:
             if not all(process.started_tasks() for process in self.running):
                 return False
-            group = await self.admin.cluster.call(describe_streams_group(self._id))
+            group = await cluster_of(self.admin).call(describe_streams_group(self._id))
             return len(group.members) == members and all(each.tasks.active for each in group.members)
 
         await self.expect(has_members, f"a group of {members} with tasks for each member")
@@ -163,11 +164,11 @@ class CountingUnderLoad:
                 self._counted[record.key] = expected
 
     async def _describe_group(self) -> list[str]:
-        group = await self.admin.cluster.call(describe_streams_group(self._id))
+        group = await cluster_of(self.admin).call(describe_streams_group(self._id))
         return [f"{each.id} has {each.tasks.active}, target {each.target.active}" for each in group.members]
 
     async def _describe_partitions(self) -> list[str]:
-        view = await self.admin.cluster.refresh(None)
+        view = await cluster_of(self.admin).refresh(None)
         return [
             f"Leaders and ISRs of {name}: {[(each.leader, each.isr) for each in sorted(partitions)]}"
             for name, topic in view.topics.items()
@@ -175,7 +176,7 @@ class CountingUnderLoad:
         ]
 
     async def _describe_transactions(self) -> list[str]:
-        view = await self.admin.cluster.refresh(None)
+        view = await cluster_of(self.admin).refresh(None)
         topics = [name for name in view.topics if name.startswith((self._id, "__consumer_offsets"))]
         partitions = [TopicPartition(name, index) for name in topics for index in view.partitions_of(name)]
         listed = await self.admin.list_transactions(id_pattern=f"{self._id}.*")

@@ -6,6 +6,7 @@ from typing import Any
 
 from ottla.client import Admin, Consumer, Producer, Topic
 from ottla.client.administering.offsets import delete_before
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.single_node import HOST, PORT, single_node
@@ -39,22 +40,22 @@ class SimulatedNode:
 
     async def create(self, *topics: str, partitions: int = 1) -> None:
         for topic in topics:
-            await self.producer.cluster.call(create_topic(topic, partitions))
-        await self.producer.cluster.refresh(topics)
+            await cluster_of(self.producer).call(create_topic(topic, partitions))
+        await cluster_of(self.producer).refresh(topics)
 
     async def grow(self, *topics: str, partitions: int) -> None:
         async with Admin(bootstrap_servers=SERVERS) as admin:
             await admin.create_partitions(dict.fromkeys(topics, partitions))
 
     async def delete(self, topic: str) -> None:
-        await self.producer.cluster.call(delete_topics([topic]))
+        await cluster_of(self.producer).call(delete_topics([topic]))
 
     async def recreate(self, topic: str) -> None:
         await self.delete(topic)
         await self.create(topic)
 
     async def expire(self, topic: str, before: int) -> None:
-        (await delete_before(self.producer.cluster, {TopicPartition(topic, 0): before})).complete()
+        (await delete_before(cluster_of(self.producer), {TopicPartition(topic, 0): before})).complete()
 
     async def send(self, topic: Topic[str, Any], **values: Any) -> None:
         """Write one record for each keyword."""

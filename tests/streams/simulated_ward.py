@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from typing import Any
 
 from ottla.client import Consumer, Producer, Topic
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.topics import create_topic
 from ottla.sim.cluster.members import create_cluster
 from ottla.sim.streams.process import BROKER_SETTINGS, SimProcess
@@ -49,7 +50,7 @@ class SimulatedWard:
 
     async def create(self, *topics: Topic[str, int], partitions: int = 1) -> None:
         for topic in topics:
-            await self.producer.cluster.call(create_topic(topic.name, partitions, 1))
+            await cluster_of(self.producer).call(create_topic(topic.name, partitions, 1))
         await asyncio.sleep(1)
 
     def app(self, **settings: Any) -> App:

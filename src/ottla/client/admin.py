@@ -138,12 +138,12 @@ class Admin:
 
     @configured_by(ClientSettings)
     def __init__(self, settings: ClientSettings) -> None:
-        self.cluster = Cluster(settings.addresses, settings)
-        self._telemetry = Telemetry(self.cluster, "admin.client")
+        self._cluster = Cluster(settings.addresses, settings)
+        self._telemetry = Telemetry(self._cluster, "admin.client")
 
     async def start(self) -> None:
         """Connect. Raises ConnectionFailed with the reason if that is impossible."""
-        await connect(self.cluster)
+        await connect(self._cluster)
         self._telemetry.start()
 
     async def __aenter__(self) -> Self:
@@ -155,12 +155,12 @@ class Admin:
 
     async def close(self) -> None:
         """Disconnect. Running and later calls raise RuntimeError."""
-        async with closing(self.cluster.close):
+        async with closing(self._cluster.close):
             await self._telemetry.close()
 
     def metrics(self) -> dict[MetricName, float]:
         """Return the current metrics, with the names and groups of Java's client."""
-        return self.cluster.metrics.values("admin-client")
+        return self._cluster.metrics.values("admin-client")
 
     list_topics = from_call(topic_calls.list_topics)
     create_topic = from_function(topics.create_topic)

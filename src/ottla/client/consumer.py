@@ -78,28 +78,28 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     @reading_configured_by(ConsumerSettings)
     def __init__(self, topics: Topics[Key, Value], settings: ConsumerSettings) -> None:
         self._settings = settings
-        self.cluster = Cluster(settings.addresses, settings, kind="consumer")
+        self._cluster = Cluster(settings.addresses, settings, kind="consumer")
         self._listener = RebalanceListener()
         self._stored_offsets: OffsetLoader | None = None
         self._uses_transactions = False
         self._topics = {} if isinstance(topics, re.Pattern) else by_name(topics)
-        self._fetcher = Fetcher(settings, self.cluster.view)
+        self._fetcher = Fetcher(settings, self._cluster.view)
         self._background = Background(self._on_error)
-        self._fetch_sender = FetchSender(self.cluster, settings, self._fetcher, self._background)
+        self._fetch_sender = FetchSender(self._cluster, settings, self._fetcher, self._background)
         self._stream = self._fetch_sender.stream
-        self.cluster.on_refused_credentials = self._stream.raise_unless_pending
+        self._cluster.on_refused_credentials = self._stream.raise_unless_pending
         self._reader = RecordReader[Key, Value](self._stream, self._topics)
         names = topics if isinstance(topics, re.Pattern) else self._topics
-        self._subscription = Subscription(names, self.cluster, settings, self._fetcher, self._fetch_sender)
+        self._subscription = Subscription(names, self._cluster, settings, self._fetcher, self._fetch_sender)
         self._membership: Membership | None = None
-        self._telemetry = Telemetry(self.cluster, "consumer", self._member_id)
+        self._telemetry = Telemetry(self._cluster, "consumer", self._member_id)
         self._starting = asyncio.Lock()
         self._is_started = False
-        self._state = ProcessingState(self.cluster, self._topics)
-        self.cluster.metrics.watch_total(
+        self._state = ProcessingState(self._cluster, self._topics)
+        self._cluster.metrics.watch_total(
             "fetch.manager.records.consumed", lambda: self._stream.loaded_records
         )
-        self.cluster.metrics.watch_gauge(
+        self._cluster.metrics.watch_gauge(
             "fetch.manager.records.lag.max",
             lambda: max((self.current_lag(partition) or 0 for partition in self.assignment), default=0),
         )
@@ -114,18 +114,18 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             ConnectionFailed: There is no connection within `socket_connection_setup_timeout_ms`.
         """
         async with self._starting:
-            self.cluster.check_open()
+            self._cluster.check_open()
             if not self._is_started:
                 await self._start(wait=wait)
 
     async def _start(self, *, wait: bool) -> None:
         if wait:
-            await connect(self.cluster)
+            await connect(self._cluster)
         self._is_started = True
         self._stream.start()
         if self._settings.group_id is not None:
             self._membership = self._subscription.membership = Membership(
-                self.cluster,
+                self._cluster,
                 self._settings,
                 self._fetch_sender,
                 self._listener,
@@ -149,13 +149,13 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         """
         self._stream.check_not_in_listener()
         async with self._starting:  # a second call waits for the first one
-            if not self.cluster.is_closed:
+            if not self._cluster.is_closed:
                 await self._close(leave=leave)
 
     async def _close(self, *, leave: bool) -> None:
         self._stream.fail(RuntimeError("The consumer is closed. Create another one."))
         self._reader.close()
-        async with closing(self._telemetry.close, self.cluster.close) as stack:
+        async with closing(self._telemetry.close, self._cluster.close) as stack:
             stack.callback(lambda: self._fetch_sender.remove(self.assignment))
             await self._background.stop()
             self._stream.read_again(self._stream.queue.handled())  # for a listener that calls `commit`
@@ -193,7 +193,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     @property
     def cluster_id(self) -> str:
         """The id of the cluster, or "" before the first connection. A restored cluster has a new id."""
-        return self.cluster.view.cluster_id or ""
+        return self._cluster.view.cluster_id or ""
 
     @property
     def stored_offsets(self) -> OffsetLoader | None:
@@ -216,7 +216,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             raise TypeError("stored_offsets must be a function that gets partitions and returns offsets.")
         self._stored_offsets = load
         self._fetch_sender.load_positions = partial(
-            load_positions, load, self.cluster, self._fetcher, self._state
+            load_positions, load, self._cluster, self._fetcher, self._state
         )
 
     @property
@@ -230,11 +230,11 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     @property
     def is_connected(self) -> bool:
         """Whether a broker is connected. If not, the consumer keeps reconnecting."""
-        return self.cluster.is_connected
+        return self._cluster.is_connected
 
     def metrics(self) -> dict[MetricName, float]:
         """Return the current metrics, with the names and groups of Java's client."""
-        return self.cluster.metrics.values("consumer")
+        return self._cluster.metrics.values("consumer")
 
     async def poll(
         self, max_records: int | None = None, timeout_ms: int | None = None
@@ -447,7 +447,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             await consumer.commit({TopicPartition(record.topic, record.partition): record.offset + 1})
             ```
         """
-        self.cluster.check_open()
+        self._cluster.check_open()
         positions = self._stream.queue.returned()
         if self._state.is_active:
             record = HANDLED_RECORD.get()
@@ -470,7 +470,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         group_id = self._settings.group_id
         if group_id is None:
             raise ValueError("Only consumers with a group_id have committed offsets.")
-        found = await self.cluster.call(fetch_offsets(group_id, list(partitions)))
+        found = await self._cluster.call(fetch_offsets(group_id, list(partitions)))
         return {partition: committed.offset for partition, committed in found.items()}
 
     @property

@@ -55,7 +55,7 @@ class Producer(TransactionMethods):
 
     @configured_by(ProducerSettings)
     def __init__(self, settings: ProducerSettings) -> None:
-        self.cluster = cluster = Cluster(settings.addresses, settings, kind="producer")
+        self._cluster = cluster = Cluster(settings.addresses, settings, kind="producer")
         self._transactions = transactions = (
             None
             if settings.transactional_id is None
@@ -89,7 +89,7 @@ class Producer(TransactionMethods):
                 self._sender.check_open()
                 return
             if wait:
-                await connect(self.cluster)
+                await connect(self._cluster)
             self._sender.start()
             self._telemetry.start()
             if self._calls is not None:
@@ -104,7 +104,7 @@ class Producer(TransactionMethods):
 
         An open transaction is aborted, and an interrupted commit is completed.
         """
-        async with closing(self._sender.close, self._telemetry.close, self.cluster.close):
+        async with closing(self._sender.close, self._telemetry.close, self._cluster.close):
             await self.buffer.close()
             await self._end_transaction()
             await self.flush()
@@ -304,21 +304,21 @@ class Producer(TransactionMethods):
     async def partitions_for(self, topic: str | Topic[Any, Any]) -> list[int]:
         """Return the partitions of a topic, which is created if the cluster allows it. Raises ApiError."""
         await self._partitioners.find(name_of(topic))
-        return self.cluster.view.partitions_of(name_of(topic))
+        return self._cluster.view.partitions_of(name_of(topic))
 
     @property
     def health(self) -> Health:
         """Whether this client works, waits for the end of an outage, or has failed. Use it for probes."""
         if self.has_transactions and self.transaction_state is TransactionState.FAILED:
             return Health("failed", "A transaction could not be aborted. Another producer may have its id.")
-        return self.cluster.health(is_started=self._sender.is_started)
+        return self._cluster.health(is_started=self._sender.is_started)
 
     def metrics(self) -> dict[MetricName, float]:
         """Return the current metrics, with the names and groups of Java's client."""
-        return self.cluster.metrics.values("producer")
+        return self._cluster.metrics.values("producer")
 
     def _watch_metrics(self, settings: ProducerSettings) -> None:
-        metrics = self.cluster.metrics
+        metrics = self._cluster.metrics
         deliveries = self._deliveries
         core = self._core
         metrics.watch_total("record.send", lambda: deliveries.written_records)

@@ -67,18 +67,18 @@ class ShareConsumer(Generic[Key, Value]):
     @reading_configured_by(ShareConsumerSettings)
     def __init__(self, topics: Topics[Key, Value], settings: ShareConsumerSettings) -> None:
         self._settings = settings
-        self.cluster = Cluster(settings.addresses, settings, kind="consumer")
+        self._cluster = Cluster(settings.addresses, settings, kind="consumer")
         self._topics = by_name(topics)
-        self._membership = ShareMembership(self.cluster, settings, list(self._topics))
-        self._deliveries = ShareDeliveries(self.cluster, settings, self._membership)
+        self._membership = ShareMembership(self._cluster, settings, list(self._topics))
+        self._deliveries = ShareDeliveries(self._cluster, settings, self._membership)
         self._replays = ShareReplays(settings, settings.group_id, self._membership, self._deliveries)
-        self._state = ProcessingState(self.cluster, self._topics)
-        self._telemetry = Telemetry(self.cluster, "consumer", lambda: self._membership.member_id)
+        self._state = ProcessingState(self._cluster, self._topics)
+        self._telemetry = Telemetry(self._cluster, "consumer", lambda: self._membership.member_id)
         self._starting = asyncio.Lock()
         self._is_started = False
         self._thread: Thread | None = None
         """The thread of the event loop."""
-        self.cluster.metrics.watch_total(
+        self._cluster.metrics.watch_total(
             "fetch.manager.records.consumed", lambda: self._deliveries.delivered_records
         )
 
@@ -89,9 +89,9 @@ class ShareConsumer(Generic[Key, Value]):
             ConnectionFailed: There is no connection within `socket_connection_setup_timeout_ms`.
         """
         async with self._starting:
-            self.cluster.check_open()
+            self._cluster.check_open()
             if not self._is_started:
-                await connect(self.cluster)
+                await connect(self._cluster)
                 self._is_started = True
                 self._thread = current_thread()
                 self._loop = asyncio.get_running_loop()
@@ -106,8 +106,8 @@ class ShareConsumer(Generic[Key, Value]):
         `acknowledge` or `commit` first if it has succeeded. The end of `async with` calls this method.
         """
         async with self._starting:  # a second call waits for the first one
-            if not self.cluster.is_closed:
-                async with closing(self._deliveries.close, self._telemetry.close, self.cluster.close):
+            if not self._cluster.is_closed:
+                async with closing(self._deliveries.close, self._telemetry.close, self._cluster.close):
                     await self._replays.close()
 
     async def __aenter__(self) -> Self:
@@ -131,7 +131,7 @@ class ShareConsumer(Generic[Key, Value]):
     @property
     def is_connected(self) -> bool:
         """Whether a broker is connected. If not, the consumer keeps reconnecting."""
-        return self.cluster.is_connected
+        return self._cluster.is_connected
 
     @property
     def assignment(self) -> list[TopicPartition]:
@@ -154,7 +154,7 @@ class ShareConsumer(Generic[Key, Value]):
 
     def metrics(self) -> dict[MetricName, float]:
         """Return the current metrics, with the names and groups of Java's client."""
-        return self.cluster.metrics.values("consumer")
+        return self._cluster.metrics.values("consumer")
 
     async def poll(
         self, max_records: int = 500, timeout_ms: int | None = None
@@ -220,7 +220,7 @@ class ShareConsumer(Generic[Key, Value]):
         Raises:
             ApiError: A broker has refused acknowledgements. Their records may be delivered again.
         """
-        self.cluster.check_open()
+        self._cluster.check_open()
         if not self._state.is_active:
             self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
         elif (record := HANDLED_RECORD.get()) is not None:

@@ -12,6 +12,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import Final, TypeVar
 
 from ottla.client import Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.host.entropy import SystemEntropy
 from ottla.protocol.errors import AuthorizationFailed, KafkaError, RecordTooLarge
 from ottla.registry.config import RegistryConfig
@@ -132,7 +133,7 @@ class Store:
 
     async def _start_producer(self) -> Producer:
         self._producer = Producer(**self._config.client, transactional_id=self._transactional_id, linger_ms=0)
-        self._producer.cluster.never_created = frozenset({self._config.topic})
+        cluster_of(self._producer).never_created = frozenset({self._config.topic})
         await self._producer.start()
         await self.reader.catch_up()
         return self._producer

@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import Final
 
 from ottla.client import Admin
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.restored_cluster import ClusterRestored, is_restored
 from ottla.client.runtime.ports import wall_ms
@@ -87,7 +88,7 @@ class TopicReader:
 
     def _skip_lost_ids(self) -> None:
         """After a restore, reserve the ids that lost clusters may have assigned, up to one per second."""
-        if is_restored(self._admin.cluster.view.cluster_id):
+        if is_restored(cluster_of(self._admin).view.cluster_id):
             self.state.apply(last_id_record(wall_ms() // 1000 - _YEAR_2020_S))
 
     async def _catches_up(self) -> bool:

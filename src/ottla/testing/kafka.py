@@ -7,7 +7,7 @@ from typing import Any, overload
 from uuid import uuid4  # noqa: TID251  # a name that no other test has
 
 from ottla.client.administering.offsets import find_offsets
-from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.topics import create_topic
@@ -140,7 +140,7 @@ class Kafka:
                         while len(records) < count:
                             records += await consumer.poll(count - len(records))
             except TimeoutError:
-                exists = consumer.cluster.view.partitions_of(name_of(topic))
+                exists = cluster_of(consumer).view.partitions_of(name_of(topic))
                 wanted = "not all records" if count is None else f"{len(records)} of {count} records"
                 state = f"has {wanted}" if exists else "does not exist"
                 raise TimeoutError(f"Topic {name_of(topic)} {state} after {timeout_s:g} s.") from None
@@ -154,7 +154,7 @@ async def _read_to_end(
     consumer: Consumer[Any, Any], topic: str, records: list[ConsumerRecord[Any, Any]]
 ) -> None:
     """Add all records that are committed now."""
-    cluster = consumer.cluster
+    cluster = cluster_of(consumer)
     while not (numbers := cluster.view.partitions_of(topic)):
         await consumer.poll(timeout_ms=_POLL_MS)
     partitions = [TopicPartition(topic, number) for number in numbers]

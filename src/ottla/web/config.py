@@ -7,6 +7,7 @@ from typing import Any, ClassVar, Final, Self
 
 from ottla.client import Admin
 from ottla.client.configuring.properties import CLIENT_RULES, client_properties
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.settings import ClientSettings
 from ottla.config.config_exception import ConfigException
 from ottla.config.key_rules import KeyRules, applied, check_keys, prefixed
@@ -78,6 +79,6 @@ class ServiceConfig(Configurable):
     def client_settings(self) -> ClientSettings:
         """Return the parsed form of `client`. Raises ConfigException."""
         try:
-            return Admin(**self.client).cluster.settings
+            return cluster_of(Admin(**self.client)).settings
         except (ValueError, TypeError) as error:
             raise ConfigException(str(error)) from None

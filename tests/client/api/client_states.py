@@ -125,7 +125,7 @@ class Clients:
                 call("send", self._topic, bytes(2_000_000))
         if wanted is TransactionState.FAILED:
             with blocking.Admin(bootstrap_servers=self._bootstrap) as admin:
-                admin.fence_producer(inner.cluster.settings.transactional_id)
+                admin.fence_producer(inner._transactions.transactional_id)
         if wanted is TransactionState.OPEN:
             return
         aborts = wanted in (TransactionState.ABORTING, TransactionState.ABORTED, TransactionState.FAILED)

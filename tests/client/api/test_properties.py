@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from ottla.client import Admin, Consumer, Producer, environment_properties
+from ottla.client.connecting.cluster import cluster_of
 
 FILE = """
 bootstrap.servers=kafka.example:9093
@@ -30,7 +31,7 @@ def file(tmp_path: Path) -> Path:
 
 
 def values(client: Any, *names: str) -> list[object]:
-    return [getattr(client.cluster.settings, name) for name in names]
+    return [getattr(cluster_of(client).settings, name) for name in names]
 
 
 def test_each_client_takes_its_own_settings_from_a_file(file: Path, caplog: pytest.LogCaptureFixture) -> None:

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from ottla.client import Admin, Consumer, Producer, ShareConsumer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.call import Node
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import AuthenticationFailed
@@ -55,8 +56,8 @@ async def prepare(servers: tuple[str, str], name: str) -> dict[str, Any]:
 
 
 async def let_login_expire(consumer: Consumer | ShareConsumer[Any, Any]) -> None:
-    for node in consumer.cluster.view.nodes:
-        (await consumer.cluster.channel(Node(node))).valid_until_s = 0
+    for node in cluster_of(consumer).view.nodes:
+        (await cluster_of(consumer).channel(Node(node))).valid_until_s = 0
 
 
 def test_a_share_consumer_keeps_its_records_when_it_logs_in_again(
@@ -65,7 +66,7 @@ def test_a_share_consumer_keeps_its_records_when_it_logs_in_again(
     async def work() -> None:
         async with ShareConsumer(topic, **await prepare(servers, topic)) as consumer:
             await consumer.poll()
-            channel = await consumer.cluster.channel(Node(*consumer.cluster.view.nodes))
+            channel = await cluster_of(consumer).channel(Node(*cluster_of(consumer).view.nodes))
             await let_login_expire(consumer)
             await consumer.commit()
             assert channel.valid_until_s > asyncio.get_running_loop().time()

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from ottla.client import Admin, ApiError, CallTimedOut, Consumer, ErrorCode, Producer, TopicPartition
+from ottla.client.connecting.cluster import cluster_of
 from ottla.protocol.records.batch import HEADER_SIZE, LOG_OVERHEAD, MAGIC, BatchHeader
 from ottla.protocol.records.batch_builder import assemble
 from ottla.protocol.records.compression import Codec
@@ -185,7 +186,7 @@ def test_a_consumer_tries_again_while_brokers_send_it_to_the_bootstrap_servers()
         ):
             assert await consumer.poll(timeout_ms=100) == []
             replies[MetadataRequest] = MetadataResponse(error_code=ErrorCode.REBOOTSTRAP_REQUIRED)
-            consumer.cluster.view.nodes.clear()
+            cluster_of(consumer).view.nodes.clear()
             assert await consumer.poll(timeout_ms=800) == []
 
     run(work)

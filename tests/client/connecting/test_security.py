@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from ottla.client import Consumer, Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.call import Node
 from ottla.protocol.errors import ApiError
 from tests.cli.kafka import our_tools
@@ -127,7 +128,7 @@ def test_clients_outlast_any_error_of_their_token_function(node: Secured, topic:
         return node.new_token()
 
     async def fail_next_login(client: Producer | Consumer) -> None:
-        (await client.cluster.channel(Node(*client.cluster.view.nodes))).abort()
+        (await cluster_of(client).channel(Node(*cluster_of(client).view.nodes))).abort()
         failures.append(KeyError("access_token"))
 
     async def work() -> None:

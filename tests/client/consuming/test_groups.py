@@ -7,6 +7,7 @@ from unittest.mock import ANY
 import pytest
 
 from ottla.client import Admin, ApiError, Consumer, ErrorCode, Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.topics import create_topic
 from tests.client.conftest import GroupBroker
 from tests.client.running import run
@@ -68,7 +69,7 @@ def test_a_member_takes_over_the_partitions_of_one_that_leaves(groups: GroupBrok
 def test_two_members_share_the_partitions(groups: GroupBroker, topic: str) -> None:
     async def work() -> None:
         async with Producer(bootstrap_servers=groups.bootstrap) as producer:
-            await producer.cluster.call(create_topic(topic, 4, 1))
+            await cluster_of(producer).call(create_topic(topic, 4, 1))
         async with group_member(groups, topic) as first, group_member(groups, topic) as second:
             while {len(first.assignment), len(second.assignment)} != {2}:
                 await asyncio.gather(first.poll(timeout_ms=50), second.poll(timeout_ms=50))
@@ -80,7 +81,7 @@ def test_two_members_share_the_partitions(groups: GroupBroker, topic: str) -> No
 def test_a_partition_moves_only_after_its_record_was_processed(groups: GroupBroker, topic: str) -> None:
     async def work() -> None:
         async with Producer(bootstrap_servers=groups.bootstrap) as producer:
-            await producer.cluster.call(create_topic(topic, 2, 1))
+            await cluster_of(producer).call(create_topic(topic, 2, 1))
             await producer.send(topic, b"a", partition=0)
             await producer.send(topic, b"b", partition=1)
         async with group_member(groups, topic) as first:

@@ -4,6 +4,7 @@ import pytest
 
 from ottla.client import Consumer, ConsumerRecord, Producer, TopicPartition
 from ottla.client.blocking import Consumer as BlockingConsumer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.topics import create_topic
 from tests.client.running import run
 
@@ -11,7 +12,7 @@ from tests.client.running import run
 async def write(servers: str, topic: str) -> tuple[TopicPartition, TopicPartition]:
     """Write five records to each of two partitions, with timestamps from 1000 on."""
     async with Producer(bootstrap_servers=servers) as producer:
-        await producer.cluster.call(create_topic(topic, 2, 1))
+        await cluster_of(producer).call(create_topic(topic, 2, 1))
         for number in range(10):
             await producer.enqueue(topic, b"%d" % number, partition=number % 2, timestamp_ms=1_000 + number)
     return TopicPartition(topic, 0), TopicPartition(topic, 1)

@@ -6,6 +6,7 @@ from contextlib import suppress
 import pytest
 
 from ottla.client import Admin, ApiError, Consumer, Producer, TopicPartition
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.call import ANYONE
 from ottla.protocol.wire.messages.offset_commit_request import OffsetCommitRequest
 from tests.client.consuming.test_handled_records import committed, member_settings, write
@@ -83,7 +84,7 @@ def test_an_offset_of_a_deleted_topic_does_not_reach_its_successor(bootstrap: st
             Admin(bootstrap_servers=bootstrap) as admin,
             Consumer((), enable_auto_commit=False, **member_settings(bootstrap, topic)) as consumer,
         ):
-            channel = await consumer.cluster.channel(ANYONE)
+            channel = await cluster_of(consumer).channel(ANYONE)
             if channel.connection.version_of(OffsetCommitRequest) < 10:
                 pytest.skip("This broker commits only by topic name.")
             consumer.assign([partition])

@@ -17,6 +17,7 @@ from ottla.client import (
     Topic,
     TopicPartition,
 )
+from ottla.client.connecting.cluster import cluster_of
 from tests.client.running import run
 
 
@@ -135,8 +136,8 @@ def test_new_partitions_are_read(ottla_servers: str, topic: str) -> None:
             assert (await anext(aiter(consumer))).value == 0
             await admin.create_partitions({topic: 2})
             async with Producer(bootstrap_servers=ottla_servers) as producer:
-                while len(producer.cluster.view.partitions_of(topic)) < 2:
-                    await producer.cluster.refresh([topic])
+                while len(cluster_of(producer).view.partitions_of(topic)) < 2:
+                    await cluster_of(producer).refresh([topic])
                 await producer.send(numbers, 7, partition=1)
             assert (await anext(aiter(consumer))).value == 7
 

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from ottla.client import Consumer, Producer, TransactionState, blocking
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.errors import KafkaError
 from tests.client.running import run
@@ -44,7 +45,7 @@ def test_a_new_producer_continues_after_a_commit_whose_outcome_is_unknown(
     async def disconnect_in_commit() -> None:
         while producer.transaction_state is not TransactionState.COMMITTING:
             await asyncio.sleep(0)
-        await producer.cluster.close()
+        await cluster_of(producer).close()
 
     async def handle(record: RawRecord) -> None:
         await producer.enqueue(f"{topic}.results", record.value)

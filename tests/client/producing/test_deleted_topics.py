@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from ottla.client import Admin, Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.producer.murmur2 import partition_for_key
 from ottla.client.core.producer.partition_queue import PartitionQueue
 from ottla.sim.cluster.members import create_cluster
@@ -39,7 +40,7 @@ def test_only_a_record_creates_a_deleted_topic_again() -> None:
         await admin.delete_topics(["monday"])
         await write_to_another_topic(producer)
         assert [topic.name for topic in await admin.list_topics()] == ["tuesday"]
-        assert "monday" not in producer.cluster.view.topics, "Connect would create it, or fail its task"
+        assert "monday" not in cluster_of(producer).view.topics, "Connect would create it, or fail its task"
         await producer.send("monday", b"x")
 
     simulate(work)
@@ -76,7 +77,7 @@ def test_a_record_that_waits_for_memory_gets_a_partition_of_the_topic_that_exist
         waiting = asyncio.create_task(producer.send("monday", bytes(900), key=b"ana"))
         await admin.delete_topics(["monday"])
         await admin.create_topic("monday", 7, 1)
-        await producer.cluster.refresh(["monday"])
+        await cluster_of(producer).refresh(["monday"])
         assert len(await producer.partitions_for("monday")) == 7
         assert (await waiting).partition == partition_for_key(b"ana", 7) != 0
 

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from ottla.client import Acknowledgement, Admin, ApiError, ConsumerRecord, Producer, ShareConsumer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.share_consumer import AcknowledgedOffsets
 from ottla.testing import broker
 from tests.client.running import run
@@ -67,7 +68,7 @@ def test_the_waiting_records_of_a_lost_connection_are_delivered_once(ottla_serve
     async def work() -> None:
         async with await a_worker(ottla_servers, topic, 1, 2) as consumer:
             await anext(consumer)
-            await consumer.cluster.disconnect()
+            await cluster_of(consumer).disconnect()
             with pytest.raises(ApiError):
                 await consumer.commit()
             assert [(each.value, each.delivery_count) for each in await consumer.poll()] == [(1, 2), (2, 2)]

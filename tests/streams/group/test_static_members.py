@@ -12,6 +12,7 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Consumer, Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from tests.client.running import run
@@ -64,14 +65,14 @@ def test_a_restarted_static_member_continues_without_a_rebalance(
         ):
 
             async def epoch() -> int:
-                return (await admin.cluster.call(describe_streams_group(id_))).epoch
+                return (await cluster_of(admin).call(describe_streams_group(id_))).epoch
 
             await admin.create_topic(source, _PARTITIONS)
             group = ConfigResource(ConfigResourceType.GROUP, id_)
             await admin.alter_configs(group, {"streams.session.timeout.ms": str(_SESSION_MS)}, [])
             async with second:
                 with running():
-                    while len((await admin.cluster.call(describe_streams_group(id_))).members) < 2:
+                    while len((await cluster_of(admin).call(describe_streams_group(id_))).members) < 2:
                         pass
                     await count_each_partition(producer, consumer, 1)
                     before = await epoch()

@@ -9,6 +9,7 @@ import pytest
 
 from ottla.cli.kafka.streams_groups.topology_text import topology_text
 from ottla.client import Admin
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.protocol.wire.messages.streams_group_describe_response import TopologyDescription
 from ottla.protocol.wire.primitives import Reader
@@ -50,7 +51,7 @@ def test_an_application_sends_its_steps_when_it_starts(bootstrap: str) -> None:
                 described = None
                 while described is None:
                     call = describe_streams_group(id_, with_description=True)
-                    described = (await admin.cluster.call(call)).description
+                    described = (await cluster_of(admin).call(call)).description
                     await asyncio.sleep(0.01)
         assert topology_text(described) == shown(app)
 

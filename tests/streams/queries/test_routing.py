@@ -13,6 +13,7 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Producer, RecordMetadata
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.client.core.producer.murmur2 import partition_for_key
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -173,7 +174,7 @@ def missing_keys(instances: list[Instance], *, allow_stale: bool) -> set[tuple[i
 
 async def is_stable(ward: Ward, members: int) -> bool:
     async with Admin(bootstrap_servers=ward.bootstrap) as admin:
-        group = await admin.cluster.call(describe_streams_group(ward.id))
+        group = await cluster_of(admin).call(describe_streams_group(ward.id))
     return group.state.value == "Stable" and len(group.members) == members
 
 

@@ -6,6 +6,7 @@ from datetime import timedelta
 import pytest
 
 from ottla.client import Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.topics import create_topic
 from ottla.sim.streams.process import ProcessFault
 from ottla.streams import Stream, TimeWindows, Topic
@@ -99,7 +100,7 @@ def test_a_record_that_takes_longer_than_a_transaction_may_be_open_is_committed(
 def test_records_that_arrive_while_a_step_blocks_are_joined_in_the_order_of_their_time() -> None:
     async def test(ward: SimulatedWard) -> None:
         for topic, leader in zip((ORDERS, BEDS), ward.members.brokers, strict=False):
-            await ward.producer.cluster.call(
+            await cluster_of(ward.producer).call(
                 create_topic(topic.name, assignment={0: [leader.config.node_id]})
             )
         app = ward.app()

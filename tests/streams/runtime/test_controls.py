@@ -9,6 +9,7 @@ import time
 import pytest
 
 from ottla.client import Admin
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams.program.pool import ProcessStart
@@ -70,7 +71,7 @@ def test_a_process_chooses_whether_it_leaves_the_group(
             await admin.alter_configs(group, {"streams.session.timeout.ms": "60000"}, [])
             async with app:
                 app.stop(leave_group=leaves)
-            described = await admin.cluster.call(describe_streams_group(group.name))
+            described = await cluster_of(admin).call(describe_streams_group(group.name))
         assert len(described.members) == (0 if leaves else 1)
 
     run(work)

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from ottla.client.connecting.cluster import cluster_of
 from tests.streams.conftest import SETTINGS
 from tests.streams.counting_under_load import CountingUnderLoad, counting_under_load
 from tests.support.nodes.our_cluster import OurCluster, our_cluster
@@ -131,7 +132,7 @@ def _replace_process(app: CountingUnderLoad, *, loses_state: bool) -> None:
 
 async def _wait_for_isr(app: CountingUnderLoad, brokers: set[int]) -> None:
     async def has_isr() -> bool:
-        topics = (await app.admin.cluster.refresh(None)).topics.values()
+        topics = (await cluster_of(app.admin).refresh(None)).topics.values()
         return all(set(each.isr) == brokers for topic in topics for each in topic.partitions.values())
 
     await app.expect(has_isr, f"the ISR {brokers} in all partitions")

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from ottla.client.administering.configs import alter_configs
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, Topic
@@ -111,7 +112,7 @@ def test_a_process_with_a_standby_replica_outlasts_an_outage_of_the_brokers() ->
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         group = ConfigResource(ConfigResourceType.GROUP, "ward")
-        await alter_configs(node.producer.cluster, group, {"streams.num.standby.replicas": 1})
+        await alter_configs(cluster_of(node.producer), group, {"streams.num.standby.replicas": 1})
         routes = [route for _ in range(2) for route in (await node.start(app)).routes_to("node")]
         node.world.network.cut(routes)
         await asyncio.sleep(6)

@@ -4,6 +4,7 @@ import asyncio
 from uuid import uuid4
 
 from ottla.client import Admin, Consumer, Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.streams import App, Topic
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.runtime.metrics import StreamsMetrics
@@ -32,8 +33,8 @@ def test_a_task_does_not_start_between_the_fetch_of_records_and_their_use(bootst
         async with Consumer((), bootstrap_servers=bootstrap, isolation_level="read_committed") as consumer:
             restorer = Restorer(
                 consumer,
-                consumer.cluster,
-                StartOffsets(consumer.cluster, app.topology, "earliest", {}),
+                cluster_of(consumer),
+                StartOffsets(cluster_of(consumer), app.topology, "earliest", {}),
                 StreamsMetrics(app.topology),
             )
             restoring = asyncio.create_task(restorer.run())

@@ -9,7 +9,7 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer
-from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.net.channel import Disconnected
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -390,7 +390,7 @@ def test_a_running_application_gets_a_standby_when_its_group_is_configured(boots
 
 async def has_copy(admin: Admin, group: str) -> bool:
     """Return whether a member has a complete copy of the state of another one."""
-    described = await admin.cluster.call(describe_streams_group(group))
+    described = await cluster_of(admin).call(describe_streams_group(group))
     return any(0 in member.lags.values() for member in described.members if any(member.tasks.standby))
 
 

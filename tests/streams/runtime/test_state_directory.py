@@ -13,6 +13,7 @@ import pytest
 
 from ottla.client import Admin, Producer, TopicPartition
 from ottla.client.administering.offsets import delete_before
+from ottla.client.connecting.cluster import cluster_of
 from ottla.streams import App, RestoreProgress, Topic
 from ottla.streams.program.reset import reset
 from ottla.streams.runtime.state_directory import locked_state_directory
@@ -199,7 +200,7 @@ def test_a_global_table_continues_with_its_state_on_disk(ottla_servers: str) -> 
         async with Producer(bootstrap_servers=ottla_servers) as producer:
             await producer.send(beds, 12, key="ana")
             async with app:
-                await delete_before(producer.cluster, {TopicPartition(beds.name, 0): 1})
+                await delete_before(cluster_of(producer), {TopicPartition(beds.name, 0): 1})
             await producer.send(beds, 14, key="luis")
         async with app:
             assert app.query(table) == {"ana": 12, "luis": 14}

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.streams import App, Topic, TopologyError
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
@@ -155,7 +156,7 @@ def test_a_changelog_that_is_deleted_under_load_gets_its_partitions_again() -> N
         await node.producer.send(PULSES, 1, key="a")
         await node.delete("ward-beats-changelog")
         await node.settle()
-        view = await node.producer.cluster.refresh(["ward-beats-changelog"])
+        view = await cluster_of(node.producer).refresh(["ward-beats-changelog"])
         assert view.partitions_of("ward-beats-changelog") == [0, 1]
 
     with_a_node(check)

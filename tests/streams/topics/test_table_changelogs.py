@@ -2,6 +2,7 @@
 
 from ottla.client import Producer, TopicPartition
 from ottla.client.administering.offsets import delete_before
+from ottla.client.connecting.cluster import cluster_of
 from ottla.streams import App, Topic
 from tests.client.running import run
 from tests.streams.runtime.test_running import WordCount
@@ -19,7 +20,7 @@ def test_a_restored_table_has_the_keys_whose_records_have_expired(ottla_servers:
         async with Producer(bootstrap_servers=ottla_servers) as producer:
             async with app:
                 await app.query_after(beds, await producer.send(topic, 12, key="ana"))
-            await delete_before(producer.cluster, {TopicPartition(topic.name, 0): 1})
+            await delete_before(cluster_of(producer), {TopicPartition(topic.name, 0): 1})
         async with app:
             assert app.query(beds) == {"ana": 12}
 

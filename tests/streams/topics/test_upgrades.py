@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.configs import describe_configs
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, TimeWindows, Topic, TopologyError
@@ -100,7 +101,7 @@ def test_a_changelog_keeps_its_records_longer_if_its_step_does(
         await run_version(node, old)
         await run_version(node, new)
         changelog = ConfigResource(ConfigResourceType.TOPIC, "ward-beats-changelog")
-        entries = (await node.producer.cluster.call(describe_configs([changelog])))[changelog]
+        entries = (await cluster_of(node.producer).call(describe_configs([changelog])))[changelog]
         assert {each.name: each.value for each in entries}[config] == expected
 
     with_a_node(check)

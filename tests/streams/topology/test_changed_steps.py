@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from ottla.client import Admin, Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.streams_groups import forget_topology
 from ottla.streams import App, Table, TimeWindows, Topic, TopologyError
 from tests.client.running import run
@@ -71,8 +72,8 @@ def test_an_interrupted_change_keeps_the_committed_offsets(bootstrap: str) -> No
         async with Admin(bootstrap_servers=bootstrap) as admin:
             async with words.app()[0]:
                 await words.results(1)
-                assert not await admin.cluster.call(forget_topology(words.id))
-            assert await admin.cluster.call(forget_topology(words.id))
+                assert not await cluster_of(admin).call(forget_topology(words.id))
+            assert await cluster_of(admin).call(forget_topology(words.id))
         async with words.app()[0]:
             await words.send("hello")
             assert await words.results(2) == [("hello", 1), ("hello", 2)]

@@ -8,6 +8,7 @@ from typing import Final
 from ottla.backup.repository.manifest import Manifest
 from ottla.client import Producer
 from ottla.client.administering.topics import create_topic
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.cluster.backup_status import STATUS_PARTITION, BackupStatus
 from ottla.protocol.errors import KafkaError
@@ -42,7 +43,7 @@ class StatusReporter:
         self._omissions = manifest.restore_point.omissions
         status = BackupStatus(manifest.point_ms, self._age_max_ms, len(manifest.restore_point.omissions))
         topic = STATUS_PARTITION.topic
-        cluster = self._producer.cluster
+        cluster = cluster_of(self._producer)
         try:
             async with asyncio.timeout(TIMEOUT_MS / 1000):
                 view = await cluster.refresh([topic])

@@ -15,7 +15,7 @@ from ottla.cli.shared.consumer_properties import (
 )
 from ottla.cli.shared.producer_properties import is_idempotent, producer_arguments, producer_properties
 from ottla.client import RebalanceListener
-from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.producer import Producer
 from ottla.client.share_consumer import ShareConsumer
@@ -34,10 +34,10 @@ async def producer(given: Mapping[str, str], client_id: str) -> AsyncIterator[Pr
     except ConfigException as error:
         raise Failure("Failed to construct kafka producer", _KAFKA_EXCEPTION) from error
     client = Producer(bootstrap_servers=servers, **arguments)
-    client.cluster.notify = notice_logger("Producer", arguments["client_id"])
+    cluster_of(client).notify = notice_logger("Producer", arguments["client_id"])
     await client.start(wait=False)
     try:
-        with advice_if_silent(client.cluster):
+        with advice_if_silent(cluster_of(client)):
             yield client
     finally:
         await client.close()
@@ -59,14 +59,14 @@ async def consumer(
     except (ConfigException, Failure) as error:
         raise Failure("Failed to construct kafka consumer", _KAFKA_EXCEPTION) from error
     client = Consumer(topics, bootstrap_servers=servers, **arguments)
-    client.cluster.notify = notice_logger(
+    cluster_of(client).notify = notice_logger(
         "Consumer", f"{arguments['client_id']}, groupId={arguments['group_id']}"
     )
     if listener is not None:
         client.rebalance_listener = listener
     await client.start(wait=False)
     try:
-        with advice_if_silent(client.cluster):
+        with advice_if_silent(cluster_of(client)):
             yield client
     finally:
         with suppress(TimeoutError):
@@ -88,11 +88,11 @@ async def share_consumer(
     client: ShareConsumer[bytes | None, bytes | None] = ShareConsumer(
         topic, bootstrap_servers=servers, **arguments
     )
-    client.cluster.notify = notice_logger(
+    cluster_of(client).notify = notice_logger(
         "ShareConsumer", f"{arguments['client_id']}, groupId={arguments['group_id']}"
     )
     async with client:
-        with advice_if_silent(client.cluster):
+        with advice_if_silent(cluster_of(client)):
             yield client
 
 

@@ -3,21 +3,15 @@
 from collections.abc import Awaitable, Callable, Coroutine
 from inspect import Parameter, Signature, isfunction, signature
 from types import NoneType
-from typing import Any, Concatenate, ParamSpec, Protocol, TypeVar, get_args
+from typing import Any, Concatenate, ParamSpec, TypeVar, get_args
 
 from ottla.client.configuring.arguments import checked
-from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster, HasCluster
 from ottla.client.core.call import Call
 
 P = ParamSpec("P")
 Result = TypeVar("Result")
 Class = TypeVar("Class", bound=type)
-
-
-class HasCluster(Protocol):
-    """A client that has a `Cluster`."""
-
-    cluster: Cluster
 
 
 Method = Callable[Concatenate[HasCluster, P], Coroutine[Any, Any, Result]]
@@ -55,7 +49,7 @@ def _method(
     function: Callable[..., Awaitable[Any]], public: Signature, docstring: str | None
 ) -> Method[..., Any]:
     async def method(self: HasCluster, /, *args: Any, **kwargs: Any) -> Any:
-        return await function(self.cluster, *args, **kwargs)
+        return await function(self._cluster, *args, **kwargs)
 
     parameters = list(public.parameters.values())
     self = Parameter("self", Parameter.POSITIONAL_ONLY)

@@ -5,7 +5,7 @@ import logging
 from collections.abc import Callable, Container, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, Protocol, TypeVar
 
 from ottla.client.connecting.attempt import Attempt
 from ottla.client.connecting.notices import Notice, TopicErrors, Unreachable
@@ -406,3 +406,14 @@ def _version(call: Call[Any], channel: Channel) -> int | None:
     if call.version_max is None:
         return None
     return min(call.version_max, channel.connection.version_of(call.request))
+
+
+class HasCluster(Protocol):
+    """A producer, a consumer or an admin client."""
+
+    _cluster: Cluster
+
+
+def cluster_of(client: HasCluster) -> Cluster:
+    """Return the connections and the metadata of a client, for Ottla's own services and tools."""
+    return client._cluster  # noqa: SLF001  # a property would be public

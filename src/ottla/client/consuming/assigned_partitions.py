@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 
 from ottla.client.administering.offsets import find_offsets
 from ottla.client.configuring.arguments import checked
-from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.consuming.subscription import Subscription
@@ -17,7 +17,7 @@ from ottla.protocol.ids import TopicPartition
 class AssignedPartitions:
     """The partitions of a consumer, with their positions. The base class of `Consumer`."""
 
-    cluster: Cluster
+    _cluster: Cluster
     _settings: ConsumerSettings
     _subscription: Subscription
     _fetcher: Fetcher
@@ -175,7 +175,7 @@ class AssignedPartitions:
         return {partition: None if offset < 0 else offset for partition, offset in found.items()}
 
     async def _find_offsets(self, timestamps_ms: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
-        found = await find_offsets(self.cluster, timestamps_ms, read_committed=self._settings.read_committed)
+        found = await find_offsets(self._cluster, timestamps_ms, read_committed=self._settings.read_committed)
         return {partition: result.offset for partition, result in found.complete().items()}
 
 
@@ -192,7 +192,7 @@ def seek_in_topic(
     consumer: AssignedPartitions, partition: TopicPartition, offset: int, topic_id: bytes
 ) -> None:
     """Seek to an offset of the topic with this id. The offset does not apply if the topic was recreated."""
-    if consumer.cluster.view.topic_id(partition.topic) != topic_id:
-        consumer.cluster.view.topics.pop(partition.topic, None)  # the cached id may be the older one
+    if cluster_of(consumer).view.topic_id(partition.topic) != topic_id:
+        cluster_of(consumer).view.topics.pop(partition.topic, None)  # the cached id may be the older one
     consumer.seek(partition, offset)
     consumer._fetcher.bind_to_topic(partition, topic_id)  # noqa: SLF001  # a method would be public

@@ -7,6 +7,7 @@ from dataclasses import fields
 from typing import Any
 
 from ottla.client.administering.topics import create_topic
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.dead_letter import CONNECT, earlier_attempts, letter_headers, origin_of
 from ottla.client.core.settings import ClientSettings
@@ -78,7 +79,7 @@ class DeadLetters:
         )
 
     async def _create_missing_topic(self) -> None:
-        cluster = self.producer.cluster
+        cluster = cluster_of(self.producer)
         with suppress(ApiError):  # the producer then reports the missing topic, and waits for it
             if not (cluster.view.partitions_of(self.topic) or await find_topic(cluster, self.topic)):
                 await create_topic(cluster, self.topic, exist_ok=True)

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consuming.assigned_partitions import AssignedPartitions
 from ottla.client.consuming.dead_letters import DeadLetters
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
@@ -29,7 +30,7 @@ class GroupReplays(ReplayTarget):
             await asyncio.Event().wait()
         else:
             await follow_replays(
-                self._consumer.cluster.settings, self._letters.topic, self._letters.reader, self
+                cluster_of(self._consumer).settings, self._letters.topic, self._letters.reader, self
             )
 
     def owns(self, replay: Replay) -> bool:

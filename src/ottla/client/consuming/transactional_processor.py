@@ -7,6 +7,7 @@ from functools import partial
 from inspect import iscoroutinefunction
 from typing import Generic
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consuming.dead_letters import DeadLetters, described, is_too_large
 from ottla.client.consuming.group_replays import GroupReplays
 from ottla.client.consuming.membership import Membership
@@ -209,7 +210,7 @@ class TransactionalProcessor(Generic[Key, Value]):
 
     def _on_abort(self, error: Exception) -> None:
         """Set the pause after a failure that no record has caused. Raises `error` if no retry can help."""
-        if self._producer.cluster.is_closed or self._producer.transaction_state in _UNUSABLE:
+        if cluster_of(self._producer).is_closed or self._producer.transaction_state in _UNUSABLE:
             raise error
         if _is_interruption(error):
             self._aborts = wait_for_outage(self._aborts)
@@ -317,7 +318,7 @@ class TransactionalProcessor(Generic[Key, Value]):
 
     def _keeps_timing_out(self, error: ApiError, duration_s: float) -> bool:
         """Return whether the handler is too slow. An outage explains one timeout, not several in a row."""
-        settings = self._producer.cluster.settings
+        settings = cluster_of(self._producer).settings
         assert isinstance(settings, ProducerSettings), "the cluster belongs to a producer"
         has_timed_out = error.code in _INTERRUPTED and duration_s * 1000 > settings.transaction_timeout_ms
         self._timeouts += has_timed_out

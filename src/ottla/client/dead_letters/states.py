@@ -16,7 +16,7 @@ from functools import cache
 from typing import Any, Final, NamedTuple
 
 from ottla.client.administering.topics import create_topic
-from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import LetterId, ReplayObstacle
@@ -163,7 +163,7 @@ class States:
 async def write_states(cluster: Cluster, topic: str, records: Iterable[StateRecord]) -> None:
     """Write records to a state topic durably. Raises KafkaError."""
     producer = Producer(**_connection_settings(cluster))
-    producer.cluster.never_created = {topic}
+    cluster_of(producer).never_created = {topic}
     async with producer:
         for _, key, value in records:
             await producer.enqueue(topic, value, key=key, partition=0)

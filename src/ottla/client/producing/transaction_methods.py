@@ -24,7 +24,7 @@ _ABORTED = "Failing batch since transaction was aborted"
 class TransactionMethods(ABC):
     """The transactions of a producer with a `transactional_id`. The base class of `Producer`."""
 
-    cluster: Cluster
+    _cluster: Cluster
     buffer: RecordBuffer
     _core: ProducerCore
     _deliveries: Deliveries
@@ -123,7 +123,7 @@ class TransactionMethods(ABC):
 
     async def _end_transaction(self) -> None:
         """Complete an interrupted commit, or else abort. If that fails, the coordinator ends it later."""
-        if self._transactions is None or self.cluster.is_closed:
+        if self._transactions is None or self._cluster.is_closed:
             return
         if self._transactions.state is TransactionState.COMMITTING:
             with suppress(ApiError, CallTimedOut):

@@ -13,6 +13,7 @@ from functools import partial
 from typing import Final
 
 from ottla.client import Admin
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.client.runtime.background import Background
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
@@ -79,7 +80,7 @@ class Herder:
         state.url = url
         async with AsyncExitStack() as stack:
             admin = await self._connect(stack)
-            self.cluster_id = admin.cluster.view.cluster_id
+            self.cluster_id = cluster_of(admin).view.cluster_id
             await stack.enter_async_context(self._sources.reading())
             if isinstance(state.logs.offsets, FileLog):
                 state.logs.offsets.bind_to_cluster(self.cluster_id or "")
@@ -111,7 +112,7 @@ class Herder:
         rebalancing = Rebalancing(state, self.supervisor, delay_ms)
         group: GroupMember | Alone = Alone(state, rebalancing)
         if isinstance(config, DistributedConfig):
-            group = GroupMember(config, admin.cluster, state, rebalancing)
+            group = GroupMember(config, cluster_of(admin), state, rebalancing)
         writer = StatusWriter(state, self.supervisor, self._leader)
         membership = self._background.start(group.run())
         for reconciler in (self.supervisor, self._leader, writer, self._sources):
@@ -285,7 +286,7 @@ async def _fail_after_restore(admin: Admin) -> None:
     while True:
         await asyncio.sleep(_CLUSTER_CHECK_S)
         try:
-            await admin.cluster.refresh([])
+            await cluster_of(admin).refresh([])
         except ClusterRestored:
             raise
         except KafkaError:

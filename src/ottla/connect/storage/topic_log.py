@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from ottla.client import Admin, Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.state.compacted_topic import CompactedTopic
 from ottla.connect.api.errors import ConnectError
@@ -60,7 +61,7 @@ class TopicLog:
             await self._ensure_topic()
             self._producer = Producer(**self._client, acks="all", enable_idempotence=True, linger_ms=0)
             # An auto-created topic would not be compacted.
-            self._producer.cluster.never_created = frozenset({self._topic.name})
+            cluster_of(self._producer).never_created = frozenset({self._topic.name})
             async with self._reader.reading(apply_record), self._producing():
                 await self.read_to_end()
                 yield

@@ -9,6 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.dead_letters.replays import ReplayTarget, follow_replays
 from ottla.client.producer import Producer
 from ottla.connect.api.calling import Caller
@@ -139,7 +140,7 @@ class BaseRunner(ABC):
 
         async def attempt() -> Producer:
             producer = Producer(**settings)
-            producer.cluster.never_created = creation
+            cluster_of(producer).never_created = creation
             self._closers.append(producer.close)
             try:
                 await producer.start()
@@ -150,14 +151,14 @@ class BaseRunner(ABC):
             return producer
 
         started = await self._steps.of_kafka("a connection to Kafka", attempt)
-        self._spawn(creation.watch(started.cluster))
+        self._spawn(creation.watch(cluster_of(started)))
         return started
 
     def _follow_replays(self, producer: Producer, target: ReplayTarget) -> None:
         """Take replays in the background, with the credentials that write the dead letters."""
         letters = self._dead_letters
         if letters.has_replays:
-            self._spawn(follow_replays(producer.cluster.settings, letters.topic, letters.reader, target))
+            self._spawn(follow_replays(cluster_of(producer).settings, letters.topic, letters.reader, target))
 
     # --- the end ---------------------------------------------------------------------------------
 

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer, reads_committed
 from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.consuming.restored_offsets import StoredOffset, check_not_ahead
@@ -51,7 +52,7 @@ class RestoreCheck:
         if not is_restored(self._consumer.cluster_id):
             return
         group_id = self._consumer.group_metadata.group_id
-        commits, _ = await start_positions(self._consumer.cluster, group_id, partitions)
+        commits, _ = await start_positions(cluster_of(self._consumer), group_id, partitions)
         for partition in partitions:
             self._commits[partition] = commits.get(partition, _NO_COMMIT)
             self._checked_topics.pop(partition, None)
@@ -93,7 +94,7 @@ class RestoreCheck:
             if offset > commit.offset or (cluster_id and commit.metadata not in notes):
                 unconfirmed[partition] = StoredOffset(offset, cluster_id or commit.metadata)
         read_committed = reads_committed(self._consumer)
-        await check_not_ahead(self._consumer.cluster, unconfirmed, advice, read_committed=read_committed)
+        await check_not_ahead(cluster_of(self._consumer), unconfirmed, advice, read_committed=read_committed)
 
 
 def origin_of(record: SinkRecord) -> TopicPartition:

@@ -6,6 +6,7 @@ from itertools import chain
 from operator import attrgetter, itemgetter
 from typing import Any, Final, NamedTuple
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer, commit_with_metadata
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import RawRecord
@@ -125,4 +126,4 @@ class SinkOffsets:
                 assert flushed.offset == commit.offset, "a flushed offset is forgotten only after its commit"
 
     def _topic_id(self, topic: str) -> bytes | None:
-        return self._consumer.cluster.view.topic_id(topic)
+        return cluster_of(self._consumer).view.topic_id(topic)

@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager, contextmanager, suppress
 from functools import partial
 from typing import Any, Final
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import report_progress
 from ottla.client.consuming.rebalance_listener import RebalanceListener
@@ -102,7 +103,7 @@ class SinkRunner(BaseRunner, RebalanceListener):
         self._postponements[self._index_of(record)] = record, reason
 
     def partition_count(self, topic: str) -> int:
-        return len(self._consumer.cluster.view.partitions_of(topic))
+        return len(cluster_of(self._consumer).view.partitions_of(topic))
 
     def late_rejection(self, record: SinkRecord) -> Callable[[DataError], None]:
         raw = self._batch[self._index_of(record)]

@@ -8,6 +8,7 @@ from functools import partial
 from inspect import iscoroutine
 from typing import Final, NamedTuple, cast
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.dead_letter import DeadLetter
 from ottla.client.core.producer.producer import Failed, Outcome
 from ottla.client.dead_letters.replays import Replay
@@ -107,7 +108,7 @@ class SourceWriter:
         self._refused: deque[tuple[Outgoing, Exception]] = deque()
         self._known_topics: dict[str, tuple[bytes | None, int]] = {}
         """The id of each topic, and its number of partitions."""
-        self._sender_topics = SenderTopics(parts.producer.cluster, parts.steps)
+        self._sender_topics = SenderTopics(cluster_of(parts.producer), parts.steps)
         self._is_closed = False
         self._producer.buffer.deliveries.on_outcome = self._on_outcome
 
@@ -379,7 +380,7 @@ class SourceWriter:
         self._known_topics[topic] = self._shape_of(topic)
 
     def _shape_of(self, topic: str) -> tuple[bytes | None, int]:
-        view = self._producer.cluster.view
+        view = cluster_of(self._producer).view
         return view.topic_id(topic), len(view.partitions_of(topic))
 
     async def _handle_refused(self) -> None:

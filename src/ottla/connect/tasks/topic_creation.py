@@ -8,7 +8,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from ottla.client.admin import Admin
-from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Configurable, setting, with_prefix
 from ottla.connect.api.errors import ConnectError
@@ -156,5 +156,5 @@ class TopicCreation:
             try:
                 await admin.describe_topics([topic])  # it needs fewer permissions than a creation
             except UnknownTopicOrPartition:
-                factor = rule.replication_factor or min(3, len(admin.cluster.view.nodes))
+                factor = rule.replication_factor or min(3, len(cluster_of(admin).view.nodes))
                 await admin.create_topic(topic, rule.partitions, factor, configs=rule.configs, exist_ok=True)

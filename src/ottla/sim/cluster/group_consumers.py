@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 from ottla.client import RebalanceListener
 from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
@@ -119,7 +120,7 @@ class _OwnedPartitions(RebalanceListener):
             self._owned[partition] = None
             self._delivery.reset_position(self._name, partition)
         self._group.record_owner(self._name, self._consumer.group_metadata.generation, self._owned)
-        if await self._group.knows_newest_coordinator(self._consumer.cluster):
+        if await self._group.knows_newest_coordinator(cluster_of(self._consumer)):
             self._resumed.update(partitions)
 
     async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:

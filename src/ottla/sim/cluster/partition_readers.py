@@ -5,6 +5,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ottla.client.administering.offsets import find_offsets
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.settings import LATEST
 from ottla.protocol.errors import ErrorCode
@@ -71,7 +72,7 @@ class PartitionReader:
 
     async def _ends(self, consumer: Consumer) -> dict[TopicPartition, int]:
         while True:
-            found = await find_offsets(consumer.cluster, dict.fromkeys(self._partitions, LATEST))
+            found = await find_offsets(cluster_of(consumer), dict.fromkeys(self._partitions, LATEST))
             ends = {
                 partition: result.offset
                 for partition, result in found.results.items()

@@ -3,6 +3,7 @@
 import asyncio
 
 from ottla.client.administering.offsets import find_offsets
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.consumer.settings import LATEST
@@ -30,6 +31,6 @@ async def next_record(consumer: Consumer, delivery: DeliveryChecker | None = Non
 async def end_offset(consumer: Consumer, partition: TopicPartition) -> int:
     """Return the offset after the last record, whether it is committed or not."""
     while True:
-        found = (await find_offsets(consumer.cluster, {partition: LATEST})).results.get(partition)
+        found = (await find_offsets(cluster_of(consumer), {partition: LATEST})).results.get(partition)
         if found is not None and found.error is ErrorCode.NONE:
             return found.offset

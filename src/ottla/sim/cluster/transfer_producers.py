@@ -7,7 +7,7 @@ from typing import Any
 
 from ottla.client import Producer, RecordMetadata
 from ottla.client.connecting.attempt import CallTimedOut
-from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.call import Coordinator
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
@@ -86,7 +86,7 @@ class TransferProducers:
             with suppress(*_FAILURES):
                 self._abandoned.append(producer := self._create_producer(name))
                 await producer.start()
-                first = await self._next_number(producer.cluster)
+                first = await self._next_number(cluster_of(producer))
                 numbers = range(first, first + 1)
                 self._ledger.transactions[name] = Transaction(
                     self._transactional_id, numbers, is_committed=False
@@ -107,7 +107,7 @@ class TransferProducers:
 
     async def _transfer_on(self, name: str, producer: Producer) -> None:
         turn = 0
-        first = await self._next_number(producer.cluster)
+        first = await self._next_number(cluster_of(producer))
         while not self.stopping:
             turn += 1
             numbers = range(first, first + self._random.randint(1, _NUMBERS_MAX))

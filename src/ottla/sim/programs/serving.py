@@ -7,6 +7,7 @@ from contextlib import AsyncExitStack
 from typing import Any, Final
 
 from ottla.client.admin import Admin
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.producer import Producer
@@ -116,7 +117,7 @@ class ServiceRun(RebalanceListener):
         self._is_corrected = True
         self._plan = {min(self._invalid): self._random.choice(self._possible_faults)}
         async with Admin(**SETTINGS | {"default_api_timeout_ms": 2_000 * _OUTAGE_S}) as admin:
-            letters = DeadLetterTopic(admin.cluster, "failed")
+            letters = DeadLetterTopic(cluster_of(admin), "failed")
 
             async def are_closed() -> bool:
                 async with self._one_fault:

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from typing import Final
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.topics import create_topic
 from ottla.client.producer import Producer
 from ottla.sim.checkers.delivery import DeliveryChecker
@@ -108,7 +109,7 @@ class Deployment:
         for subtopology in topology.subtopologies():
             for topic in subtopology.topics:
                 if topic not in topology.repartition_topics:
-                    await self._producer.cluster.call(create_topic(topic, 1, len(members.brokers)))
+                    await cluster_of(self._producer).call(create_topic(topic, 1, len(members.brokers)))
         await asyncio.sleep(1)  # all brokers then know the feature and the topics
         self._processes = [
             SimProcess(self._world, name, topology, self._settings, self._wall_s)

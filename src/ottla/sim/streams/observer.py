@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from ottla.client.administering.offsets import find_offsets
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.consumer.record import RawRecord
@@ -46,7 +47,7 @@ class Observer:
         call = fetch_offsets(self._group_id, self._inputs, require_stable=True)
         while True:
             # The offsets are fetched first, so that the results of all records below them are read next.
-            committed = await self._consumer.cluster.call(call)
+            committed = await cluster_of(self._consumer).call(call)
             await self._read_to_end()
             offsets = {partition: commit.offset for partition, commit in committed.items()}
             if all(self.is_at_end(partition, offsets) for partition in self._inputs):
@@ -64,7 +65,7 @@ class Observer:
         partitions = [TopicPartition(topic, 0) for topic in self._topics()]
         if set(partitions) != set(consumer.assignment):
             consumer.assign(partitions)
-        ends = (await find_offsets(consumer.cluster, dict.fromkeys(partitions, LATEST))).complete()
+        ends = (await find_offsets(cluster_of(consumer), dict.fromkeys(partitions, LATEST))).complete()
         while any((consumer.position(partition) or 0) < end.offset for partition, end in ends.items()):
             await self._poll()
 

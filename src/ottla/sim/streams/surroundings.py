@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from ottla.client import Consumer, Producer, Topic
 from ottla.client.administering.offsets import delete_before
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.failures import failures_as_violations
@@ -99,7 +100,7 @@ class SurroundingsRun:
 
     async def _start(self, folder: Path) -> None:
         for topic in (_BEATS, _BEDS, _RESULTS):
-            await self._producer.cluster.call(create_topic(topic.name, _PARTITIONS))
+            await cluster_of(self._producer).call(create_topic(topic.name, _PARTITIONS))
         for bed, patient in enumerate(_PATIENTS, 1):
             await self._producer.send(
                 _BEDS, bed, key=patient, timestamp_ms=int(self._world.wall_s() * 1000) - 1
@@ -175,7 +176,7 @@ class SurroundingsRun:
 
     async def _recreate(self, topic: str) -> None:
         """Delete a topic. The coordinator creates internal topics again."""
-        cluster = self._producer.cluster
+        cluster = cluster_of(self._producer)
         if (await cluster.refresh([topic])).partitions_of(topic):
             self._injected["recreate"] += 1
             await cluster.call(delete_topics([topic]))
@@ -185,7 +186,7 @@ class SurroundingsRun:
     async def _expire(self, topic: str) -> None:
         self._injected["expire"] += 1
         partition = TopicPartition(topic, self._random.randrange(_PARTITIONS))
-        await delete_before(self._producer.cluster, {partition: _NEWEST})
+        await delete_before(cluster_of(self._producer), {partition: _NEWEST})
 
     async def _inject_faults(self, process: SimProcess) -> None:
         faults: dict[str, Callable[[SimProcess, float], Awaitable[None]]] = {

@@ -5,6 +5,7 @@ import sys
 from dataclasses import replace
 
 from ottla.client.admin import Admin
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.streams.runtime.state_directory import existing_state_directories, locked_state_directory
@@ -21,7 +22,7 @@ async def reset(topology: Topology, settings: StreamsSettings, *, execute: bool)
     application_id = topology.application_id
     directories = existing_state_directories(settings, application_id)
     async with Admin(**settings.client_settings) as admin:
-        committed = await admin.cluster.call(fetch_offsets(application_id, None))
+        committed = await cluster_of(admin).call(fetch_offsets(application_id, None))
         topics = topology.internal_topics() | former_internal_topics(topology, committed)
         existing = [listed.name for listed in await admin.list_topics() if listed.name in topics]
         found = [f"group {group.id}" for group in await admin.list_groups() if group.id == application_id]

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any, Final
 
-from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import seek_in_topic
 from ottla.client.core.cluster_view import ClusterView
@@ -65,7 +65,7 @@ class GlobalTables:
             for subtopology in self._topology.subtopologies()
             if subtopology.is_global
         }
-        view = await consumer.cluster.refresh(by_topic)
+        view = await cluster_of(consumer).refresh(by_topic)
         missing = sorted(topic for topic in by_topic if not view.partitions_of(topic))
         if missing:
             raise TopologyError(f"Topics that do not exist: [{', '.join(missing)}]. Create them first.")
@@ -119,8 +119,8 @@ class GlobalTables:
     async def _seek(self, consumer: Consumer[bytes | None, bytes | None]) -> None:
         """Seek the consumer to the offsets that the tables have reached."""
         consumer.assign([])
-        partitions = await self._wait_for_partitions(consumer.cluster)
-        self._offset_ranges = await find_offset_ranges(consumer.cluster, partitions, read_committed=True)
+        partitions = await self._wait_for_partitions(cluster_of(consumer))
+        self._offset_ranges = await find_offset_ranges(cluster_of(consumer), partitions, read_committed=True)
         for partition, (topic_id, _, end) in self._offset_ranges.items():
             task = self._by_topic[partition.topic]
             if topic_id != self._topic_ids[partition.topic] or task.offsets.get(partition, 0) > end:

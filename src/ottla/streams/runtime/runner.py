@@ -10,7 +10,7 @@ from threading import get_ident
 from typing import Any, Final, TypeVar
 
 from ottla.client.connecting.attempt import CallTimedOut
-from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.cluster_view import ClusterView
@@ -235,7 +235,7 @@ class Runner:
             self._manager = manager = self._create_manager(consumer, restorer)
             cluster = Cluster(self._settings.addresses, self._settings)
             self._membership = membership = Membership(cluster, description, manager.progress)
-            await self._serve_queries(stack, Locator(self._topology, consumer.cluster, membership))
+            await self._serve_queries(stack, Locator(self._topology, cluster_of(consumer), membership))
             heartbeats = Background(self._on_error)
             background = Background(self._on_error)
             stack.push_async_callback(heartbeats.stop)  # other processes may then open the state
@@ -245,7 +245,7 @@ class Runner:
             background.start(restorer.run())
             background.start(self.global_tables.run(global_consumer, offsets_cluster.view))
             background.start(refresh_regularly(offsets_cluster, self._topics_that_can_grow))
-            self._start_maintenance(background, consumer.cluster, manager)
+            self._start_maintenance(background, cluster_of(consumer), manager)
             stack.push(self._on_end)  # also before the stores are closed
             while not self.stopped.is_set():
                 await self._try_process(consumer, membership, offsets_cluster.view)
@@ -317,14 +317,14 @@ class Runner:
         Returns the consumers for sources, changelogs and global tables, and all committed offsets.
         """
         consumers = [await stack.enter_async_context(self._create_consumer()) for _ in range(3)]
-        telemetry = Telemetry(consumers[0].cluster, "stream", metrics=self.metrics.pushed)
+        telemetry = Telemetry(cluster_of(consumers[0]), "stream", metrics=self.metrics.pushed)
         telemetry.start()
         stack.push_async_callback(telemetry.close)
-        committed = await consumers[0].cluster.call(fetch_offsets(self._topology.application_id, None))
+        committed = await cluster_of(consumers[0]).call(fetch_offsets(self._topology.application_id, None))
         metadata = decode_metadata(commit.metadata for commit in committed.values())
         check_formats(self._topology, metadata)
-        check_tables_are_complete(self._topology, committed, consumers[0].cluster.address)
-        await extend_changelogs(consumers[0].cluster, self._topology, metadata)
+        check_tables_are_complete(self._topology, committed, cluster_of(consumers[0]).address)
+        await extend_changelogs(cluster_of(consumers[0]), self._topology, metadata)
         self._removed_repartitions = removed_repartitions(self._topology, committed)
         if self._path is not None and self._settings.state_cleanup_dir_max_age_ms is not None:
             await delete_unused_state(self._path, self._settings.state_cleanup_dir_max_age_ms)
@@ -369,7 +369,7 @@ class Runner:
             **self._settings.producer_settings,
             transactional_id=transactional_id if self._settings.is_exactly_once else None,
         )
-        producer.cluster.never_created = self._topology.internal_topics()
+        cluster_of(producer).never_created = self._topology.internal_topics()
         background = Background(self._on_error)
         try:
             async with producer:
@@ -395,10 +395,10 @@ class Runner:
         except (ApiError, CallTimedOut) as error:
             if isinstance(error, ApiError) and error.code in REFUSED_RECORD:
                 skipper = self._skipper
-                topics = producer.cluster.view.topics
-                if skipper is None or not await fetch_limits(consumer.cluster, skipper, topics):
+                topics = cluster_of(producer).view.topics
+                if skipper is None or not await fetch_limits(cluster_of(consumer), skipper, topics):
                     raise
-            elif isinstance(error, ApiError) and not _can_repeat(error, producer.cluster.view):
+            elif isinstance(error, ApiError) and not _can_repeat(error, cluster_of(producer).view):
                 raise
             _log.warning("A transaction was aborted. Its records are processed again: %s", error)
             if isinstance(error, ApiError) and error.code in _FENCED:

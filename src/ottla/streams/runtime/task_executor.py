@@ -8,6 +8,7 @@ from contextlib import asynccontextmanager
 from itertools import groupby
 from typing import Final
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets
 from ottla.client.core.call import raise_error
@@ -84,8 +85,8 @@ class TaskExecutor:
         self._calls_timeout_s = settings.max_poll_interval_ms / 1000
         self._polled_s = self._now_s()
         self._ends = InputEnds(consumer, background)
-        self._idle_checks = IdleChecks(topology, consumer.cluster, background)
-        self._partitioners = PartitionerCheck(topology, consumer.cluster.view)
+        self._idle_checks = IdleChecks(topology, cluster_of(consumer), background)
+        self._partitioners = PartitionerCheck(topology, cluster_of(consumer).view)
         self._feeders: dict[StreamTask, TaskFeeder] = {}
         self._turns: deque[TaskFeeder] = deque()
         """The feeders in round-robin order."""
@@ -240,7 +241,7 @@ class TaskExecutor:
             call = commit_offsets(
                 group_id, offsets, generation=generation, member_id=member_id, instance_id=instance_id
             )
-            for code in (await self._consumer.cluster.call(call)).values():
+            for code in (await cluster_of(self._consumer).call(call)).values():
                 raise_error(code)
 
     def _offsets_to_commit(self) -> dict[TopicPartition, CommittedOffset]:

@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from math import inf
 from typing import Final
 
-from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.core.admin.committed_offsets import CommittedOffset
@@ -116,7 +116,7 @@ async def check_is_processed(
     Raises TopologyError if a step that still exists would miss them. Otherwise, only logs a warning.
     """
     async with create_consumer() as consumer:
-        cluster = consumer.cluster
+        cluster = cluster_of(consumer)
         view = await cluster.refresh([topic])
         partitions = [TopicPartition(topic, index) for index in view.partitions_of(topic)]
         committed, _ = await start_positions(cluster, topology.application_id, partitions)

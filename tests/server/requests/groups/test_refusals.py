@@ -8,6 +8,7 @@ import pytest
 
 from ottla.client import Admin, Consumer, GroupNotFound, Producer
 from ottla.client.admin import Acl, Operation, PatternType, PermissionType, ResourceType
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.call import ANYONE, COORDINATOR_RETRIABLE, Call, Coordinator, RetriableError
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages import streams_group_heartbeat_request as streams
@@ -62,7 +63,7 @@ def test_offsets_of_a_transaction_are_refused_with_an_error_that_the_version_kno
             await consumer.poll()
             assert producer._transactions is not None
             partition = commits.TxnOffsetCommitRequestPartition(partition_index=0, committed_offset=1)
-            topic_id = consumer.cluster.view.topic_id(topic)
+            topic_id = cluster_of(consumer).view.topic_id(topic)
             request = commits.TxnOffsetCommitRequest(
                 transactional_id=topic,
                 group_id=group or topic,
@@ -75,7 +76,7 @@ def test_offsets_of_a_transaction_are_refused_with_an_error_that_the_version_kno
                 ],
             )
             call = Call("txnOffsetCommit", Coordinator(group or topic), request, first_error, version)
-            return await producer.cluster.call(call)
+            return await cluster_of(producer).call(call)
 
     assert asyncio.run(work()) is expected
 
@@ -125,7 +126,7 @@ def test_a_streams_member_needs_permission_for_a_repartition_topic_that_it_only_
 
     async def work(bootstrap: str) -> None:
         async def error() -> object:
-            return (await admin.cluster.request(ANYONE, request)).error_code
+            return (await cluster_of(admin).request(ANYONE, request)).error_code
 
         async with Admin(bootstrap_servers=bootstrap) as admin:
             await admin.create_acls([denied])

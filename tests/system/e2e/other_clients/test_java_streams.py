@@ -12,6 +12,7 @@ import pytest
 
 from ottla.client import Admin
 from ottla.client.blocking import Consumer, Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.groups import GroupState
 from ottla.client.core.admin.streams_groups import DescribedStreamsGroup, describe_streams_group
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -101,7 +102,7 @@ def test_another_process_takes_over_the_tasks_and_their_state(node: OttlaNode, t
 def test_a_process_that_joins_warms_up_a_task_before_it_gets_it(node: OttlaNode, tmp_path: Path) -> None:
     async def describe() -> DescribedStreamsGroup:
         async with Admin(bootstrap_servers=node.bootstrap) as admin:
-            return await admin.cluster.call(describe_streams_group("words"))
+            return await cluster_of(admin).call(describe_streams_group("words"))
 
     async def report_offsets_every(interval_ms: int) -> None:
         settings = {

@@ -8,6 +8,7 @@ import pytest
 
 from ottla.client import Admin, Producer
 from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.protocol.ids import TopicPartition
@@ -37,7 +38,7 @@ def test_aborted_offsets_stay_unstable_only_in_apache_kafka(tmp_path: Path, syst
             assert await admin.fetch_group_offsets("billing", [ORDERS]) == {}
             stable = fetch_offsets("billing", [ORDERS], require_stable=True)
             with pytest.raises(CallTimedOut) if apache else nullcontext():
-                assert await admin.cluster.call(stable, STABLE_WITHIN_MS) == {}
+                assert await cluster_of(admin).call(stable, STABLE_WITHIN_MS) == {}
             if apache:
                 assert (await admin.describe_transaction("billing-1")).state == "CompleteAbort"
 

@@ -14,6 +14,7 @@ from ottla.cli.shared.connect.files import read_properties
 from ottla.cli.toolkit.http_access import Endpoint, endpoint_options
 from ottla.client import Admin
 from ottla.client.configuring.properties import client_properties
+from ottla.client.connecting.cluster import cluster_of
 from ottla.config.config_exception import ConfigException
 from ottla.operations.apply.change import ApplyRefused
 from ottla.ottla_command import ottla_command
@@ -95,6 +96,6 @@ async def _login(endpoint: Endpoint, properties: dict[str, str]) -> dict[str, st
     if "SASL" not in properties.get("security.protocol", "").upper():
         return {}
     try:
-        return await own_authorization(Admin(properties=client_properties(properties)).cluster.settings)
+        return await own_authorization(cluster_of(Admin(properties=client_properties(properties))).settings)
     except (ValueError, TypeError) as error:
         raise ApplyRefused(str(error)) from None
