@@ -227,11 +227,6 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             return Health("waiting", "The group coordinator is unavailable.")
         return health
 
-    @property
-    def is_connected(self) -> bool:
-        """Whether a broker is connected. If not, the consumer keeps reconnecting."""
-        return self._cluster.is_connected
-
     def metrics(self) -> dict[MetricName, float]:
         """Return the current metrics, with the names and groups of Java's client."""
         return self._cluster.metrics.values("consumer")

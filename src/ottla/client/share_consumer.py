@@ -129,11 +129,6 @@ class ShareConsumer(Generic[Key, Value]):
         return self._state.health(self._deliveries.failure, is_started=self._is_started)
 
     @property
-    def is_connected(self) -> bool:
-        """Whether a broker is connected. If not, the consumer keeps reconnecting."""
-        return self._cluster.is_connected
-
-    @property
     def assignment(self) -> list[TopicPartition]:
         """The partitions that this consumer reads. Other members of the group may read them too."""
         return self._membership.assignment

@@ -48,14 +48,14 @@ def test_an_advertised_address_that_cannot_be_reached_is_named() -> None:
     assert "Set advertised.listeners of broker 1 to an address that this machine can reach." in message
 
 
-def test_a_consumer_knows_whether_a_broker_is_connected() -> None:
+def test_a_consumer_is_ready_only_while_a_broker_is_connected() -> None:
     async def work() -> None:
         with broker() as running:
             consumer = Consumer("t", bootstrap_servers=running.bootstrap)
-            assert not consumer.is_connected
+            assert not consumer.health.is_ready
             await consumer.start()
-            assert consumer.is_connected
-        while consumer.is_connected:
+            assert consumer.health.is_ready
+        while consumer.health.is_ready:
             await consumer.poll(timeout_ms=10)
         await consumer.close()
 

@@ -216,11 +216,6 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         return self._client.health
 
     @property
-    def is_connected(self) -> bool:
-        """Whether a broker is connected. If not, the consumer keeps reconnecting."""
-        return self._client.is_connected
-
-    @property
     def assignment(self) -> list[TopicPartition]:
         """The partitions that this consumer reads."""
         return self._client.assignment

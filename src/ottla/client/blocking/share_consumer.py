@@ -126,11 +126,6 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
         return self._client.health
 
     @property
-    def is_connected(self) -> bool:
-        """Whether a broker is connected. If not, the consumer keeps reconnecting."""
-        return self._client.is_connected
-
-    @property
     def assignment(self) -> list[TopicPartition]:
         """The partitions that this consumer reads. Other members of the group may read them too."""
         return self._client.assignment

@@ -5,6 +5,7 @@ from itertools import filterfalse
 from math import inf
 from typing import Any, Final
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
@@ -137,7 +138,7 @@ class PostponedRecords:
         return {
             partition: (consumer.position(partition) or 0) + lag
             for partition in set(consumer.assignment) - self._paused
-            if (lag := consumer.current_lag(partition)) is not None and consumer.is_connected
+            if (lag := consumer.current_lag(partition)) is not None and cluster_of(consumer).is_connected
         }
 
     def _find_stuck(self) -> Collection[TopicPartition]:

@@ -157,11 +157,11 @@ class SinkRunner(BaseRunner, RebalanceListener):
             lags = [consumer.current_lag(partition) for partition in consumer.assignment]
             unwritten = self._undelivered + len(self._postponed)
             self.progress.lag = None if None in lags else unwritten + sum(filter(None, lags))
-            if not consumer.is_connected:
+            if not cluster_of(consumer).is_connected:
                 self.progress.lag = None
                 with self._steps.step("a connection to Kafka"):
                     self.progress.outage = "a connection to Kafka"
-                    while not consumer.is_connected:
+                    while not cluster_of(consumer).is_connected:
                         await self._tick()
 
     async def _tick(self) -> None:
