@@ -63,7 +63,7 @@ class App:
         self.topology = Topology(
             application_id,
             can_skip_records=settings.can_skip_records,
-            has_dead_letter_topic=settings.errors_dead_letter_queue_topic_name is not None,
+            has_dead_letter_topic=settings.dead_letter_topic is not None,
             reuses_source_topics=settings.topology_optimization != "none",
             is_optimized=settings.topology_optimization == "all",
             has_record_cache=settings.statestore_cache_max_bytes > 0,

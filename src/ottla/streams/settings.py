@@ -56,8 +56,11 @@ class StreamsSettings(ClientSettings):
     """With `at_least_once`, consumers see results immediately, but may see duplicates after a failure."""
     commit_interval_ms: int = 100
     """How long a transaction accepts new records. Consumers see the results when it is committed."""
-    errors_dead_letter_queue_topic_name: str | None = None
-    """Topic for records that can't be decoded or processed, or whose results can't be written."""
+    dead_letter_topic: str | None = None
+    """Topic for records that can't be decoded or processed, or whose results can't be written.
+
+    In properties, it is Kafka's `errors.dead.letter.queue.topic.name`.
+    """
     error_handler: ErrorHandler | None = None
     """Decides whether to skip a record that fails. The default skips it if there is a dead-letter topic."""
     retry_delays_ms: Sequence[int] = ()
@@ -166,11 +169,11 @@ class StreamsSettings(ClientSettings):
         _ = self.addresses, self.endpoint, self.failure_policy  # these raise errors for invalid values
         if self.state_dir is not None and self.state_store == "memory":
             raise ValueError("State in memory needs no directory. Leave out state_dir or state_store.")
-        topic = self.errors_dead_letter_queue_topic_name
+        topic = self.dead_letter_topic
         if topic is not None and not VALID_NAME.fullmatch(topic):
             raise ValueError(
-                f"errors_dead_letter_queue_topic_name is {topic!r}, but must be the name of a topic: a text "
-                "of letters, digits, '.', '_' and '-'."
+                f"dead_letter_topic is {topic!r}, but must be the name of a topic: a string of letters, "
+                "digits, '.', '_' and '-'."
             )
         if self.max_poll_interval_ms <= self.commit_interval_ms:
             raise ValueError("max_poll_interval_ms must be longer than commit_interval_ms.")
@@ -191,7 +194,7 @@ class StreamsSettings(ClientSettings):
 
     @property
     def can_skip_records(self) -> bool:
-        return self.error_handler is not None or self.errors_dead_letter_queue_topic_name is not None
+        return self.error_handler is not None or self.dead_letter_topic is not None
 
     @property
     def client_settings(self) -> dict[str, Any]:

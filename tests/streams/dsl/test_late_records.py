@@ -80,7 +80,7 @@ def test_a_late_record_goes_to_the_stream_of_late_records_unchanged(step: str) -
 
 @pytest.mark.parametrize("step", STEPS)
 def test_a_late_record_becomes_a_dead_letter_that_names_the_step(step: str) -> None:
-    app = App("app", errors_dead_letter_queue_topic_name="failed")
+    app = App("app", dead_letter_topic="failed")
     STEPS[step](app, "dead_letter")
     (letter,) = send_a_late_pulse(app).read_records(FAILED)
     assert letter.value == PULSES.value.serialize(2)
@@ -89,7 +89,7 @@ def test_a_late_record_becomes_a_dead_letter_that_names_the_step(step: str) -> N
 
 
 def test_a_dead_letter_of_a_late_record_does_not_undo_its_other_results() -> None:
-    app = App("app", errors_dead_letter_queue_topic_name="failed")
+    app = App("app", dead_letter_topic="failed")
     total = grouped(app).sum("total")
     STEPS["tumbling"](app, "dead_letter")
     assert send_a_late_pulse(app).query(total)["ana"] == 6
@@ -117,7 +117,7 @@ def test_a_change_of_a_window_that_idle_time_has_ended_is_late_for_suppress() ->
 
 
 def test_dead_letters_of_late_records_need_a_topic() -> None:
-    with pytest.raises(TopologyError, match="Set errors_dead_letter_queue_topic_name"):
+    with pytest.raises(TopologyError, match="Set dead_letter_topic"):
         STEPS["tumbling"](App("app"), "dead_letter")
 
 

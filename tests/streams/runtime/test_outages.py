@@ -15,7 +15,7 @@ from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 PULSES = Topic("pulses", key=str, value=int)
 OUT = Topic("out", key=str, value=int)
 FAILED = Topic("failed", key=str, value=int)
-DEAD_LETTERS: dict[str, Any] = {"errors_dead_letter_queue_topic_name": FAILED.name}
+DEAD_LETTERS: dict[str, Any] = {"dead_letter_topic": FAILED.name}
 
 
 @pytest.mark.parametrize(

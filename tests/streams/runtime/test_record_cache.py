@@ -106,7 +106,7 @@ def test_a_failing_step_after_the_cache_retries_and_skips_its_input_record(is_as
     async def check_async(total: int) -> int:
         return check(total)
 
-    app = cached_app(errors_dead_letter_queue_topic_name=FAILED.name, retry_delays_ms=[10, 10])
+    app = cached_app(dead_letter_topic=FAILED.name, retry_delays_ms=[10, 10])
     totals = sums(app).to_stream()
     (totals.map_values_async(check_async) if is_async else totals.map_values(check)).to(OUT)
     assert results_of(app, OUT, FAILED) == [[("ana", 1), ("ben", 10), ("ana", 3)], [("ana", 3)]]
@@ -122,7 +122,7 @@ def test_a_failing_step_after_the_cache_stops_an_application_that_can_not_skip()
 
 
 def test_the_change_of_a_skipped_record_leaves_the_cache() -> None:
-    app = cached_app(errors_dead_letter_queue_topic_name=FAILED.name)
+    app = cached_app(dead_letter_topic=FAILED.name)
     pulses = app.stream(PULSES)
     pulses.to_table("latest").to(OUT)
     pulses.map_values(lambda pulse: 1 // (pulse - 3))

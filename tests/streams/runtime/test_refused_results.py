@@ -52,7 +52,7 @@ def test_only_the_record_with_the_refused_result_is_skipped(
 ) -> None:
     async def work() -> None:
         failed = f"failed-{uuid4().hex}"
-        settings = {"errors_dead_letter_queue_topic_name": failed, "processing_guarantee": guarantee}
+        settings = {"dead_letter_topic": failed, "processing_guarantee": guarantee}
         async with await prepared_app(bootstrap, b"first", line, b"last", **settings) as app:
             (letter,) = await read_until(bootstrap, failed, line)
             results = await read_until(bootstrap, f"{app.topology.application_id}-out", b"last")
@@ -65,7 +65,7 @@ def test_only_the_record_with_the_refused_result_is_skipped(
 def test_results_are_written_again_after_the_limit_of_their_topic_was_raised(ottla_servers: str) -> None:
     async def work() -> None:
         failed = f"failed-{uuid4().hex}"
-        settings = {"errors_dead_letter_queue_topic_name": failed, "metadata_max_age_ms": 50}
+        settings = {"dead_letter_topic": failed, "metadata_max_age_ms": 50}
         async with (
             await prepared_app(ottla_servers, b"large", **settings) as app,
             Admin(bootstrap_servers=ottla_servers) as admin,
@@ -112,7 +112,7 @@ def test_a_dead_letter_gets_a_key_if_its_topic_needs_one(ottla_servers: str) -> 
         failed = f"failed-{uuid4().hex}"
         async with Admin(bootstrap_servers=ottla_servers) as admin:
             await admin.create_topic(failed, 1, configs={"cleanup.policy": "compact"})
-        async with await prepared_app(ottla_servers, b"no key", errors_dead_letter_queue_topic_name=failed):
+        async with await prepared_app(ottla_servers, b"no key", dead_letter_topic=failed):
             (letter,) = await read_until(ottla_servers, failed, b"no key")
         assert letter.key.endswith(b"-0, offset 0")
 

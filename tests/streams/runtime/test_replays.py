@@ -27,7 +27,7 @@ def test_a_replay_is_processed_once_and_moves_no_offset(bootstrap: str, guarante
             name,
             bootstrap_servers=bootstrap,
             processing_guarantee=guarantee,
-            errors_dead_letter_queue_topic_name=f"{name}-dead",
+            dead_letter_topic=f"{name}-dead",
         )
         app.stream(Topic(name)).map_values(check).to(Topic(f"{name}-out"))
         return app

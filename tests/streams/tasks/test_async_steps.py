@@ -77,7 +77,7 @@ def fail_for_multiples_of(divisor: int) -> Callable[[int], int]:
 
 def test_records_that_fail_before_in_or_after_a_call_are_skipped_as_without_it() -> None:
     def results(call: Callable[[Stream[str, int]], Stream[str, int]]) -> tuple[object, ...]:
-        app = App("ward", errors_dead_letter_queue_topic_name="failed")
+        app = App("ward", dead_letter_topic="failed")
         orders = app.stream(ORDERS)
         orders.group_by_key().count("counts").to(RESULTS)
         called = call(orders.map_values(fail_for_multiples_of(3), value=int))

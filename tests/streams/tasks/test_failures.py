@@ -23,7 +23,7 @@ TOO_LARGE = 2_000_000
 
 
 def app_with_dead_letters(**settings: Any) -> App:
-    return App("app", errors_dead_letter_queue_topic_name=FAILED.name, **settings)
+    return App("app", dead_letter_topic=FAILED.name, **settings)
 
 
 def text_of(length: int) -> str:
@@ -161,8 +161,8 @@ def test_a_driver_refuses_to_read_a_topic_that_the_application_does_not_use() ->
 
 @pytest.mark.parametrize("name", [FAILED, "bad name"])
 def test_the_dead_letter_topic_must_be_a_valid_name(name: Any) -> None:
-    with pytest.raises((TypeError, ValueError), match=r"errors_dead_letter_queue_topic_name .*must be"):
-        App("app", errors_dead_letter_queue_topic_name=name)
+    with pytest.raises((TypeError, ValueError), match=r"dead_letter_topic .*must be"):
+        App("app", dead_letter_topic=name)
 
 
 def test_an_application_cannot_read_its_dead_letters() -> None:
@@ -203,3 +203,8 @@ def test_an_error_whose_text_fails_has_a_dead_letter() -> None:
     driver.send(NUMBERS, 1, key="a")
     (letter,) = driver.written[FAILED.name]
     assert ("__streams.errors.exception", b"Unprintable") in letter.headers
+
+
+def test_properties_name_the_dead_letter_topic_with_kafkas_key() -> None:
+    app = App("app", properties={"errors.dead.letter.queue.topic.name": "failed"})
+    assert app.settings.dead_letter_topic == "failed"

@@ -56,7 +56,7 @@ def test_django_can_use_its_database_after_a_blocking_send_under_gevent(start: s
 
 def test_the_test_driver_refuses_the_orm_in_a_plain_step_and_names_the_remedy() -> None:
     names = Topic("names", key=str, value=str)
-    app = App("ward", errors_dead_letter_queue_topic_name="failed")
+    app = App("ward", dead_letter_topic="failed")
     app.stream(names).map_values(async_unsafe(lambda name: name))
     with pytest.raises(SynchronousOnlyOperation, match="map_values_async"):
         TopologyTestDriver(app).send(names, "ana", key="a")

@@ -100,7 +100,7 @@ vitals = Topic("vitals", key=str, value=Vitals)
 last_signs = StateStore("last-signs", key=str, value=LastSign)
 pulseless = StateStore("pulseless", key=str, value=str)  # the admission in each bed whose last pulse was 0
 
-app = App("monitoring", properties=KAFKA, errors_dead_letter_queue_topic_name="monitoring-dead-letters")
+app = App("monitoring", properties=KAFKA, dead_letter_topic="monitoring-dead-letters")
 occupants = app.stream(events.admissions).map_values(occupant)
 pulses = app.stream(vitals).join(occupants.to_table("occupants"), with_admission)
 pulses.to(events.pulses)

@@ -27,6 +27,8 @@ _NAMES: Final = {
     for field in fields(class_)
 }
 _NAMES_WITHOUT_FIELD: Final = (PROVIDERS, "sasl.jaas.config", "ssl.keystore.type", "ssl.truststore.type")
+_RENAMED: Final = {"errors.dead.letter.queue.topic.name": "dead_letter_topic"}
+"""The keys of Kafka whose settings have another name."""
 _PREFIXES: Final = (f"{PROVIDERS}.", "sasl.oauthbearer.")
 CLIENT_RULES: Final = (
     applied([*sorted(_NAMES), *_NAMES_WITHOUT_FIELD, *(f"{prefix}*" for prefix in _PREFIXES)])
@@ -75,7 +77,8 @@ def with_properties(
     check_keys("The client", others, CLIENT_RULES)
     settings = dict[str, Any]()
     for key, text in texts.items():
-        if (name := key.replace(".", "_")) in types and name != "properties":
+        name = _RENAMED.get(key, key.replace(".", "_"))
+        if name in types and name != "properties":
             settings[name] = _parse(key, text, types[name])
     settings |= given
     has_login = "sasl_username" in settings or "sasl_oauth_token" in settings

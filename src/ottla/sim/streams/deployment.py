@@ -78,7 +78,7 @@ class Deployment:
         self._members = members = create_cluster(world, 1, 3, _SETTINGS | standby | sizes)
         self._settings = StreamsSettings(
             processing_guarantee=settings.processing_guarantee,
-            errors_dead_letter_queue_topic_name=settings.errors_dead_letter_queue_topic_name,
+            dead_letter_topic=settings.dead_letter_topic,
             state_store=settings.state_store,
             statestore_cache_max_bytes=settings.statestore_cache_max_bytes,
             error_handler=settings.error_handler,

@@ -38,7 +38,7 @@ def add_late_step(late: Late[Any, Any], records: Step, step: str, name: str) -> 
     if late == "dead_letter" and not records.topology.has_dead_letter_topic:
         raise TopologyError(
             f"{name} ({call_site()}) has late='dead_letter', but the application has no dead-letter topic. "
-            "Set errors_dead_letter_queue_topic_name."
+            "Set dead_letter_topic."
         )
     start = stateless.pass_through if callable(late) else partial(_write_dead_letters, name)
     records.topology.add(Processor(f"{step}-late", (step,), start, gets_late_records=True))

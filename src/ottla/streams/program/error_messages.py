@@ -19,7 +19,7 @@ from ottla.streams.topology.graph import TopologyError
 _EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting, BufferFull, StateFailed)
 _EXTRAS = {"rocksdict": "rocksdb"}
 """The Ottla extra that installs each optional package."""
-_HOW_TO_SKIP = "To skip such records, set errors_dead_letter_queue_topic_name."
+_HOW_TO_SKIP = "To skip such records, set dead_letter_topic."
 _INTERRUPTED = 128 + signal.SIGINT
 """Exit code after Ctrl-C."""
 

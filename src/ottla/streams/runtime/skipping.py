@@ -49,12 +49,12 @@ class Skipper:
         """Read the error policy. Raises TopologyError if the application reads its dead-letter topic."""
         self._retries = retries or Retries(FailurePolicy((), settings.outage_errors))
         self._handler = settings.error_handler or log_and_continue
-        self._topic = settings.errors_dead_letter_queue_topic_name
+        self._topic = settings.dead_letter_topic
         self._reader = reader_name("streams", topology.application_id)
         if any(self._topic in subtopology.sources for subtopology in topology.subtopologies()):
             raise TopologyError(
                 f"The application reads its dead-letter topic {self._topic}, so a record could fail again "
-                "and again. Choose another errors_dead_letter_queue_topic_name."
+                "and again. Choose another dead_letter_topic."
             )
         self.max_request_size = settings.max_request_size
         self._default_limits = Limits(settings.max_request_size)

@@ -102,7 +102,7 @@ class TaskExecutor:
         self._warned_subtopologies: set[int] = set()
         """The sub-topologies whose incomplete offset metadata has already caused a warning."""
         self._replays = DeadLetterReplays()
-        if topic := settings.errors_dead_letter_queue_topic_name:
+        if topic := settings.dead_letter_topic:
             reader = reader_name("streams", topology.application_id)
             background.start(follow_replays(settings, topic, reader, self._replays))
 

@@ -112,7 +112,7 @@ class Driver(ABC):
 def _possible_topics(app: "App") -> list[str] | None:
     """Return the topics that an application reads or writes, or None if a function chooses them."""
     topology = app.topology
-    dead_letters = app.settings.errors_dead_letter_queue_topic_name
+    dead_letters = app.settings.dead_letter_topic
     if any(isinstance(node, ChoosingSink) for node in topology.nodes.values()):
         return None
     names = [topic for subtopology in topology.subtopologies() for topic in subtopology.topics]
