@@ -122,13 +122,14 @@ def _testing() -> Iterator[str]:
 
 
 def _types_of_admin() -> Iterator[str]:
-    """Describe the classes in the signatures of `Admin`, except those that `ottla.client` exports."""
+    """Describe the errors and types of `Admin`, except those that `ottla.client` exports."""
     found: set[type] = {
         admin.Operation,
         admin.PatternType,
         admin.PermissionType,
         admin.ResourceType,
     }  # of ACLs
+    found |= {admin.GroupNotEmpty, admin.GroupNotFound, admin.InvalidConfiguration, admin.NotAConsumerGroup}
     for method in public_members(ottla.client.Admin).values():
         for hint in get_type_hints(inspect.unwrap(method)).values():
             _collect(hint, found)

@@ -6,6 +6,7 @@ from textwrap import fill
 from typing import Any, Final
 
 from ottla import streams
+from ottla.streams import dsl
 from ottla.streams.processor_api.stores import DuplicateWindows, VersionedMapping, WindowMapping
 from ottla.streams.queries.options import QueryOptions
 from ottla.streams.settings import StreamsSettings
@@ -16,7 +17,8 @@ _HEAD: Final = """\
 # Reference of Kafka Streams for Python
 
 Import the names on this page from `ottla.streams`. [Kafka Streams for Python](applications.md) shows how to
-use them. [`Topic`](../clients/reference.md#topic) is the class of the client.
+use them. [`Topic`](../clients/reference.md#topic) is the class of the client. Grouped and windowed streams
+are steps on the way to a table, so programs need no import for them.
 
 - `K` and `V` are the types of keys and values. `Type[V]` is a type such as `str`, or a serde for it.
 - After `with_key()`, each function that gets values also gets the key, as its first argument.
@@ -38,7 +40,7 @@ _SECTIONS: Final = {
     "Processors": "Context ValuesContext Timer TableReader",
     "Stores of processors": "StateStore VersionedStateStore WindowStateStore DuplicateWindowStateStore "
     "SessionStateStore",
-    "Queries and monitoring": "StoreView Version MetricName RestoreProgress",
+    "Queries and monitoring": "StoreView Version RestoreProgress",
     "Errors": "Failure log_and_continue TopologyError QueryFailed BufferFull LateRecord",
     "Tests": "Driver TopologyTestDriver MockContext MockValuesContext",
 }
@@ -60,7 +62,7 @@ def streams_reference_page() -> str:
     for title, section in _SECTIONS.items():
         parts.append(f"## {title}\n")
         for name in section.split():
-            found = getattr(streams, name)
+            found = getattr(streams if name in streams.__all__ else dsl, name)
             parts += (
                 _class(found, described) if isinstance(found, type) else describe_function(name, found, "###")
             )

@@ -12,7 +12,6 @@ if TYPE_CHECKING:
     from ottla.client.connecting.attempt import CallTimedOut as CallTimedOut
     from ottla.client.consumer import Consumer as Consumer
     from ottla.client.consuming.rebalance_listener import RebalanceListener as RebalanceListener
-    from ottla.client.core.admin.groups import NotAConsumerGroup as NotAConsumerGroup
     from ottla.client.core.consumer.fetcher import LogTruncation as LogTruncation
     from ottla.client.core.consumer.fetcher import NoOffsetForPartition as NoOffsetForPartition
     from ottla.client.core.consumer.fetcher import OffsetOutOfRange as OffsetOutOfRange
@@ -36,7 +35,6 @@ if TYPE_CHECKING:
     from ottla.client.topic import Topic as Topic
     from ottla.client.topic import UndecodableRecord as UndecodableRecord
     from ottla.metrics.sensors import MetricName as MetricName
-    from ottla.net.channel import Disconnected as Disconnected
     from ottla.protocol.errors import ApiError as ApiError
     from ottla.protocol.errors import AuthenticationFailed as AuthenticationFailed
     from ottla.protocol.errors import AuthorizationFailed as AuthorizationFailed
@@ -44,22 +42,15 @@ if TYPE_CHECKING:
     from ottla.protocol.errors import ConnectionFailed as ConnectionFailed
     from ottla.protocol.errors import ErrorCode as ErrorCode
     from ottla.protocol.errors import FencedInstanceId as FencedInstanceId
-    from ottla.protocol.errors import GroupNotEmpty as GroupNotEmpty
-    from ottla.protocol.errors import GroupNotFound as GroupNotFound
-    from ottla.protocol.errors import InvalidConfiguration as InvalidConfiguration
     from ottla.protocol.errors import InvalidTopic as InvalidTopic
-    from ottla.protocol.errors import InvalidTransactionState as InvalidTransactionState
     from ottla.protocol.errors import KafkaError as KafkaError
-    from ottla.protocol.errors import NotEnoughReplicas as NotEnoughReplicas
     from ottla.protocol.errors import ProducerFenced as ProducerFenced
     from ottla.protocol.errors import RecordRefused as RecordRefused
     from ottla.protocol.errors import RecordTooLarge as RecordTooLarge
     from ottla.protocol.errors import RequestTimedOut as RequestTimedOut
     from ottla.protocol.errors import TopicAlreadyExists as TopicAlreadyExists
-    from ottla.protocol.errors import TransactionAbortable as TransactionAbortable
     from ottla.protocol.errors import UnknownTopicOrPartition as UnknownTopicOrPartition
     from ottla.protocol.ids import TopicPartition as TopicPartition
-    from ottla.protocol.wire.primitives import UnsupportedVersion as UnsupportedVersion
 
 _MODULES = {
     "Acknowledgement": "ottla.client.core.consumer.share_session",
@@ -74,24 +65,17 @@ _MODULES = {
     "Consumer": "ottla.client.consumer",
     "ConsumerGroupMetadata": "ottla.client.core.producer.transactions",
     "ConsumerRecord": "ottla.client.core.consumer.record",
-    "Disconnected": "ottla.net.channel",
     "Double": "ottla.client.serdes.serde",
     "EarlierRecordFailed": "ottla.client.producing.deliveries",
     "ErrorCode": "ottla.protocol.errors",
     "FencedInstanceId": "ottla.protocol.errors",
-    "GroupNotEmpty": "ottla.protocol.errors",
-    "GroupNotFound": "ottla.protocol.errors",
     "Health": "ottla.client.core.health",
     "Integer": "ottla.client.serdes.serde",
-    "InvalidConfiguration": "ottla.protocol.errors",
     "InvalidTopic": "ottla.protocol.errors",
-    "InvalidTransactionState": "ottla.protocol.errors",
     "KafkaError": "ottla.protocol.errors",
     "LogTruncation": "ottla.client.core.consumer.fetcher",
     "MetricName": "ottla.metrics.sensors",
     "NoOffsetForPartition": "ottla.client.core.consumer.fetcher",
-    "NotAConsumerGroup": "ottla.client.core.admin.groups",
-    "NotEnoughReplicas": "ottla.protocol.errors",
     "OffsetOutOfRange": "ottla.client.core.consumer.fetcher",
     "Producer": "ottla.client.producer",
     "ProducerFenced": "ottla.protocol.errors",
@@ -107,11 +91,9 @@ _MODULES = {
     "Topic": "ottla.client.topic",
     "TopicAlreadyExists": "ottla.protocol.errors",
     "TopicPartition": "ottla.protocol.ids",
-    "TransactionAbortable": "ottla.protocol.errors",
     "TransactionState": "ottla.client.core.producer.transactions",
     "UndecodableRecord": "ottla.client.topic",
     "UnknownTopicOrPartition": "ottla.protocol.errors",
-    "UnsupportedVersion": "ottla.protocol.wire.primitives",
     "environment_properties": "ottla.client.configuring.properties",
     "is_connection_error": "ottla.client.core.outages",
     "nullable": "ottla.client.serdes.serde",

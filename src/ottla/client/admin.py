@@ -38,6 +38,7 @@ from ottla.client.core.admin.groups import (
     GroupState,
     GroupType,
     LastRebalance,
+    NotAConsumerGroup,
 )
 from ottla.client.core.admin.log_dirs import LogDir, ReplicaInfo
 from ottla.client.core.admin.offsets import FoundOffset
@@ -64,6 +65,7 @@ from ottla.protocol.acls import ALL_OPERATIONS, Acl, AclFilter, PatternType, Per
 from ottla.protocol.authorization import Operation, Principal, ResourceType
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.election_type import ElectionType
+from ottla.protocol.errors import GroupNotEmpty, GroupNotFound, InvalidConfiguration
 from ottla.protocol.ids import ProducerIdAndEpoch
 from ottla.protocol.topology_description import DescriptionStatus
 
@@ -96,12 +98,16 @@ __all__ = [
     "Features",
     "FoundOffset",
     "GroupListing",
+    "GroupNotEmpty",
+    "GroupNotFound",
     "GroupState",
     "GroupType",
+    "InvalidConfiguration",
     "LastRebalance",
     "LogDir",
     "MemberTasks",
     "NodeAddress",
+    "NotAConsumerGroup",
     "Operation",
     "PartitionResults",
     "PatternType",

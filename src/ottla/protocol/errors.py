@@ -196,7 +196,7 @@ class ApiError(KafkaError):
     """A request failed with one of Kafka's error codes.
 
     As with OSError, the code selects the subclass: `ApiError(ErrorCode.TOPIC_ALREADY_EXISTS)` is a
-    `TopicAlreadyExists`.
+    `TopicAlreadyExists`. Only the errors that programs often handle have a class. For others, test `code`.
     """
 
     def __new__(cls, code: object = None, message: str | None = None) -> "ApiError":
@@ -263,20 +263,8 @@ class RecordRefused(ApiError, codes="INVALID_RECORD INVALID_TIMESTAMP"):
     """The topic does not accept the record, for example without a key in a compacted topic."""
 
 
-class NotEnoughReplicas(ApiError, codes="NOT_ENOUGH_REPLICAS NOT_ENOUGH_REPLICAS_AFTER_APPEND"):
-    """The partition has fewer in-sync replicas than `min.insync.replicas`."""
-
-
 class ProducerFenced(ApiError, codes="PRODUCER_FENCED"):
     """A newer producer has the same `transactional_id`. Close this producer."""
-
-
-class TransactionAbortable(ApiError, codes="TRANSACTION_ABORTABLE"):
-    """The transaction can't be committed. Abort it, and begin the next one."""
-
-
-class InvalidTransactionState(ApiError, codes="INVALID_TXN_STATE"):
-    """The state of the transaction does not allow the call."""
 
 
 class CommitFailed(

@@ -1,20 +1,8 @@
 """Kafka Streams for Python: applications that transform topics, with state, exactly once."""
 
 from ottla.client.topic import Topic
-from ottla.metrics.sensors import MetricName
 from ottla.streams.app import App
-from ottla.streams.dsl import (
-    CogroupedStream,
-    GlobalTable,
-    GroupedStream,
-    GroupedTable,
-    SessionCogroupedStream,
-    SessionStream,
-    Stream,
-    Table,
-    WindowedCogroupedStream,
-    WindowedStream,
-)
+from ottla.streams.dsl import GlobalTable, Stream, Table
 from ottla.streams.group.restore_progress import RestoreProgress
 from ottla.streams.processor_api.context import Context, TableReader, ValuesContext
 from ottla.streams.processor_api.stores import (
@@ -39,24 +27,18 @@ from ottla.streams.topology.timers import Timer
 __all__ = [
     "App",
     "BufferFull",
-    "CogroupedStream",
     "Context",
     "Driver",
     "DuplicateWindowStateStore",
     "Failure",
     "GlobalTable",
-    "GroupedStream",
-    "GroupedTable",
     "JoinWindows",
     "LateRecord",
-    "MetricName",
     "MockContext",
     "MockValuesContext",
     "QueryFailed",
     "RestoreProgress",
-    "SessionCogroupedStream",
     "SessionStateStore",
-    "SessionStream",
     "SessionWindows",
     "SlidingWindows",
     "StateStore",
@@ -75,8 +57,6 @@ __all__ = [
     "VersionedStateStore",
     "WindowStateStore",
     "Windowed",
-    "WindowedCogroupedStream",
-    "WindowedStream",
     "log_and_continue",
     "windowed",
 ]

@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from ottla.client import GroupNotEmpty, Topic, TopicAlreadyExists, TopicPartition
+from ottla.client import Topic, TopicAlreadyExists, TopicPartition
+from ottla.client.admin import GroupNotEmpty
 from ottla.client.blocking import Admin, Consumer, Producer
 from tests.support.waiting import wait_until
 

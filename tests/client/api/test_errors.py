@@ -13,9 +13,10 @@ from ottla.client import (
     KafkaError,
     TopicAlreadyExists,
     UndecodableRecord,
+    admin,
 )
 
-EXPORTED = [getattr(ottla.client, name) for name in dir(ottla.client)]
+EXPORTED = [getattr(module, name) for module in (ottla.client, admin) for name in module.__all__]
 CLASSES = [each for each in EXPORTED if isinstance(each, type) and issubclass(each, BaseException)]
 
 

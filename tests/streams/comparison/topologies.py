@@ -7,10 +7,8 @@ from typing import Any, Final, Literal
 from ottla.client import nullable
 from ottla.streams import (
     App,
-    CogroupedStream,
     Context,
     DuplicateWindowStateStore,
-    GroupedStream,
     JoinWindows,
     SessionWindows,
     SlidingWindows,
@@ -23,6 +21,7 @@ from ottla.streams import (
     Windowed,
     windowed,
 )
+from ottla.streams.dsl import CogroupedStream, GroupedStream
 
 Text = str | None
 LEFT = Topic("left", key=nullable(str), value=nullable(str))

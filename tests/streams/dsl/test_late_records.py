@@ -8,7 +8,6 @@ import pytest
 
 from ottla.streams import (
     App,
-    GroupedStream,
     SessionWindows,
     SlidingWindows,
     TimeWindows,
@@ -16,6 +15,7 @@ from ottla.streams import (
     TopologyError,
     TopologyTestDriver,
 )
+from ottla.streams.dsl import GroupedStream
 
 PULSES, BEDS = Topic("pulses", key=str, value=int), Topic("beds", key=str, value=int)
 LATE, FAILED = Topic("late", key=str, value=int), Topic("failed")

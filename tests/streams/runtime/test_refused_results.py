@@ -6,10 +6,10 @@ from uuid import uuid4
 
 import pytest
 
-from ottla.client import Admin, Consumer, Producer
+from ottla.client import Admin, Consumer, MetricName, Producer
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError
-from ottla.streams import App, MetricName, Topic, log_and_continue
+from ottla.streams import App, Topic, log_and_continue
 from tests.client.running import run
 from tests.support.waiting import wait_until_async
 

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from ottla.client import Admin, Consumer, GroupNotFound, Producer
-from ottla.client.admin import Acl, Operation, PatternType, PermissionType, ResourceType
+from ottla.client import Admin, Consumer, Producer
+from ottla.client.admin import Acl, GroupNotFound, Operation, PatternType, PermissionType, ResourceType
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.call import ANYONE, COORDINATOR_RETRIABLE, Call, Coordinator, RetriableError
 from ottla.protocol.errors import ErrorCode
