@@ -181,9 +181,13 @@ class RecordQueue:
 
         Its metadata names the later records that are handled. `including` counts as handled too.
         """
-        positions = _lowest(self._next_positions(), self._starts())
+        returned = self._next_positions()
+        positions = _lowest(returned, self._starts())
         for partition in positions.keys() & {*self._unfinished, *self._handled_before}:
             positions[partition] = self._first_unhandled(partition, positions[partition], including)
+        assert all(
+            position.offset <= returned[partition].offset for partition, position in positions.items()
+        ), "only records that the application got can be committed"
         return positions
 
     def _first_unhandled(

@@ -82,6 +82,7 @@ class Backlog:
             if pending in self._in_slots:
                 return pending
             heappush(self._ready, (number, pending))
+        assert len(self._in_slots) <= self._concurrency, "at most `concurrency` records run"
         if not self._ready or len(self._in_slots) == self._concurrency:
             return None
         _, pending = heappop(self._ready)
@@ -90,6 +91,7 @@ class Backlog:
 
     def delay(self, pending: PendingRecord, until_s: float) -> None:
         """Let a running record, and all later records of its key, wait."""
+        assert pending in self._in_slots, "only a running record is delayed"
         if pending.decision.action is not Action.WAIT:
             self._in_slots.remove(pending)
         heappush(self._delayed, (until_s, pending.number, pending))
@@ -114,6 +116,7 @@ class Backlog:
             heappush(self._ready, (of_key[0].number, of_key[0]))
         else:
             del self._by_key[pending.key]
+        assert self._by_key or not (self._count or self._bytes), "an empty backlog uses no memory"
 
 
 def _size(record: RawRecord) -> int:

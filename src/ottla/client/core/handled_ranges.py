@@ -48,6 +48,7 @@ class HandledRanges(NamedTuple):
         pairs = ""
         stop = position.offset
         for offsets in filter(None, self.ranges):
+            assert offsets.start >= stop, "ranges ascend from the committed offset"
             pairs += f"{offsets.start - stop}+{offsets.stop - offsets.start},"
             stop = offsets.stop
         text = f"ottla.handled:{position.offset}:{self.leader_epoch}:{pairs}"

@@ -218,6 +218,7 @@ class RecordBuffer:
 
     def _renew_allowance(self, free: int, size: int) -> bool:
         """Called after a record of `size` bytes was appended. Returns whether other tasks should run."""
+        assert size <= free, "a record is appended only if the buffer has room for it"
         self._inbox.open(min(free - size, self._allowance_max, _INBOX_BYTES_MAX))
         if self._iteration_bytes_left is None:
             self._iteration_bytes_left = _BYTES_PER_ITERATION

@@ -56,6 +56,7 @@ class TransactionCalls:
             if number != transactions.number:
                 raise ApiError(ErrorCode.INVALID_TXN_STATE, "Another call has ended the transaction.")
             call = transactions.end(commit=commit)
+            assert self._core.is_idle, "a transaction ends after each of its records is written or has failed"
             before = transactions.producer
             try:
                 if call is not None:

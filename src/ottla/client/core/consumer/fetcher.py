@@ -304,6 +304,7 @@ class Fetcher:
         """Called after all records of `fetched` were decoded, to allow the next fetch."""
         position = self._positions.get(fetched.partition)
         if position is not None and position.unread is fetched:
+            assert (position.offset or 0) <= fetched.position, "a position moves back only by a seek"
             position.offset = fetched.position
             position.unread = None
             position.leader_epoch = fetched.leader_epoch
@@ -314,8 +315,10 @@ class Fetcher:
         return [Fetch(node, self._request(session, {}), {}) for node, session in ended]
 
     def _fetch(self, node: int, offsets: dict[TopicPartition, int]) -> Fetch:
+        assert node not in self._busy_nodes, "a node has one fetch in flight"
         self._busy_nodes.add(node)
         for partition in offsets:
+            assert self._positions[partition].may_fetch, "a partition is fetched once from each position"
             self._positions[partition].is_in_flight = True
         session = self._sessions.setdefault(node, FetchSession())
         if any(

@@ -78,6 +78,7 @@ class Batch:
         self, timestamp: int, key: bytes | None, value: bytes | None, headers: Sequence[Header], size: int
     ) -> None:
         """Encode a record of at most `size` bytes. `timestamp` is wall-clock time in milliseconds."""
+        assert not self.attempts, "a batch that was sent does not grow"
         index = self.count
         if not index:
             self._base_timestamp = self._max_timestamp = timestamp
@@ -99,6 +100,7 @@ class Batch:
 
     def split(self) -> "tuple[Batch, Batch]":
         """Split the batch in two, after the broker refused it as too large."""
+        assert self.count > 1, "both halves have records"
         first, second = (Batch(self.partition, self.created_ms, self._size_max) for _ in range(2))
         first.number = second.number = self.number
         middle = self.count // 2

@@ -41,4 +41,5 @@ class PartitionQueue:
 
     def split_first(self) -> None:
         """Replace the first batch by two halves."""
+        assert self.open is not self.batches[0], "the open batch is never replaced"
         self.batches.extendleft(reversed(self.batches.popleft().split()))

@@ -121,6 +121,7 @@ class ProducerCore:
 
     def set_producer_id(self, producer_id: int, epoch: int) -> None:
         """Set the producer id and epoch from the InitProducerId response."""
+        assert self.is_idle or self._transactions is None, "all batches of a transaction have one epoch"
         self._identity = ProducerIdentity(producer_id, epoch)
 
     def partitions_to_add(self) -> set[TopicPartition]:
@@ -315,6 +316,7 @@ class ProducerCore:
         yield part
 
     def _send(self, node: int, queues: list[PartitionQueue]) -> Send:
+        assert all(queue.batches[0].count for queue in queues), "no empty batch is sent"
         for queue in queues:
             self._set_sequence(queue.batches[0])
             queue.mark_first_sent()
@@ -347,8 +349,10 @@ class ProducerCore:
 
     def _written(self, batch: Batch, base_offset: int) -> Outcome:
         if batch.identity is not None:
+            assert batch.sequence == batch.identity.sequences.get(batch.partition, 0), "no gap in sequences"
             following = add_to_sequence(batch.sequence, batch.count)
             batch.identity.sequences[batch.partition] = following
+        assert batch.attempts, "a written batch was sent"
         self._remove_first(batch)
         return Written(batch, base_offset)
 

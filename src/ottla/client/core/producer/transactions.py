@@ -157,6 +157,7 @@ class Transactions:
     def begin(self) -> None:
         """Begin a transaction. The coordinator learns of it when the first partition is added."""
         self._require("begin a transaction", *_BETWEEN_TRANSACTIONS)
+        assert not self._is_started, "the coordinator has ended the previous transaction"
         self.state = _State.OPEN
         self.number += 1
         self.failure = self._error = None
@@ -192,6 +193,7 @@ class Transactions:
 
     def finish_ending(self, error: ApiError | None = None) -> None:
         """Called when the calls of a commit or abort have succeeded, or one was refused with `error`."""
+        assert self.state in (_State.COMMITTING, _State.ABORTING), "only `end` leads to an outcome"
         if self.state is _State.COMMITTING:
             self.state = _State.COMMITTED if error is None else _State.ABORTABLE
         else:
@@ -212,11 +214,13 @@ class Transactions:
 
     def mark_started(self) -> None:
         """Called when records of the transaction are sent, because a broker may then add partitions."""
+        assert self.state not in _BETWEEN_TRANSACTIONS, "records are sent only within a transaction"
         self._is_started = True
 
     def add_partitions(self, partitions: Iterable[TopicPartition]) -> Call[None]:
         """Add partitions that `may_send` does not allow yet."""
         self._is_started = True
+        assert not self._adds_implicitly, "with KIP-890, the brokers add partitions"
         added = sorted(set(partitions))
         by_topic = groupby(added, key=lambda partition: partition.topic)
 
