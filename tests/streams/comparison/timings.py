@@ -134,7 +134,7 @@ class BacklogDriver(TopologyTestDriver):
         ends_s = loop.time() + _COMMIT_INTERVAL_S
         batch = await feeder.feed(lambda partition: not self._unfetched[partition.topic], self.now_ms, ends_s)
         if batch:
-            self._produce(self._results(feeder.task))
+            self._produce(self._commit(feeder.task))
 
 
 def block(duration_s: float) -> None:
