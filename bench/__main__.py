@@ -67,9 +67,7 @@ def _parser() -> argparse.ArgumentParser:
         metavar="WORD",
         help=f"select by a word of a title or section: {', '.join(SECTIONS)}",
     )
-    parser.add_argument(
-        "--all", action="store_true", help="all cases and all contenders, which takes three to five hours"
-    )
+    parser.add_argument("--all", action="store_true", help="all cases and all libraries, which takes hours")
     parser.add_argument(
         "--repetitions", type=int, default=3, help="number of measurements per median (default: 3)"
     )

@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from bench.contenders import BUILT, Contender
-from bench.figures import DOUBLED, shown
+from bench.figures import shown
 from bench.nodes import ROOT
 from bench.results import OURS, Row, main_figures
 from bench.standings import NOISE
@@ -53,7 +53,7 @@ def slower(rows: Iterable[Row]) -> Iterator[str]:
     """Describe each main figure that has become worse by more than the noise."""
     for row in main_figures(rows):
         cost = row.cost_beside(BEFORE)
-        if cost is not None and cost > NOISE and row.figure != DOUBLED:
+        if cost is not None and cost > NOISE:
             before, now = (f"{shown(row.by[title].median)} {row.figure.unit}" for title in (BEFORE, OURS))
             yield f"{row.case}, {row.figure.name}: {now} instead of {before}"
 

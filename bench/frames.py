@@ -51,14 +51,14 @@ def produce_error(response: bytes) -> int:
     return error
 
 
-def fetch_frame(topic: str, offset: int = 0, bytes_max: int = MIB) -> bytes:
+def fetch_frame(topic: str) -> bytes:
     """Return a Fetch frame without a fetch session. The node waits up to half a second for records."""
-    partition = FetchPartition(partition=0, fetch_offset=offset, partition_max_bytes=bytes_max)
+    partition = FetchPartition(partition=0, fetch_offset=0, partition_max_bytes=MIB)
     return _frame(
         FetchRequest(
             max_wait_ms=500,
             min_bytes=1,
-            max_bytes=bytes_max,
+            max_bytes=MIB,
             session_epoch=-1,
             topics=[FetchTopic(topic=topic, partitions=[partition])],
         )

@@ -3,7 +3,6 @@
 from collections.abc import Iterable
 from itertools import groupby
 
-from bench.figures import DOUBLED
 from bench.results import Row, main_figures
 
 NOISE = 1.1
@@ -12,7 +11,7 @@ NOISE = 1.1
 
 def standings(rows: Iterable[Row]) -> list[Row]:
     """Return the main figure in which each case with a peer does worst, the best case first."""
-    compared = (row for row in main_figures(rows) if row.cost is not None and row.figure != DOUBLED)
+    compared = (row for row in main_figures(rows) if row.cost is not None)
     return sorted(
         (max(figures, key=_cost) for _, figures in groupby(compared, lambda row: row.case)), key=_cost
     )

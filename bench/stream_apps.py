@@ -9,7 +9,6 @@ key), `windows` (a count per key and minute), `join` (with the table `NAME-table
 once. Other settings are those that made the library fastest.
 """
 
-import asyncio
 import sys
 from collections.abc import Callable
 from datetime import timedelta
@@ -74,56 +73,6 @@ def _quix(step: str, bootstrap: str, name: str, directory: str) -> None:
     app.run()
 
 
-def _faust(step: str, bootstrap: str, name: str, directory: str) -> None:
-    import faust
-    import uvloop
-
-    asyncio.set_event_loop(uvloop.new_event_loop())
-    app = faust.App(
-        name,
-        broker=f"kafka://{bootstrap}",
-        datadir=directory,
-        processing_guarantee="exactly_once",
-        topic_partitions=1,
-        topic_replication_factor=1,
-        web_enabled=False,
-        producer_linger=0.05,
-        producer_max_batch_size=262_144,
-        stream_buffer_maxsize=100_000,
-        stream_processing_timeout=0,
-    )
-    text: dict[str, Any] = {"key_type": str, "value_type": str, "value_serializer": "raw"}
-    out = app.topic(f"{name}-out", **text)
-    counts = app.Table("counts", default=int)
-    windows = app.Table("windows", default=int).tumbling(60)
-    table = app.Table("table", key_type=str, value_type=str)
-
-    async def process(stream: Any) -> None:
-        async for key, value in stream.items():
-            match step:
-                case "map":
-                    result = _exclaim(value)
-                case "count":
-                    counts[key] += 1
-                    result = str(counts[key])
-                case "windows":
-                    windows[key] += 1
-                    result = str(windows[key].current())
-                case "join":
-                    result = _both(value, table.get(key, ""))
-            await out.send(key=key, value=result)
-
-    async def remember(stream: Any) -> None:
-        async for key, value in stream.items():
-            table[key] = value
-
-    app.agent(app.topic(name, **text))(process)
-    if step == "join":
-        app.agent(app.topic(f"{name}-table", **text))(remember)
-    sys.argv[1:] = ["worker", "--loglevel", "error"]
-    app.main()
-
-
 def _exclaim(value: str) -> str:
     return value + "!"
 
@@ -136,7 +85,6 @@ LIBRARIES: dict[str, Callable[..., None]] = {
     "ottla.streams": _ottla,
     "ottla.streams at least once": partial(_ottla, guarantee="at_least_once"),
     "Quix Streams": _quix,
-    "Faust": _faust,
 }
 
 

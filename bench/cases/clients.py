@@ -5,7 +5,6 @@ import subprocess
 import time
 from collections.abc import Callable
 from functools import partial
-from threading import Thread
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from tests.support.oracle.apache_kafka import KAFKA_LIB
@@ -38,7 +37,7 @@ def produce(bootstrap: str, topic: str, count: int, value: bytes, **config: obje
     assert producer.flush(120) == 0, "every record is acknowledged"
 
 
-def consume(bootstrap: str, topic: str, count: int, **config: object) -> None:
+def consume(bootstrap: str, topic: str, count: int) -> None:
     """Read `count` records from the beginning of partition 0."""
     consumer = Consumer(
         {
@@ -48,7 +47,6 @@ def consume(bootstrap: str, topic: str, count: int, **config: object) -> None:
             "log_level": 0,
             # With the default, librdkafka pauses for a second whenever its queue is full.
             "fetch.queue.backoff.ms": 5,
-            **{key.replace("_", "."): setting for key, setting in config.items()},
         }
     )
     consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])
@@ -73,11 +71,11 @@ def timed(nodes: Nodes, size: int, count: int, work: Callable[[], None]) -> Figu
     return {CPU_PER_MB: cpu_s / megabytes * 1e3, RECORDS: count / took_s, THROUGHPUT: megabytes / took_s}
 
 
-def _produce(contender: Contender, size: int, **config: object) -> Figures:
+def _produce(contender: Contender, size: int) -> Figures:
     nodes = contender.shared()
     count = int(BYTES / size * contender.scale)
     with nodes.topic() as topic:
-        return timed(nodes, size, count, lambda: produce(nodes.bootstrap, topic, count, text(size), **config))
+        return timed(nodes, size, count, lambda: produce(nodes.bootstrap, topic, count, text(size)))
 
 
 def _consume(contender: Contender, size: int) -> Figures:
@@ -86,20 +84,6 @@ def _consume(contender: Contender, size: int) -> Figures:
     with nodes.topic() as topic:
         produce(nodes.bootstrap, topic, count, text(size))
         return timed(nodes, size, count, lambda: consume(nodes.bootstrap, topic, count))
-
-
-def _both_at_once(contender: Contender, size: int) -> Figures:
-    nodes = contender.shared()
-    count = int(BYTES / size * contender.scale)
-
-    def work() -> None:
-        reader = Thread(target=consume, args=(nodes.bootstrap, topic, count))
-        reader.start()
-        produce(nodes.bootstrap, topic, count, text(size))
-        reader.join()
-
-    with nodes.topic() as topic:
-        return timed(nodes, size, count, work)
 
 
 def _java_produce(contender: Contender, size: int) -> Figures:
@@ -149,21 +133,8 @@ def _java(tool: str, *arguments: str) -> str:
 CASES = [
     Case("librdkafka produces 100 B", partial(_produce, size=100), SINGLE),
     Case("librdkafka produces 1 kB", partial(_produce, size=1_000), SINGLE),
-    Case(
-        "librdkafka produces 1 kB, idempotent",
-        partial(_produce, size=1_000, enable_idempotence=True),
-        SINGLE,
-    ),
-    Case(
-        "librdkafka produces 1 kB in batches of 16 KiB",
-        partial(_produce, size=1_000, batch_size=16_384),
-        SINGLE,
-    ),
-    Case("librdkafka produces 1 kB, lz4", partial(_produce, size=1_000, compression_type="lz4"), BOTH),
-    Case("librdkafka produces 1 kB, zstd", partial(_produce, size=1_000, compression_type="zstd"), BOTH),
     Case("librdkafka consumes 100 B", partial(_consume, size=100), SINGLE),
     Case("librdkafka consumes 1 kB", partial(_consume, size=1_000), SINGLE),
-    Case("librdkafka produces and consumes 1 kB at once", partial(_both_at_once, size=1_000), SINGLE),
     Case("Java produces 1 kB", partial(_java_produce, size=1_000), BOTH),
     Case("Java consumes 1 kB", partial(_java_consume, size=1_000), BOTH),
 ]

@@ -39,6 +39,7 @@ _ROUTE = {
 _LINES = 300_000
 _CALM_S = 5
 _IDLE_S = 10
+_IDLE_COPIES = 5
 _COPY_S = 600
 
 
@@ -128,11 +129,12 @@ def start(contender: Contender) -> Figures:
         return {TIME: time.perf_counter() - began_s, CPU_TIME: worker.cpu_s}
 
 
-def _rest(contender: Contender, copies: int) -> Figures:
+@case("ten idle connectors")
+def rest(contender: Contender) -> Figures:
     """Measure an idle worker whose connectors have copied one line each."""
-    with new_worker(contender, copies) as worker:
+    with new_worker(contender, _IDLE_COPIES) as worker:
         worker.start()
-        for number in range(copies):
+        for number in range(_IDLE_COPIES):
             _Copy(worker, f"lines-{number}", _JSON, _HOIST)
         time.sleep(_CALM_S)
         before_s = worker.cpu_s
@@ -159,11 +161,7 @@ def _file_to_file(contender: Contender, converter: str, transform: Mapping[str, 
     return when_warm(measure, lambda: worker.pids, contender.scale)
 
 
-CASES = [
-    start,
-    Case("a worker at rest", partial(_rest, copies=0)),
-    Case("ten idle connectors", partial(_rest, copies=5)),
-]
+CASES = [start, rest]
 COPYING = [
     Case("file to file, HoistField, JSON", partial(_file_to_file, converter=_JSON, transform=_HOIST)),
     Case("file to file, RegexRouter, text", partial(_file_to_file, converter=STRINGS, transform=_ROUTE)),

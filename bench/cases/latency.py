@@ -4,16 +4,16 @@ import subprocess
 import sys
 import time
 import warnings
-from functools import partial
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
-from bench.cases.case import SINGLE, Case, case
+from bench.cases.case import SINGLE, case
 from bench.contenders import Contender
 from bench.figures import CPU_SHARE, P50, P99, P999, Figures, Unrepresentative
 from bench.nodes import ROOT
 
 _SECONDS = 4
+_RECORDS_PER_SECOND = 1_000
 _ONE_BY_ONE = 10_000
 _BACKLOG_MS = 100
 """A longer median latency is time in a queue that grows."""
@@ -35,13 +35,14 @@ def one_by_one(contender: Contender) -> Figures:
     return percentiles(latencies)
 
 
-def _end_to_end(contender: Contender, rate: int) -> Figures:
-    """Measure latency at `rate` records per second.
+@case("end to end at 1,000 records/s")
+def end_to_end(contender: Contender) -> Figures:
+    """Measure latency at a fixed rate.
 
     The consumer runs in its own process, with its own GIL.
     """
     nodes = contender.shared()
-    count = int(rate * _SECONDS * contender.scale)
+    count = int(_RECORDS_PER_SECOND * _SECONDS * contender.scale)
     with nodes.topic() as topic:
         nodes.append(topic, 100)
         command = [sys.executable, "-m", "bench.cases.latency", nodes.bootstrap, topic, str(count)]
@@ -50,7 +51,7 @@ def _end_to_end(contender: Contender, rate: int) -> Figures:
         assert reader.stdout.readline() == "ready\n", "the consumer is ready"
         before = nodes.cpu_s
         began = time.monotonic()
-        _send(nodes.bootstrap, topic, count, rate)
+        _send(nodes.bootstrap, topic, count)
         p50, p99, p999 = map(float, reader.stdout.readline().split())
         cpu_percent = (nodes.cpu_s - before) / (time.monotonic() - began) * 100
         reader.wait()
@@ -59,7 +60,7 @@ def _end_to_end(contender: Contender, rate: int) -> Figures:
     return {P50: p50, P99: p99, P999: p999, CPU_SHARE: cpu_percent}
 
 
-def _send(bootstrap: str, topic: str, count: int, rate: int) -> None:
+def _send(bootstrap: str, topic: str, count: int) -> None:
     """Send records at a fixed rate, regardless of the node's speed.
 
     Each value is the time of its `produce` call.
@@ -68,7 +69,7 @@ def _send(bootstrap: str, topic: str, count: int, rate: int) -> None:
     producer.list_topics(topic)
     began = time.monotonic()
     for number in range(count):
-        time.sleep(max(0.0, began + number / rate - time.monotonic()))
+        time.sleep(max(0.0, began + number / _RECORDS_PER_SECOND - time.monotonic()))
         producer.produce(topic, repr(time.monotonic()).encode())
         producer.poll(0)
     assert producer.flush(60) == 0, "every record is acknowledged"
@@ -94,11 +95,7 @@ def percentiles(latencies: list[float]) -> Figures:
     return {figure: ordered[int(len(ordered) * quantile)] for figure, quantile in quantiles.items()}
 
 
-CASES = [
-    one_by_one,
-    Case("end to end at 1,000 records/s", partial(_end_to_end, rate=1_000), SINGLE),
-    Case("end to end at 10,000 records/s", partial(_end_to_end, rate=10_000), SINGLE),
-]
+CASES = [one_by_one, end_to_end]
 
 if __name__ == "__main__":
     _receive(sys.argv[1], sys.argv[2], int(sys.argv[3]))

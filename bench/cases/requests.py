@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from functools import partial
 
-from bench.cases.case import ALL, BOTH, SINGLE, WRITERS, Case
+from bench.cases.case import ALL, SINGLE, WRITERS, Case
 from bench.contenders import Contender
 from bench.figures import Figures
 from bench.frames import KIB, MIB, commit_frame, fetch_frame, produce_frame
@@ -15,10 +15,8 @@ _CONCURRENCY = {
     "1 connection": (1, 1),
     "8 connections": (8, 1),
     "64 connections": (64, 1),
-    "500 connections": (500, 1),
     "32 in flight": (1, 32),
 }
-_IDLE_S = 3
 _LARGE_S = 0.4
 """Duration with large requests. Longer runs would fill the page cache."""
 _PREPARED_BYTES = 1 << 30
@@ -66,13 +64,6 @@ def _commit(contender: Contender, concurrency: tuple[int, int]) -> Figures:
         return load(nodes, commit_frame(topic), *concurrency, contender.scale)
 
 
-def _idle_consumers(contender: Contender, count: int) -> Figures:
-    """Measure consumers that wait at the end of a log and repeat their fetch every half second."""
-    nodes = contender.shared()
-    with nodes.topic() as topic:
-        return load(nodes, fetch_frame(topic), count, 1, _IDLE_S)
-
-
 def _seconds(contender: Contender, size: int) -> float:
     return (_LARGE_S if size == MIB else 1) * contender.scale
 
@@ -97,5 +88,4 @@ CASES = [
     Case("produce 1 MiB into pages that exist", _produce_into_pages, WRITERS),
     *_rows("fetch", _fetch),
     Case("offset commit, 8 connections", partial(_commit, concurrency=(8, 1)), SINGLE),
-    Case("1,000 idle consumers", partial(_idle_consumers, count=1_000), BOTH),
 ]

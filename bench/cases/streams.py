@@ -254,8 +254,8 @@ def _cases(title: str, measure: Callable[..., Figures], *libraries: str, once: b
 
 
 CASES = [
-    *_cases("map", partial(_run, step="map"), _OTTLA, _JAVA, "Quix Streams", "Faust"),
-    *_cases("count", partial(_run, step="count"), _OTTLA, _JAVA, "Quix Streams", "Faust"),
+    *_cases("map", partial(_run, step="map"), _OTTLA, _JAVA, "Quix Streams"),
+    *_cases("count", partial(_run, step="count"), _OTTLA, _JAVA, "Quix Streams"),
     *_cases("count with a record cache", partial(_run, step="cached"), _OTTLA, _JAVA),
     *_cases("count per minute", partial(_run, step="windows"), _OTTLA, _JAVA, "Quix Streams"),
     *_cases("join with a table", partial(_run, step="join"), _OTTLA, _JAVA, "Quix Streams"),
