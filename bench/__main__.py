@@ -11,7 +11,7 @@ from bench import documents, page
 from bench.before import check_out, slower
 from bench.budgets import above_limits, short_of_kafka
 from bench.contenders import BUILT
-from bench.measuring import ALL_KINDS, PEERS, is_optimized, measure
+from bench.measuring import is_optimized, measure
 from bench.nodes import ROOT
 from bench.results import Results
 from bench.sections import SECTIONS, chosen
@@ -91,7 +91,6 @@ def _measure(options: argparse.Namespace) -> Results:
     words = shlex.join(sys.argv[1:])
     return measure(
         chosen(options.words, is_all=options.all),
-        kinds=ALL_KINDS if options.all else PEERS,
         repetitions=1 if options.quick else options.repetitions,
         scale=0.2 if options.quick else 1.0,
         command=f'make bench ARGS="{words}"' if words else "make bench",

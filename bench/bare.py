@@ -1,4 +1,4 @@
-"""Minimal server in plain Python that does the same work as physical.c.
+"""Minimal server in plain Python that does only the I/O and the checksums of a broker.
 
 usage: python -m bench.bare PORT DIRECTORY CALLS
 

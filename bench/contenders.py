@@ -3,7 +3,7 @@
 import shutil
 import subprocess
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass, field
 from itertools import cycle
@@ -174,13 +174,20 @@ class ApacheKafka(Contender):
         return None if (KAFKA_LIB / "complete").exists() else "its jars are absent: run `make oracle`"
 
 
-class _Program(Contender):
-    """A server in a single process, without formatting and configuration."""
+@dataclass
+class _BareNode(OttlaNode):
+    calls: int = field(kw_only=True)
 
-    knows_topics = True
+    def command(self) -> list[str]:
+        return [sys.executable, *map(str, (ROOT / "bench/bare.py", self.port, self.directory, self.calls))]
 
-    def command(self, port: int, directory: Path) -> list[str]:
-        raise NotImplementedError
+
+class BarePython(Contender):
+    """The minimal work of a broker in Python, which is the reference of the budgets. See bare.py."""
+
+    title = "bare Python"
+    calls = 500
+    """Calls of an empty function per request."""
 
     def unformatted(self) -> Nodes:
         return self.new()
@@ -189,56 +196,9 @@ class _Program(Contender):
         assert (count, {*settings}, controllers) == (1, set(), 0), (
             "only one node with default settings is supported"
         )
-        nodes = Nodes([_ProgramNode(self._next_directory(), run=self.command)])
-        nodes.knows_topics = self.knows_topics
+        nodes = Nodes([_BareNode(self._next_directory(), calls=self.calls)])
+        nodes.knows_topics = False
         return nodes
-
-
-@dataclass
-class _ProgramNode(OttlaNode):
-    run: Callable[[int, Path], list[str]] = field(kw_only=True)
-
-    def command(self) -> list[str]:
-        return self.run(self.port, self.directory)
-
-
-class Kfake(_Program):
-    title = "kfake"
-
-    def command(self, port: int, directory: Path) -> list[str]:
-        return [str(BUILT / "kfake"), str(port)]
-
-    @classmethod
-    def prepare(cls) -> str | None:
-        if shutil.which("go") is None:
-            return "Go is not installed"
-        command = ["go", "build", "-o", str(BUILT / "kfake"), "."]
-        completed = subprocess.run(
-            command, cwd=ROOT / "bench/kfake", capture_output=True, text=True, check=False
-        )
-        return completed.stderr if completed.returncode else None
-
-
-class Physical(_Program):
-    """The minimal I/O and checksum work of a broker, in C. See physical.c."""
-
-    title = "physical limit"
-    knows_topics = False
-
-    def command(self, port: int, directory: Path) -> list[str]:
-        return [str(BUILT / "physical"), "serve", str(port), str(directory)]
-
-
-class BarePython(_Program):
-    """The minimal work of a broker in Python, which is the reference of the budgets. See bare.py."""
-
-    title = "bare Python"
-    knows_topics = False
-    calls = 500
-    """Calls of an empty function per request."""
-
-    def command(self, port: int, directory: Path) -> list[str]:
-        return [sys.executable, str(ROOT / "bench/bare.py"), str(port), str(directory), str(self.calls)]
 
 
 class PythonWithoutDuties(BarePython):
@@ -249,20 +209,6 @@ class PythonWithoutDuties(BarePython):
 
 
 def build() -> None:
-    """Compile the C programs."""
+    """Compile the load generator."""
     BUILT.mkdir(parents=True, exist_ok=True)
-    for name in "load", "physical":
-        subprocess.run(["cc", "-O2", "-o", str(BUILT / name), str(ROOT / f"bench/{name}.c")], check=True)
-
-
-def limits(directory: Path) -> dict[str, str]:
-    """Measure the limits of the machine for single operations.
-
-    Returns texts such as "1.5 GB/s" by operation.
-    """
-    command = [str(BUILT / "physical"), "measure", str(directory)]
-    output = subprocess.run(command, capture_output=True, text=True, check=True).stdout
-    return {
-        operation: f"{figure} {unit}"
-        for operation, figure, unit in (line.split("\t") for line in output.splitlines())
-    }
+    subprocess.run(["cc", "-O2", "-o", str(BUILT / "load"), str(ROOT / "bench/load.c")], check=True)

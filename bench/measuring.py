@@ -13,21 +13,17 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from bench.before import Before
-from bench.cases.case import Case
+from bench.cases.case import BOTH, Case
 from bench.comparison import Comparison
-from bench.contenders import ApacheKafka, Contender, Kfake, Physical, build, limits
+from bench.contenders import Contender, build
 from bench.results import Results
 from bench.table import table
 from ottla.host.open_files import raise_open_files_limit
-
-PEERS = (Contender, ApacheKafka)
-ALL_KINDS = (*PEERS, Kfake, Physical)
 
 
 def measure(
     sections: dict[str, list[Case]],
     *,
-    kinds: Sequence[type[Contender]],
     repetitions: int,
     scale: float,
     command: str,
@@ -48,10 +44,9 @@ def measure(
             machine=_machine(),
             command=command,
             repetitions=repetitions,
-            limits=limits(directory),
-            absent={kind.title: reason for kind in kinds if (reason := kind.prepare())},
+            absent={kind.title: reason for kind in BOTH if (reason := kind.prepare())},
         )
-        present = [kind(directory / kind.title, scale) for kind in kinds if kind.title not in results.absent]
+        present = [kind(directory / kind.title, scale) for kind in BOTH if kind.title not in results.absent]
         if before is not None:
             present.insert(1, Before(directory / "before", scale, before))
         for contender in present:

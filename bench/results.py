@@ -14,7 +14,6 @@ from bench.figures import Figure
 OURS = "Ottla"
 KAFKA = "Apache Kafka"
 CONFLUENT = "confluent-kafka"
-LIMIT = "physical limit"
 """Titles of contenders that others are compared with."""
 Budgets = Mapping[str, Mapping[str, float]]
 """Budgets by the name of the figure, then by the title of the case."""
@@ -82,8 +81,6 @@ class Results:
     machine: str
     command: str
     repetitions: int
-    limits: dict[str, str] = field(default_factory=dict)
-    """Limits of the machine for single operations, by operation."""
     rows: list[Row] = field(default_factory=list)
     absent: dict[str, str] = field(default_factory=dict)
     """Reasons why contenders were not measured, by title."""

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from bench.figures import shown
-from bench.results import LIMIT, OURS, Row, Summary, main_figures, titles_of
+from bench.results import OURS, Row, Summary, main_figures, titles_of
 
 _CASE = 52
 _FIGURE = 28
@@ -18,13 +18,13 @@ def table(rows: Sequence[Row]) -> str:
 
 def _lines(rows: Sequence[Row], titles: Sequence[str]) -> Iterator[str]:
     headings = "".join(f"{title:>{_CELL}}" for title in titles)
-    yield f"{rows[0].section:{_CASE + _FIGURE}}{headings}{'of peer':>{_RATIO}}{'of limit':>{_RATIO}}"
+    yield f"{rows[0].section:{_CASE + _FIGURE}}{headings}{'of peer':>{_RATIO}}"
     case = ""
     for row in main_figures(rows):
         name = f"{row.figure.name}, {row.figure.unit}"
         cells = "".join(f"{_cell(row.by.get(title)):>{_CELL}}" for title in titles)
-        ratios = "".join(f"{_times(row.ratio(OURS, other)):>{_RATIO}}" for other in (row.peer, LIMIT))
-        yield f"{'' if row.case == case else row.case:{_CASE}}{name:{_FIGURE}}{cells}{ratios}"
+        ratio = _times(row.ratio(OURS, row.peer))
+        yield f"{'' if row.case == case else row.case:{_CASE}}{name:{_FIGURE}}{cells}{ratio:>{_RATIO}}"
         case = row.case
 
 

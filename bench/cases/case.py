@@ -3,14 +3,12 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from bench.contenders import ApacheKafka, BarePython, Contender, Kfake, Physical, PythonWithoutDuties
+from bench.contenders import ApacheKafka, BarePython, Contender, PythonWithoutDuties
 from bench.figures import Figures
 
 BOTH = (Contender, ApacheKafka)
-SINGLE = (*BOTH, Kfake)
-WRITERS = (*BOTH, Physical, BarePython, PythonWithoutDuties)
-"""Contenders with a log on disk. kfake keeps records in memory."""
-ALL = (*WRITERS, Kfake)
+ALL = (*BOTH, BarePython, PythonWithoutDuties)
+"""Also the servers that `make budgets` compares with."""
 
 Measure = Callable[[Contender], Figures]
 

@@ -9,7 +9,7 @@ from functools import partial
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from tests.support.oracle.apache_kafka import KAFKA_LIB
 
-from bench.cases.case import BOTH, SINGLE, Case
+from bench.cases.case import Case
 from bench.contenders import Contender
 from bench.figures import CPU_PER_MB, P50, P99, P999, RECORDS, THROUGHPUT, Figures
 from bench.nodes import Nodes
@@ -131,10 +131,10 @@ def _java(tool: str, *arguments: str) -> str:
 
 
 CASES = [
-    Case("librdkafka produces 100 B", partial(_produce, size=100), SINGLE),
-    Case("librdkafka produces 1 kB", partial(_produce, size=1_000), SINGLE),
-    Case("librdkafka consumes 100 B", partial(_consume, size=100), SINGLE),
-    Case("librdkafka consumes 1 kB", partial(_consume, size=1_000), SINGLE),
-    Case("Java produces 1 kB", partial(_java_produce, size=1_000), BOTH),
-    Case("Java consumes 1 kB", partial(_java_consume, size=1_000), BOTH),
+    Case("librdkafka produces 100 B", partial(_produce, size=100)),
+    Case("librdkafka produces 1 kB", partial(_produce, size=1_000)),
+    Case("librdkafka consumes 100 B", partial(_consume, size=100)),
+    Case("librdkafka consumes 1 kB", partial(_consume, size=1_000)),
+    Case("Java produces 1 kB", partial(_java_produce, size=1_000)),
+    Case("Java consumes 1 kB", partial(_java_consume, size=1_000)),
 ]

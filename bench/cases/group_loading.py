@@ -5,7 +5,7 @@ from contextlib import ExitStack, closing
 
 from tests.support.waiting import wait_until
 
-from bench.cases.case import BOTH, case
+from bench.cases.case import case
 from bench.client import BlockingClient
 from bench.contenders import Contender
 from bench.figures import CPU_TIME, TIME, Figures
@@ -36,7 +36,7 @@ _POLL_S = 0.01
 _TOPIC = "read"
 
 
-@case("a group coordinator loads 200,000 commits", BOTH, once=True)
+@case("a group coordinator loads 200,000 commits", once=True)
 def loading(contender: Contender) -> Figures:
     """Move the only partition of the offsets to the other node. Both nodes have loaded it before."""
     with contender.new(2, {"offsets.topic.num.partitions": "1"}) as nodes:

@@ -7,7 +7,7 @@ import warnings
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
-from bench.cases.case import SINGLE, case
+from bench.cases.case import case
 from bench.contenders import Contender
 from bench.figures import CPU_SHARE, P50, P99, P999, Figures, Unrepresentative
 from bench.nodes import ROOT
@@ -19,7 +19,7 @@ _BACKLOG_MS = 100
 """A longer median latency is time in a queue that grows."""
 
 
-@case("librdkafka produces one after the other", SINGLE)
+@case("librdkafka produces one after the other")
 def one_by_one(contender: Contender) -> Figures:
     """Send each record after the previous one is acknowledged."""
     nodes = contender.shared()

@@ -7,7 +7,7 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 from tests.support.waiting import wait_until
 
-from bench.cases.case import BOTH, SINGLE, case
+from bench.cases.case import case
 from bench.contenders import Contender
 from bench.figures import CPU_PER_MB, CPU_TIME, THROUGHPUT, TIME, Figures
 from bench.nodes import POLL_S, TIMEOUT_S
@@ -22,7 +22,7 @@ _FREQUENT_LOG_TASKS = {
 """Settings that run retention and compaction at once instead of after 30 seconds, and every 100 ms."""
 
 
-@case("1,000 topics in one call", SINGLE)
+@case("1,000 topics in one call")
 def topics(contender: Contender) -> Figures:
     """Measure until a record is acknowledged in the last topic."""
     with contender.new() as nodes:
@@ -35,7 +35,7 @@ def topics(contender: Contender) -> Figures:
         return nodes.timed(work)
 
 
-@case("compaction", BOTH, once=True)
+@case("compaction", once=True)
 def compaction(contender: Contender) -> Figures:
     """Fill a log with many records per key, allow its compaction, and measure until a tenth is left."""
     held = {

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from functools import partial
 
-from bench.cases.case import ALL, SINGLE, WRITERS, Case
+from bench.cases.case import ALL, Case
 from bench.contenders import Contender
 from bench.figures import Figures
 from bench.frames import KIB, MIB, commit_frame, fetch_frame, produce_frame
@@ -85,7 +85,7 @@ def _rows(verb: str, measure: Callable[..., Figures]) -> list[Case]:
 
 CASES = [
     *_rows("produce", _produce),
-    Case("produce 1 MiB into pages that exist", _produce_into_pages, WRITERS),
+    Case("produce 1 MiB into pages that exist", _produce_into_pages, ALL),
     *_rows("fetch", _fetch),
-    Case("offset commit, 8 connections", partial(_commit, concurrency=(8, 1)), SINGLE),
+    Case("offset commit, 8 connections", partial(_commit, concurrency=(8, 1))),
 ]

@@ -5,7 +5,7 @@ import time
 
 from tests.support.oracle.apache_kafka import KAFKA_LIB
 
-from bench.cases.case import ALL, BOTH, case
+from bench.cases.case import ALL, case
 from bench.contenders import Contender
 from bench.figures import CPU_SHARE, CPU_TIME, PROPORTIONAL, RESIDENT, TIME, Figures
 from bench.nodes import Nodes
@@ -16,7 +16,7 @@ _TOOL_FLAGS = ("-Xmx256M", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
 """JVM flags of Kafka's scripts."""
 
 
-@case("start of a formatted node", BOTH)
+@case("start of a formatted node")
 def formatted(contender: Contender) -> Figures:
     """Measure the start with a data directory that was in use before."""
     with contender.new() as nodes:
@@ -49,7 +49,7 @@ def rest(contender: Contender) -> Figures:
         return {RESIDENT: nodes.memory_mb(), CPU_SHARE: share, PROPORTIONAL: nodes.memory_mb("Pss")}
 
 
-@case("kafka-topics --list", BOTH)
+@case("kafka-topics --list")
 def tool(contender: Contender) -> Figures:
     arguments = ["--bootstrap-server", contender.shared().bootstrap, "--list"]
     if contender.apache:
