@@ -7,7 +7,7 @@ import shlex
 import sys
 from contextlib import redirect_stdout
 
-from bench import documents, page
+from bench import documents
 from bench.before import check_out, slower
 from bench.budgets import above_limits, short_of_kafka
 from bench.contenders import BUILT
@@ -17,7 +17,6 @@ from bench.results import Results
 from bench.sections import SECTIONS, chosen
 
 RESULTS = BUILT / "results.json"
-PAGE = BUILT / "results.html"
 
 
 def main() -> int:
@@ -31,7 +30,6 @@ def main() -> int:
     with redirect_stdout(sys.stderr if options.json else sys.stdout):
         results = Results.read(RESULTS) if options.again else _measure(options)
         results.write(RESULTS)
-        PAGE.write_text(page.page(results), encoding="utf-8")
         if options.docs:
             documents.update(results)
         for title, reason in (results.absent | results.failed).items():
@@ -42,7 +40,7 @@ def main() -> int:
             print(f"over the budget: {verdict}")
         for change in slower(results.rows):
             print(f"slower than before: {change}")
-        print(f"All figures, with charts: {PAGE}")
+        print(f"All figures: {RESULTS}")
     if options.json:
         print(results.json())
     return 1 if results.failed else 0

@@ -1,4 +1,4 @@
-"""The most important results for small deployments, for the home page and the top of the results page."""
+"""The most important results for small deployments, for the home page."""
 
 from typing import NamedTuple
 
