@@ -32,12 +32,6 @@ _ATTRIBUTES_MASKS = (0x07, 0x0F)
 """Masks for the codec and timestamp type bits, indexed by magic. Format 2 uses the same bits."""
 _LZ4_DESCRIPTOR_AT = 4
 _LZ4_CONTENT_SIZE_FLAG = 0x08
-_PRIME_1 = 2654435761
-_PRIME_2 = 2246822519
-_PRIME_3 = 3266489917
-_PRIME_4 = 668265263
-_PRIME_5 = 374761393
-_UINT32 = 0xFFFFFFFF
 
 
 class Message(NamedTuple):
@@ -170,27 +164,10 @@ def _with_lz4_checksum(frame: memoryview) -> memoryview:
 
     With magic 0, Kafka computed this checksum incorrectly (KIP-57).
     """
+    from xxhash import xxh32_intdigest  # a node does not need it to start
+
     fixed = bytearray(frame)
     has_size = any(flags & _LZ4_CONTENT_SIZE_FLAG for flags in fixed[_LZ4_DESCRIPTOR_AT:][:1])
     end = _LZ4_DESCRIPTOR_AT + (10 if has_size else 2)
-    fixed[end : end + 1] = [_short_xxh32(fixed[_LZ4_DESCRIPTOR_AT:end]) >> 8 & 0xFF]
+    fixed[end : end + 1] = [xxh32_intdigest(fixed[_LZ4_DESCRIPTOR_AT:end]) >> 8 & 0xFF]
     return memoryview(fixed)
-
-
-def _short_xxh32(data: bytearray) -> int:
-    """Return the hash XXH32 of fewer than 16 bytes."""
-
-    def rotated(value: int, bits: int) -> int:
-        value &= _UINT32
-        return (value << bits | value >> 32 - bits) & _UINT32
-
-    state = _PRIME_5 + len(data)
-    words_end = len(data) & ~3
-    for at in range(0, words_end, 4):
-        state = rotated(state + int.from_bytes(data[at : at + 4], "little") * _PRIME_3, 17) * _PRIME_4
-    for byte in data[words_end:]:
-        state = rotated(state + byte * _PRIME_5, 11) * _PRIME_1
-    for shift, factor in ((15, _PRIME_2), (13, _PRIME_3), (16, 1)):
-        state &= _UINT32
-        state = (state ^ state >> shift) * factor
-    return state & _UINT32

@@ -19,8 +19,13 @@ from typing import Any, Final
 
 from ottla.client.serdes.serde import Serde, format_name
 from ottla.protocol.records.records import Header
-from ottla.streams.state.murmur3 import murmur3
-from ottla.streams.state.subscriptions import Instruction, Response, Subscription, SubscriptionStore
+from ottla.streams.state.subscriptions import (
+    Instruction,
+    Response,
+    Subscription,
+    SubscriptionStore,
+    value_hash,
+)
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.topology.table_values import Values
 from ottla.streams.topology.user_function import UserFunction
@@ -177,7 +182,7 @@ class ForeignKeyJoin:
         return None if foreign_key is None else self.foreign_key.serialize(foreign_key)
 
     def _hash(self, value: Any) -> bytes | None:
-        return None if value is None else murmur3(self.value.serialize(value) or b"")
+        return None if value is None else value_hash(self.value.serialize(value) or b"")
 
 
 def keep_results(store_name: str, start_table: ProcessorFactory) -> ProcessorFactory:

@@ -5,6 +5,8 @@ from enum import IntEnum
 from struct import Struct
 from typing import Any, Final, NamedTuple
 
+from mmh3 import mmh3_x64_128_utupledigest
+
 from ottla.client.serdes.serde import Serde
 from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter
 from ottla.streams.state.logged import LoggedStore
@@ -12,6 +14,7 @@ from ottla.streams.state.storage import Storage
 
 _LENGTH: Final = Struct(">i")
 _HASH_SIZE = 16
+_HASH_SEED = 104_729
 _WITHOUT_HASH = 0x80
 """A flag for a message without a hash. It shares the first byte with the format version."""
 
@@ -125,6 +128,12 @@ class SubscriptionStore(LoggedStore):
     def _prefix(self, foreign_key: Any) -> bytes:
         data = self._foreign_key.serialize(foreign_key) or b""
         return _LENGTH.pack(len(data)) + data
+
+
+def value_hash(data: bytes) -> bytes:
+    """Return the hash with which Kafka Streams compares left values: MurmurHash3, with big-endian halves."""
+    first, second = mmh3_x64_128_utupledigest(data, _HASH_SEED)
+    return first.to_bytes(8) + second.to_bytes(8)
 
 
 def _read_hash(data: bytes, at: int) -> tuple[bytes | None, int]:

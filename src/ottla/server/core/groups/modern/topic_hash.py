@@ -9,7 +9,6 @@ from functools import cache
 from struct import Struct
 from typing import Generic, TypeVar
 
-from ottla.server.core.groups.modern.xxh3 import xxh3_64
 from ottla.server.core.metadata.brokers import BrokersImage
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.topics import Topic
@@ -43,7 +42,7 @@ def hash_of_topics(names: Iterable[str], image: MetadataImage) -> int:
     if _hash_of_topic.cache_info().currsize > 2 * len(image.topics.ids):
         _hash_of_topic.cache_clear()  # most of its topics have since been changed or deleted
     brokers = _Identity(image.brokers)
-    return xxh3_64(b"".join([_LONG.pack(_hash_of_topic(_Identity(topic), brokers)) for topic in topics]))
+    return _xxh3(b"".join([_LONG.pack(_hash_of_topic(_Identity(topic), brokers)) for topic in topics]))
 
 
 @cache
@@ -55,7 +54,13 @@ def _hash_of_topic(topic: _Identity[Topic], brokers: _Identity[BrokersImage]) ->
         parts.append(_INT.pack(index))
         for rack in sorted([racks[replica] for replica in partition.replicas if replica in racks]):
             parts += [_INT.pack(_length(rack)), *_text(rack)]
-    return xxh3_64(b"".join(parts))
+    return _xxh3(b"".join(parts))
+
+
+def _xxh3(data: bytes) -> int:
+    from xxhash import xxh3_64_intdigest  # a node does not need it to start
+
+    return xxh3_64_intdigest(data)
 
 
 def _text(text: str) -> tuple[bytes, bytes]:
