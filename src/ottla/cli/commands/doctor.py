@@ -64,8 +64,8 @@ async def _print_steps(steps: AsyncIterator[StepResult], *, as_json: bool) -> in
     is_healthy = True
     async for step in steps:
         result = step._replace(advice=with_runnable_commands(step.advice))
-        is_healthy &= result.well
-        click.echo(json.dumps(result._asdict()) if as_json else _result_text(result))
+        is_healthy &= result.succeeded
+        click.echo(_result_json(result) if as_json else _result_text(result))
     return 0 if is_healthy else 1
 
 
@@ -74,7 +74,7 @@ async def _steps(
 ) -> AsyncIterator[StepResult]:
     is_healthy = True
     async for step in examine(host, port, settings):
-        is_healthy &= step.well
+        is_healthy &= step.succeeded
         yield step
     if topic is not None and is_healthy:
         yield await check_topic(host, port, settings, topic)
@@ -82,8 +82,12 @@ async def _steps(
         yield await check_group(host, port, settings, group)
 
 
+def _result_json(result: StepResult) -> str:
+    return json.dumps({"well": result.succeeded, "what": result.what, "advice": result.advice})
+
+
 def _result_text(result: StepResult) -> str:
-    mark = click.style("ok", "green") if result.well else click.style("no", "red")
+    mark = click.style("ok", "green") if result.succeeded else click.style("no", "red")
     return f"{mark}  {result.what}" + (f"\n    {result.advice}" if result.advice else "")
 
 

@@ -31,12 +31,9 @@ _NO_METADATA = "It is probably a controller. Clients connect to brokers."
 
 
 class StepResult(NamedTuple):
-    """The result of a step, which `ottla doctor --json` prints with these names.
+    """The result of a step. `what` is the finding, and `advice` what to do if the step failed."""
 
-    `well` is whether it succeeded, `what` the finding, and `advice` what to do if it failed.
-    """
-
-    well: bool
+    succeeded: bool
     what: str
     advice: str = ""
 
@@ -48,7 +45,7 @@ async def examine(host: str, port: int, settings: ClientSettings = _DEFAULTS) ->
     results = await _check_address(host, port, settings)
     for result in results:
         yield result
-    if not results[-1].well:
+    if not results[-1].succeeded:
         return
     view = await _fetch_metadata(host, port, settings)
     if view is None:
@@ -117,7 +114,7 @@ async def explain(settings: ClientSettings) -> str:
     """Return why a client with these settings can't use its cluster, and what to do."""
     found = []
     for host, port in settings.addresses:
-        failures = [result async for result in examine(host, port, settings) if not result.well]
+        failures = [result async for result in examine(host, port, settings) if not result.succeeded]
         if not failures:
             return f"{host}:{port} can be reached now. Try again."
         found.append(f"{host}:{port}: {failures[0].what}. {with_runnable_commands(failures[0].advice)}")
@@ -132,11 +129,11 @@ async def _check_brokers(view: ClusterView, settings: ClientSettings) -> list[St
     """
     nodes = sorted(view.nodes.values(), key=lambda node: node.id)
     checks = await asyncio.gather(*(_check_address(node.host, node.port, settings) for node in nodes))
-    advice = _DOWN if any(steps[-1].well for steps in checks) else _ADVERTISED
+    advice = _DOWN if any(steps[-1].succeeded for steps in checks) else _ADVERTISED
     results = []
     for (broker, host, port, _), (*_, last) in zip(nodes, checks, strict=True):
         location = f"broker {broker} is at {host}:{port}"
-        if not last.well:
+        if not last.succeeded:
             results.append(StepResult(False, f"{location}, but {last.what}", advice.format(broker)))
         elif (other := await _fetch_metadata(host, port, settings)) and other.cluster_id != view.cluster_id:
             finding = f"{location}, but this address belongs to another cluster"

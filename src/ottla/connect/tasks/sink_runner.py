@@ -75,8 +75,8 @@ class SinkRunner(BaseRunner, RebalanceListener):
         self._undelivered = 0
         """The number of records in the batch that the sink is writing."""
         self._is_finished = False
-        self._is_sound = True
-        """False after a call that has failed or was cancelled: the sink may have lost buffered records."""
+        self._may_have_lost_records = False
+        """True after a call that has failed or was cancelled: the sink may have dropped its buffer."""
         self._rejected: _Refused | None = None
         """The records that the sink has rejected during the current `write`. None outside of `write`."""
         self._batch: list[RawRecord] = []
@@ -125,7 +125,7 @@ class SinkRunner(BaseRunner, RebalanceListener):
                 wake_s = min(due_s, self._postponed.due_s) if self._postponed else due_s
                 records = await self._consumer.poll(timeout_ms=max(1, int((wake_s - now_s()) * 1000)))
                 async with self._using_sink:
-                    if records and self._is_sound and not self._ended.is_set():
+                    if records and not self._may_have_lost_records and not self._ended.is_set():
                         await self._deliver_or_rewind(records)
                     await self._retry_postponed()
                     if now_s() >= due_s or self._offsets.is_full or self._sink.commits_each_write:
@@ -316,7 +316,7 @@ class SinkRunner(BaseRunner, RebalanceListener):
         self._indexes = self._indexes or _indexes(self._batch)
         index = self._indexes.get((record.original_topic, record.original_partition, record.offset))
         if index is None:
-            self._is_sound = False
+            self._may_have_lost_records = True
             raise ConnectError("`reject` works only during the `write` that got the record.")
         return index
 
@@ -400,7 +400,7 @@ class SinkRunner(BaseRunner, RebalanceListener):
         now_s = asyncio.get_running_loop().time
         started_s = now_s()
         is_due = self._postponed and started_s >= self._postponed.due_s
-        if is_due and self._is_sound and not self._ended.is_set():
+        if is_due and not self._may_have_lost_records and not self._ended.is_set():
             batch = self._postponed.pop_all()
             await self._deliver_or_rewind(batch)
             self._offsets.mark_written(self._postponed.pop_committable())
@@ -425,7 +425,7 @@ class SinkRunner(BaseRunner, RebalanceListener):
                 async with self._using_sink:
                     if (
                         self._ended.is_set()
-                        or not self._is_sound
+                        or self._may_have_lost_records
                         or letter.origin not in self._open_partitions
                     ):
                         return
@@ -437,7 +437,7 @@ class SinkRunner(BaseRunner, RebalanceListener):
 
     async def _commit(self) -> None:
         assert self._using_sink.locked(), "no record is written between a flush and the commit of its offsets"
-        if self._is_sound and self._offsets.needs_flush:
+        if not self._may_have_lost_records and self._offsets.needs_flush:
             with suppress(Interrupted):
                 await self._flush()
         await self._offsets.commit()
@@ -459,7 +459,7 @@ class SinkRunner(BaseRunner, RebalanceListener):
         except (Interrupted, DataError):
             raise
         except BaseException:
-            self._is_sound = False
+            self._may_have_lost_records = True
             raise
 
     async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:

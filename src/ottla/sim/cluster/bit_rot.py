@@ -74,7 +74,7 @@ class BitRot:
     async def repair(self, machine: SimMachine, topic_partition: TopicPartition) -> None:
         """Stop the node, remove the corrupted replica and start the node again, which copies the replica."""
         directory = machine.config.log_dirs[0]
-        while not _is_sound(machine, topic_partition):
+        while not _has_valid_log(machine, topic_partition):
             if len(self._isr(topic_partition)) > 1 and await self._stop(machine, topic_partition):
                 machine.disk.remove_tree(f"{directory}/{topic_partition.topic}-{topic_partition.partition}")
                 machine.disk.sync_dir(directory)
@@ -109,7 +109,7 @@ def _committed(partition: Partition) -> list[_Batch]:
     ]
 
 
-def _is_sound(machine: SimMachine, topic_partition: TopicPartition) -> bool:
+def _has_valid_log(machine: SimMachine, topic_partition: TopicPartition) -> bool:
     """Return whether the replica's log is valid, or the broker no longer has the replica."""
     partition = partitions_of(machine.running).find(*topic_partition)
     try:

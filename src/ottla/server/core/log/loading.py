@@ -268,7 +268,7 @@ class _LogLoader:
         if not unflushed and (not complete or file_name(base, REBUILDING) in names):
             return None
         segment = self._partition_dir.existing_segment(base, self._config, self._now)
-        return segment if unflushed or _is_sound(segment) else None
+        return segment if unflushed or _has_valid_indexes(segment) else None
 
     def _rebuild_indexes(
         self, base: int, producers: ProducerLog
@@ -381,7 +381,7 @@ def _epoch_before(offset: int, segments: Sequence[Segment]) -> int:
     return UNDEFINED_EPOCH
 
 
-def _is_sound(segment: Segment) -> bool:
+def _has_valid_indexes(segment: Segment) -> bool:
     try:
         segment.transactions.check()
     except IndexDamaged:
