@@ -23,7 +23,7 @@ SECRETS = Secrets(STORED, PLUGINS)
 
 
 def test_settings_of_the_type_secret_and_jaas_lines_are_hidden() -> None:
-    hidden = [key for key, text in SECRETS.masked().items() if text == "[hidden]"]
+    hidden = [key for key, text in SECRETS.redacted().items() if text == "[hidden]"]
     assert hidden == ["pin", "transforms.seal.salt", "producer.override.sasl.jaas.config"]
 
 
@@ -61,7 +61,7 @@ def test_keys_and_values_that_look_like_passwords_are_secret(key: str, text: str
     ],
 )
 def test_a_harmless_change_keeps_the_secrets(changed: dict[str, str]) -> None:
-    assert SECRETS.restore(SECRETS.masked() | changed) == STORED | changed
+    assert SECRETS.restore(SECRETS.redacted() | changed) == STORED | changed
 
 
 @pytest.mark.parametrize(
@@ -79,21 +79,21 @@ def test_a_harmless_change_keeps_the_secrets(changed: dict[str, str]) -> None:
 )
 def test_a_secret_can_not_be_sent_elsewhere(changed: dict[str, str]) -> None:
     with pytest.raises(ConfigException):
-        SECRETS.restore(SECRETS.masked() | changed)
+        SECRETS.restore(SECRETS.redacted() | changed)
 
 
 def test_a_secret_stays_hidden_when_its_transformation_is_no_longer_listed() -> None:
-    assert "pepper" not in Secrets(STORED | {"transforms": ""}, PLUGINS).masked().values()
+    assert "pepper" not in Secrets(STORED | {"transforms": ""}, PLUGINS).redacted().values()
 
 
 def test_a_worker_without_the_plugin_hides_all_its_keys_unless_it_is_one_of_java() -> None:
-    missing = Secrets(STORED | {"connector.class": "gone.Lab"}, PLUGINS).masked()
+    missing = Secrets(STORED | {"connector.class": "gone.Lab"}, PLUGINS).redacted()
     assert [missing[key] for key in ("name", "connector.class", "pin")] == ["lab", "gone.Lab", "[hidden]"]
-    assert Secrets(STORED | {"connector.class": "io.lab.Lab"}, PLUGINS).masked()["host"] == "lab.example"
+    assert Secrets(STORED | {"connector.class": "io.lab.Lab"}, PLUGINS).redacted()["host"] == "lab.example"
 
 
 def test_a_secret_that_a_connector_has_copied_is_hidden_in_tasks_and_messages() -> None:
-    assert SECRETS.mask_task({"pin": "tiger", "login": "ana/tiger"}) == {
+    assert SECRETS.redact_task({"pin": "tiger", "login": "ana/tiger"}) == {
         "pin": "[hidden]",
         "login": "ana/[hidden]",
     }
@@ -103,11 +103,11 @@ def test_a_secret_that_a_connector_has_copied_is_hidden_in_tasks_and_messages() 
 def test_a_salt_in_the_name_of_a_setting_is_a_secret() -> None:
     stored = {f"column.mask.hash.MD5.with.salt.pepper{column}": column for column in "ab"}
     secrets = Secrets(stored, PLUGINS)
-    assert "pepper" not in repr([secrets.masked(), secrets.mask_task(stored), secrets.scrub(str(stored))])
-    assert secrets.restore(secrets.masked()) == stored
+    assert "pepper" not in repr([secrets.redacted(), secrets.redact_task(stored), secrets.scrub(str(stored))])
+    assert secrets.restore(secrets.redacted()) == stored
     with pytest.raises(ConfigException, match=r"given again(?!.*pepper)"):
-        secrets.restore(dict.fromkeys(secrets.masked(), "other"))
+        secrets.restore(dict.fromkeys(secrets.redacted(), "other"))
     patch = dict.fromkeys(stored, "other")
-    assert secrets.restore(secrets.masked() | patch) == patch
+    assert secrets.restore(secrets.redacted() | patch) == patch
     with pytest.raises(ConfigException, match="no such secret"):
-        SECRETS.restore(secrets.masked())
+        SECRETS.restore(secrets.redacted())

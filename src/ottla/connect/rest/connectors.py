@@ -52,7 +52,7 @@ async def list_tasks(context: Context, request: Request) -> Response:
     if (found := context.state.configs.task_sets.get(name)) is None:
         return json_response([])
     secrets = Secrets(found.connector, context.state.plugins)
-    tasks = enumerate(map(secrets.mask_task, found.tasks))
+    tasks = enumerate(map(secrets.redact_task, found.tasks))
     return json_response(
         [{"id": {"connector": name, "task": at}, "config": properties} for at, properties in tasks]
     )
@@ -154,7 +154,7 @@ def _info(context: Context, name: str) -> dict[str, Any]:
     context.herder.properties_of(name)
     return {
         "name": name,
-        "config": context.secrets_of(name).masked(),
+        "config": context.secrets_of(name).redacted(),
         "tasks": [task._asdict() for task in context.state.configs.task_ids(name)],
         "type": context.type_of(name),
     }

@@ -65,7 +65,7 @@ async def validate(
     except ConfigException as error:
         return BadRequest(str(error))
     if _CLASS not in properties:
-        shown = ", ".join(f"{key}={text}" for key, text in Secrets(given, worker.plugins).masked().items())
+        shown = ", ".join(f"{key}={text}" for key, text in Secrets(given, worker.plugins).redacted().items())
         return BadRequest(f"Connector config {{{shown}}} contains no connector type")
     try:
         connector = worker.plugins.find(Connector, properties[_CLASS].strip())

@@ -79,17 +79,17 @@ class Secrets:
         """Return the name of a setting without the salt in it."""
         return self._salted.get(key, key)
 
-    def masked(self) -> dict[str, str]:
+    def redacted(self) -> dict[str, str]:
         return {
             self.shown_key(key): HIDDEN if key in self._secrets else text
             for key, text in self._properties.items()
         }
 
-    def mask_task(self, task: Properties) -> dict[str, str]:
+    def redact_task(self, task: Properties) -> dict[str, str]:
         """Hide the secrets in a task's properties, including secrets that the connector copied there."""
-        masked = self.masked()
+        redacted = self.redacted()
         return {
-            self.shown_key(key): masked[self.shown_key(key)]
+            self.shown_key(key): redacted[self.shown_key(key)]
             if text == self._properties.get(key)
             else HIDDEN
             if self.is_secret(key, text)

@@ -25,7 +25,7 @@ async def export_connectors(worker: Worker) -> dict[str, ConnectorDeclaration]:
     """Secrets are `[hidden]`, also if a worker of Apache Kafka shows them."""
     return {
         name: ConnectorDeclaration(
-            {key: text for key, text in sorted(_masked(config, {}).items()) if key != "name"}
+            {key: text for key, text in sorted(_redacted(config, {}).items()) if key != "name"}
         )
         for name, config in (await _configs(worker)).items()
     }
@@ -42,7 +42,9 @@ async def plan_connectors(
         old = existing.get(name, {"name": name})
         new = connector.config | {"name": name}
         new |= {
-            key: old[key] for key, text in new.items() if HIDDEN in text and _masked(old, {}).get(key) == text
+            key: old[key]
+            for key, text in new.items()
+            if HIDDEN in text and _redacted(old, {}).get(key) == text
         }
         if new == old and name in existing:
             continue
@@ -54,8 +56,8 @@ async def plan_connectors(
             types = await _validate(worker, new) | {
                 key: "PASSWORD" for key, text in new.items() if text in secrets
             }
-        shown_old = _masked(old, types)
-        shown_new = _masked(new, types)
+        shown_old = _redacted(old, types)
+        shown_new = _redacted(new, types)
         shown_key = Secrets(new, Plugins()).shown_key
         details = difference(shown_old, shown_new)
         details += [
@@ -101,15 +103,15 @@ async def _validate(worker: Worker, properties: Properties) -> dict[str, str]:
     return {found["name"]: found["type"] for setting in settings if (found := setting["definition"])}
 
 
-def _masked(properties: Properties, types: Mapping[str, str]) -> Properties:
-    """Mask the same secrets as the worker, without loading its plugins. `types` are from the worker."""
+def _redacted(properties: Properties, types: Mapping[str, str]) -> Properties:
+    """Redact the same secrets as the worker, without loading its plugins. `types` are from the worker."""
     others = {
         key: text
         for key, text in properties.items()
         if types.get(key) != "CLASS" and not key.endswith((".class", ".type", ".converter"))
     }
     secrets = Secrets(others, Plugins())
-    shown = {secrets.shown_key(key): text for key, text in properties.items()} | secrets.masked()
+    shown = {secrets.shown_key(key): text for key, text in properties.items()} | secrets.redacted()
     for key, text in properties.items():
         if types.get(key) == "PASSWORD" and text.strip() and not VARIABLE.fullmatch(text.strip()):
             shown[secrets.shown_key(key)] = HIDDEN
