@@ -1,8 +1,8 @@
 import pytest
 
 from ottla.config.config_exception import ConfigException
+from ottla.connect.connectors.postgres.column_masks import parse_masks
 from ottla.connect.connectors.postgres.events import Events, Place
-from ottla.connect.connectors.postgres.masks import parse_masks
 from ottla.connect.connectors.postgres.pgoutput import Relation, TableChange
 from ottla.connect.connectors.postgres.tables import Column, Table, field_of
 from ottla.connect.connectors.postgres.types import Codecs, PgType

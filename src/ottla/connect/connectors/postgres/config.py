@@ -8,7 +8,7 @@ from typing import Literal, Self
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Configurable, Secret, not_empty, setting
-from ottla.connect.connectors.postgres.masks import Mask, parse_masks
+from ottla.connect.connectors.postgres.column_masks import Mask, parse_masks
 from ottla.connect.connectors.postgres.types import Codecs
 from ottla.connect.connectors.sql.debezium import PLACEHOLDER
 from ottla.connect.transforms.shared.checks import are_regexes

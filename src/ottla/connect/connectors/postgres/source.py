@@ -13,10 +13,10 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.connectors.postgres import foreign_settings, inventory
 from ottla.connect.connectors.postgres.catalog import Catalog
+from ottla.connect.connectors.postgres.column_masks import MASK_PREFIXES
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.events import Events
 from ottla.connect.connectors.postgres.later_snapshots import plan_snapshot
-from ottla.connect.connectors.postgres.masks import MASK_PREFIXES
 from ottla.connect.connectors.postgres.progress import CaptureProgress, from_debezium
 from ottla.connect.connectors.postgres.publication import add_new_tables, ensure_publication
 from ottla.connect.connectors.postgres.session import Session
