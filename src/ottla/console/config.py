@@ -10,7 +10,7 @@ from typing import Final, Self
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.key_rules import applied, ignored, prefixed
 from ottla.config.settings import setting, with_prefix
-from ottla.overview.records.masking import Masks
+from ottla.overview.records.masking import DisplayMasks
 from ottla.web.config import TLS_RULES, ServiceConfig
 
 _SERVICE_RULES: Final = TLS_RULES | applied(["basic.auth.user.info"]) | ignored(["ssl.*"])
@@ -41,7 +41,7 @@ class ConsoleConfig(ServiceConfig):
     connect_url: list[str] = setting(default=[])
     schema_registry_url: list[str] = setting(default=[])
     user_claim: str = setting(default="sub", key="sasl.oauthbearer.sub.claim.name")
-    masks: Masks = field(init=False)
+    masks: DisplayMasks = field(init=False)
 
     def __post_init__(self) -> None:
         self.base_path = self.base_path.rstrip("/")
@@ -59,7 +59,7 @@ class ConsoleConfig(ServiceConfig):
         config = super().configured(properties)
         given = config.properties = {key: value.strip() for key, value in config.properties.items()}
         try:
-            config.masks = Masks(with_prefix(given, "show."))
+            config.masks = DisplayMasks(with_prefix(given, "show."))
         except ValueError as error:
             raise ConfigException(f"Invalid masking: {error}.") from None
         return config

@@ -21,7 +21,7 @@ from ottla.overview.records.display import in_full, one_line
 from ottla.overview.records.drafts import Draft, draft_of, encode, faithful
 from ottla.overview.records.export import json_line
 from ottla.overview.records.mask_rules import MASK
-from ottla.overview.records.masking import Masks
+from ottla.overview.records.masking import DisplayMasks
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Matcher, Search
 from tests.overview.records.topics import PLAIN, stored
@@ -47,7 +47,7 @@ def registered(schema: ResolvedSchema, secret: str) -> bytes:
 
 
 def masking(rules: str = RULES) -> Decoder:
-    return Decoder(Schemas(REGISTRY), Masks({"t*": rules}).of("t"))
+    return Decoder(Schemas(REGISTRY), DisplayMasks({"t*": rules}).of("t"))
 
 
 def finds(decoder: Decoder, record: RawRecord, **search: Any) -> bool:

@@ -24,7 +24,7 @@ from ottla.overview.records.opening import Selection, at_end, extend, open_curso
 from ottla.overview.records.reading import read_step
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Search
-from ottla.overview.records.shown_fields import Mask
+from ottla.overview.records.shown_fields import DisplayMask
 from ottla.overview.records.single import read_record, write_record
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
@@ -98,7 +98,7 @@ def test_the_cursor_of_a_masked_topic_does_not_depend_on_the_sizes_of_records(ka
     async def span_after_step(topic: str, cluster: Cluster) -> int:
         leaders = await Leaders.of(cluster, topic)
         cursor, _ = await open_cursor(leaders, Selection())
-        await read_step(leaders, cursor, Decoder(Schemas(None), Mask(["name"])), limit=5)
+        await read_step(leaders, cursor, Decoder(Schemas(None), DisplayMask(["name"])), limit=5)
         return cursor.ranges[0].span
 
     topics = {size: kafka.topic() for size in (10, 300_000)}

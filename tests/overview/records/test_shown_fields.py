@@ -14,7 +14,7 @@ from ottla.client.schemas.schema import ResolvedSchema
 from ottla.overview.records.decoding import Decoder
 from ottla.overview.records.export import json_line
 from ottla.overview.records.mask_rules import MASK
-from ottla.overview.records.masking import Masks
+from ottla.overview.records.masking import DisplayMasks
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Matcher, Search
 from ottla.schemas.hl7.json_form import to_json
@@ -37,7 +37,7 @@ PROTOBUF = ResolvedSchema(
 
 
 def showing(*lists: str) -> Decoder:
-    masks = Masks({"t*" + "*" * at: rules for at, rules in enumerate(lists)})
+    masks = DisplayMasks({"t*" + "*" * at: rules for at, rules in enumerate(lists)})
     return Decoder(Schemas(REGISTRY), masks.of("t"), masks)
 
 
@@ -193,7 +193,7 @@ def test_several_lists_show_what_all_of_them_allow(one: str, other: str, both: s
 
 
 def test_a_dead_letter_shows_what_its_own_list_and_that_of_its_origin_allow() -> None:
-    masks = Masks({"t": "a, b", "origin": "b, c"})
+    masks = DisplayMasks({"t": "a, b", "origin": "b, c"})
     record = stored(b'{"a": 1, "b": 2, "c": 3}', **{"__streams.errors.topic": b"origin"})
     assert exported(Decoder(Schemas(None), masks.of("t"), masks), record)["value"] == {"b": 2}
 
@@ -201,7 +201,7 @@ def test_a_dead_letter_shows_what_its_own_list_and_that_of_its_origin_allow() ->
 @pytest.mark.parametrize("rules", ["", "pid-5", "a.*.b", "a*", "header:", "header:*a", "PID-5.*"])
 def test_a_wrong_rule_is_refused(rules: str) -> None:
     with pytest.raises(ValueError, match="is no rule"):
-        Masks({"a": "x", "b": "y", "c": rules})
+        DisplayMasks({"a": "x", "b": "y", "c": rules})
 
 
 @pytest.mark.parametrize("count", [1, -1], ids=["first", "all"])
@@ -216,7 +216,7 @@ def test_segments_that_are_joined_without_a_line_break_are_hidden(joint: bytes, 
     [("lab", "exact"), ("lab-a", "long, both"), ("lab-failed", "both"), ("lift", "short"), ("failed", "")],
 )
 def test_the_most_specific_list_applies_and_a_topic_without_one_is_hidden(topic: str, expected: str) -> None:
-    masks = Masks({"l*": "short", "lab*": "long, both", "lab*failed": "both, tie", "lab": "exact"})
+    masks = DisplayMasks({"l*": "short", "lab*": "long, both", "lab*failed": "both, tie", "lab": "exact"})
     mask = masks.of(topic)
     assert mask is not None
     assert ", ".join(mask.rules) == expected

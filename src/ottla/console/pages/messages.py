@@ -21,7 +21,7 @@ from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import LEFT_OUT, Selection, at_end, extend, open_cursor
 from ottla.overview.records.reading import read_step
 from ottla.overview.records.search import Search
-from ottla.overview.records.shown_fields import Mask
+from ottla.overview.records.shown_fields import DisplayMask
 from ottla.overview.records.single import Found, read_record
 from ottla.overview.records.threads import in_thread
 from ottla.overview.records.times import parse_time
@@ -144,7 +144,7 @@ async def shown(request: ConsoleRequest, record: RawRecord) -> Shown:
     return await in_thread(_decoder(request).show, record)
 
 
-def mask_of(request: ConsoleRequest, record: RawRecord) -> Mask | None:
+def mask_of(request: ConsoleRequest, record: RawRecord) -> DisplayMask | None:
     return _decoder(request).of(record).mask
 
 

@@ -15,9 +15,9 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, split_id
 from ottla.client.serdes.serde import RegistryError
 from ottla.overview.records.mask_rules import MASK, Unmaskable, parsed
-from ottla.overview.records.masking import ORIGIN_HEADERS, Masks, can_quote_record
+from ottla.overview.records.masking import ORIGIN_HEADERS, DisplayMasks, can_quote_record
 from ottla.overview.records.registered import NoSchema, Schemas, tree_of, type_name
-from ottla.overview.records.shown_fields import Mask
+from ottla.overview.records.shown_fields import DisplayMask
 from ottla.overview.text import Text
 from ottla.schemas.hl7.charsets import declared_encoding, decode
 from ottla.schemas.hl7.errors import Hl7Error
@@ -85,7 +85,9 @@ _UNMASKABLE: Final = _MASKED._replace(
 class Decoder:
     """Decodes the records of one topic. Its calls can block while they wait for the registry."""
 
-    def __init__(self, schemas: Schemas, mask: Mask | None = None, masks: Masks | None = None) -> None:
+    def __init__(
+        self, schemas: Schemas, mask: DisplayMask | None = None, masks: DisplayMasks | None = None
+    ) -> None:
         """`mask` has the masking rules of this topic.
 
         `masks` has the rules for dead letters from other topics.
@@ -147,7 +149,7 @@ class Decoder:
             return _MASKED
         return None if data is None else self._plain(data, None)
 
-    def _decode(self, data: bytes, id_: int | str | None, mask: Mask | None) -> Content:
+    def _decode(self, data: bytes, id_: int | str | None, mask: DisplayMask | None) -> Content:
         """Decode and mask a key or value. A mask hides unstructured text entirely."""
         start = 0
         if id_ is None and data[:1] == b"\0":
@@ -167,7 +169,7 @@ class Decoder:
             problem = Text("It does not match its schema.")
         return _UNMASKABLE if mask else Content("binary", "", data, problem=problem)
 
-    def _registered(self, id_: int | str, data: bytes, start: int, mask: Mask | None) -> Content:
+    def _registered(self, id_: int | str, data: bytes, start: int, mask: DisplayMask | None) -> Content:
         schema = self._schemas.find(id_)
         content = data[start:]
         if schema.kind != "JSON":
@@ -182,7 +184,7 @@ class Decoder:
         stored = None if self.mask else data
         return Content(_FORMATS[schema.kind], text, stored, id_, type_name=type_name(schema, content))
 
-    def _plain(self, data: bytes, mask: Mask | None) -> Content:
+    def _plain(self, data: bytes, mask: DisplayMask | None) -> Content:
         if mask is None:
             format_, text = _recognize(data)
             return Content(format_, text, data if format_ == "binary" or not self.mask else None)

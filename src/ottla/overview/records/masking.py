@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from fnmatch import fnmatchcase
 from typing import Final
 
-from ottla.overview.records.shown_fields import Mask
+from ottla.overview.records.shown_fields import DisplayMask
 
 ORIGIN_HEADERS: Final = frozenset(
     {"__connect.errors.topic", "__streams.errors.topic", "__dlq.errors.topic", "kafka_dlt-original-topic"}
@@ -21,7 +21,7 @@ _QUOTING_HEADERS: Final = (
 _TOPIC_PATTERN: Final = re.compile(r"[A-Za-z0-9._*-]+")
 
 
-class Masks:
+class DisplayMasks:
     """The allowlists of all topics. If there is any, a topic without one is hidden."""
 
     def __init__(self, rules: Mapping[str, str]) -> None:
@@ -30,16 +30,16 @@ class Masks:
         for pattern, listed in self._lists.items():
             if not _TOPIC_PATTERN.fullmatch(pattern):
                 raise ValueError(f"'{pattern}' is no pattern of topics. Write a name, with * for any text")
-            Mask(listed)
+            DisplayMask(listed)
 
     def __bool__(self) -> bool:
         return bool(self._lists)
 
-    def of(self, *topics: str) -> Mask | None:
+    def of(self, *topics: str) -> DisplayMask | None:
         """Return the mask that shows only what all these topics show, or None if nothing is hidden."""
         if not self:
             return None
-        mask = Mask(*(listed for topic in topics for listed in self._lists_of(topic)))
+        mask = DisplayMask(*(listed for topic in topics for listed in self._lists_of(topic)))
         return None if mask.shows_all else mask
 
     def _lists_of(self, topic: str) -> list[list[str]]:

@@ -42,7 +42,7 @@ class _Field:
         return tree if self.is_listed or tree is None else MASK
 
 
-class Mask:
+class DisplayMask:
     """The intersection of the allowlists of a topic."""
 
     def __init__(self, first: Iterable[str], *others: Iterable[str]) -> None:

@@ -1,7 +1,7 @@
 import pytest
 
 from ottla.config.config_exception import ConfigException
-from ottla.connect.connectors.postgres.column_masks import parse_masks
+from ottla.connect.connectors.postgres.column_masks import parse_column_masks
 from ottla.connect.connectors.postgres.events import Events, Place
 from ottla.connect.connectors.postgres.pgoutput import Relation, TableChange
 from ottla.connect.connectors.postgres.tables import Column, Table, field_of
@@ -13,7 +13,7 @@ def test_an_invalid_record_has_no_excluded_or_masked_value() -> None:
     codec = Codecs().of(dose.type)
     assert codec is not None
     relation, fields = Relation(1, "public", "doses", "d", []), [field_of(1, dose, codec)]
-    (mask,) = parse_masks({"column.mask.with.1.chars": ".*"})
+    (mask,) = parse_column_masks({"column.mask.with.1.chars": ".*"})
     fields.append(mask.in_value(field_of(2, dose._replace(name="kg"), codec), dose.type))
     table = Table(relation, prefix="db", fields=fields, key=[], identity=[], placeholder="?")
     events = Events(prefix="db", database="db", has_tombstones=True, has_context=False, skipped=())
@@ -23,4 +23,4 @@ def test_an_invalid_record_has_no_excluded_or_masked_value() -> None:
 
 def test_a_variable_is_refused_as_a_salt() -> None:
     with pytest.raises(ConfigException, match="variable"):
-        parse_masks({"column.mask.hash.v2.SHA-256.with.salt.${env:SALT}": ".*"})
+        parse_column_masks({"column.mask.hash.v2.SHA-256.with.salt.${env:SALT}": ".*"})

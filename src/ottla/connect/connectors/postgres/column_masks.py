@@ -30,7 +30,7 @@ _MODIFIER_OFFSET: Final = 4
 
 
 @dataclass
-class Mask(ABC):
+class ColumnMask(ABC):
     """One setting, with its regular expressions for `SCHEMA.TABLE.COLUMN`."""
 
     columns: list[str]
@@ -50,7 +50,7 @@ class Mask(ABC):
 
 
 @dataclass
-class _Asterisks(Mask):
+class _Asterisks(ColumnMask):
     length: int
 
     def in_value(self, field: Field, type_: PgType) -> Field:
@@ -59,7 +59,7 @@ class _Asterisks(Mask):
 
 
 @dataclass
-class _Hash(Mask):
+class _Hash(ColumnMask):
     algorithm: str
     salt: bytes
     encode: Callable[[str], bytes]
@@ -77,7 +77,7 @@ class _Hash(Mask):
 
 
 @dataclass
-class _Truncation(Mask):
+class _Truncation(ColumnMask):
     length: int
 
     def in_value(self, field: Field, type_: PgType) -> Field:
@@ -93,7 +93,7 @@ class _Truncation(Mask):
         return field
 
 
-def parse_masks(properties: Mapping[str, str]) -> list[Mask]:
+def parse_column_masks(properties: Mapping[str, str]) -> list[ColumnMask]:
     """Return the masks of a connector, those that hide most first. Raises ConfigException."""
     masks = []
     for key, text in sorted(properties.items()):
@@ -105,7 +105,7 @@ def parse_masks(properties: Mapping[str, str]) -> list[Mask]:
     return sorted(masks, key=lambda mask: (_Asterisks, _Hash, _Truncation).index(type(mask)))
 
 
-def _parse(key: str, columns: list[str]) -> Mask:
+def _parse(key: str, columns: list[str]) -> ColumnMask:
     for pattern in columns:
         is_regex(pattern)
     if found := re.fullmatch(r"column\.mask\.with\.([0-9]{1,5})\.chars", key):

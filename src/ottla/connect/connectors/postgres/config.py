@@ -8,7 +8,7 @@ from typing import Literal, Self
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Configurable, Secret, not_empty, setting
-from ottla.connect.connectors.postgres.column_masks import Mask, parse_masks
+from ottla.connect.connectors.postgres.column_masks import ColumnMask, parse_column_masks
 from ottla.connect.connectors.postgres.types import Codecs
 from ottla.connect.connectors.sql.debezium import PLACEHOLDER
 from ottla.connect.transforms.shared.checks import are_regexes
@@ -174,12 +174,12 @@ class CaptureConfig(Configurable):
     """
     max_batch_size: int = setting(default=2048, type="INT", at_least=1, importance="LOW")
     """The maximum number of replication messages per batch."""
-    masks: list[Mask] = field(init=False, default_factory=list)
+    masks: list[ColumnMask] = field(init=False, default_factory=list)
 
     @classmethod
     def configured(cls, properties: Mapping[str, str]) -> Self:
         config = super().configured(properties)
-        config.masks = parse_masks(properties)
+        config.masks = parse_column_masks(properties)
         return config
 
     def __post_init__(self) -> None:
@@ -199,7 +199,7 @@ class CaptureConfig(Configurable):
         """Return whether a column is in values. In a partition, it also has a name for each parent table."""
         return _is_wanted(self.column_include_list, self.column_exclude_list, *names)
 
-    def mask_of(self, *names: str) -> Mask | None:
+    def mask_of(self, *names: str) -> ColumnMask | None:
         return next((mask for mask in self.masks if matches(mask.columns, *names)), None)
 
     def hides_column(self, *names: str) -> bool:
