@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.kafka.server_stop.main import RunningNode, properties_of, running_nodes
+from tests.cli.kafka.masks import without_layout
 from tests.support.nodes.start_command import STARTED, properties, refused
 from tests.support.oracle.apache_kafka import run_tool
 from tests.support.paths import ROOT
@@ -114,7 +115,7 @@ def test_kafka_storage_prints_the_same_as_the_tool_of_apache_kafka(
     ours = script("kafka-storage.sh", *arguments, directory=tmp_path)
     expected = run_tool("kafka.tools.StorageTool", *arguments)
     assert (ours.returncode, ours.stdout) == (expected.returncode, expected.stdout)
-    assert ours.stderr.split() == expected.stderr.split(), "the outputs differ only in line breaks"
+    assert without_layout(ours.stderr) == without_layout(expected.stderr)
 
 
 @pytest.mark.needs("kafka")
