@@ -45,7 +45,7 @@ class RarelyCommittingDriver(TopologyTestDriver):
         self.commit_chance = self.arrival_chance = 1.0
         self._on_their_way: list[Output] = []
 
-    def _results(self, task: StreamTask) -> list[Output]:
+    def _commit(self, task: StreamTask) -> list[Output]:
         self._finish_calls(task)
         task.evict(0 if self._random.random() < self.commit_chance else task.cache.bytes_max)
         self._finish_calls(task)
@@ -60,7 +60,7 @@ class RarelyCommittingDriver(TopologyTestDriver):
         self.commit_chance = self.arrival_chance = 1
         while self._on_their_way or any(task.cache.size_bytes for task in self._tasks):
             for task in self._tasks:
-                self._process(self._results(task))
+                self._process(self._commit(task))
 
 
 def random_tables(seed: int, app: App) -> None:
