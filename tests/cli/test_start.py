@@ -18,6 +18,8 @@ from tests.support.nodes.start_command import STARTED, environment, properties, 
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.integration
+
 
 def responds(host: str, port: int) -> bool:
     with socket.create_connection((host, port), timeout=5) as connection:

@@ -114,6 +114,7 @@ def test_a_change_has_the_permissions_of_its_user(stranger: Visitor, guarded: Gu
     )
 
 
+@pytest.mark.integration
 def test_a_wrong_password_is_audited_and_soon_limited(stranger: Visitor, audit: Audit) -> None:
     statuses = [stranger.post("/login", name="ana", password=f"guess-{n}").status for n in range(7)]
     assert (statuses[0], statuses[-1]) == (403, 429)

@@ -13,6 +13,8 @@ from ottla.overview.groups import fetch_groups
 from ottla.overview.lag_times import LagTimes
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 
+pytestmark = pytest.mark.integration
+
 
 async def behind_ms(cluster: SmallCluster, times: LagTimes) -> int | None:
     (group,) = (await times.added_to(cluster.client, await fetch_groups(cluster.client, None))).groups

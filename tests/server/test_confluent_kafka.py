@@ -116,6 +116,7 @@ def test_records_are_consumed_unchanged_with_every_codec(node: Kafka, topic: str
     consumer.close()
 
 
+@pytest.mark.integration
 def test_an_idempotent_producer_writes_each_record_once(node: Kafka, topic: str) -> None:
     produce(node, topic, 1_000, **{"enable.idempotence": True})
     consumer = a_consumer(node, f"g-{topic}")
@@ -125,6 +126,7 @@ def test_an_idempotent_producer_writes_each_record_once(node: Kafka, topic: str)
     consumer.close()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("strategy", ["range", "cooperative-sticky"])
 def test_partitions_are_reassigned_when_members_join_and_leave(
     node: Kafka, topic: str, strategy: str
@@ -144,6 +146,7 @@ def test_partitions_are_reassigned_when_members_join_and_leave(
     members[0].close()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("assignor", ["uniform", "range"])
 def test_the_broker_assigns_the_partitions_to_consumers_of_the_new_protocol(
     node: Kafka, topic: str, assignor: str
@@ -162,6 +165,7 @@ def test_the_broker_assigns_the_partitions_to_consumers_of_the_new_protocol(
     members[0].close()
 
 
+@pytest.mark.integration
 def test_a_group_is_upgraded_one_consumer_at_a_time(node: Kafka, topic: str) -> None:
     old = [a_consumer(node, f"g-{topic}") for _ in range(2)]
     new = [a_new_consumer(node, f"g-{topic}") for _ in range(2)]
@@ -204,6 +208,7 @@ def a_new_consumer(node: Kafka, group: str, **more: str) -> Consumer:
     )
 
 
+@pytest.mark.integration
 def test_a_static_member_rejoins_without_a_rebalance(admin: AdminClient, node: Kafka, topic: str) -> None:
     group, revoked = f"g-{topic}", []
     one, two, two_again = (
@@ -223,6 +228,7 @@ def test_a_static_member_rejoins_without_a_rebalance(admin: AdminClient, node: K
     two_again.close()
 
 
+@pytest.mark.integration
 def test_a_paused_partition_is_not_consumed_until_it_is_resumed(node: Kafka, topic: str) -> None:
     produce(node, topic, 40)
     partitions = [TopicPartition(topic, index) for index in range(4)]
@@ -254,6 +260,7 @@ def test_many_partitions_are_written_and_read(admin: AdminClient, node: Kafka) -
     consumer.close()
 
 
+@pytest.mark.integration
 def test_a_group_continues_from_its_committed_offset_and_can_seek_back(node: Kafka, topic: str) -> None:
     produce(node, topic, 40)
     first = a_consumer(node, f"g-{topic}")
@@ -342,6 +349,7 @@ def test_groups_are_listed_described_and_deleted(admin: AdminClient, node: Kafka
     assert group not in {each.group_id for each in admin.list_consumer_groups().result(10).valid}
 
 
+@pytest.mark.integration
 def test_records_can_be_consumed_after_a_restart(tmp_path: Path) -> None:
     with ottla_node(tmp_path) as node:
         produce(node, "kept", 50)

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from ottla.client.core.admin.features import Direction, update_features
 from ottla.client.core.admin.topics import create_topic
 from ottla.protocol.errors import ErrorCode
@@ -9,6 +11,8 @@ from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from ottla.protocol.wire.messages.update_features_request import FeatureUpdateKey, UpdateFeaturesRequest
 from ottla.server.core.raft.election_state import is_of_dynamic_quorum
 from tests.sim.small_cluster import SmallCluster, in_a_cluster
+
+pytestmark = pytest.mark.integration
 
 _KAFKA_4_4 = {"metadata.version": 33, "kraft.version": 1, "share.version": 2}
 

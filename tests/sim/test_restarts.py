@@ -2,10 +2,14 @@
 
 import asyncio
 
+import pytest
+
 from ottla.client.core.admin.reassignments import alter_reassignments
 from ottla.overview.cluster.stop_check import check_stop
 from ottla.server.node.monitoring.readiness import Readiness
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
+
+pytestmark = pytest.mark.integration
 
 
 def test_no_broker_may_stop_from_the_crash_of_another_until_that_is_in_sync() -> None:

@@ -14,6 +14,8 @@ from ottla.sim.checkers.whole_node import broker_of, partitions_of
 from ottla.sim.machine import SimMachine
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster, replica_at
 
+pytestmark = pytest.mark.integration
+
 _SETTINGS = {
     "broker.session.timeout.ms": "3000",
     "log.cleaner.backoff.ms": "500",

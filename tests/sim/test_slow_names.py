@@ -7,6 +7,8 @@ import pytest
 from ottla.sim.cluster.roles import Role, find_holder
 from tests.sim.small_cluster import SmallCluster, in_a_cluster
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize("lookup_s", [0, 5])
 def test_a_quorum_elects_a_leader_while_the_name_of_a_stopped_controller_takes_ten_seconds(

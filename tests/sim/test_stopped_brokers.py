@@ -3,8 +3,12 @@
 import asyncio
 from itertools import pairwise
 
+import pytest
+
 from ottla.client.core.admin.topics import create_topic
 from tests.sim.small_cluster import SmallCluster, in_a_cluster, replica_at
+
+pytestmark = pytest.mark.integration
 
 
 def test_no_record_is_lost_if_the_last_broker_that_stopped_returns_with_an_empty_disk() -> None:

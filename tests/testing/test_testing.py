@@ -38,6 +38,7 @@ def test_produced_records_can_be_read(kind: str, request: pytest.FixtureRequest)
     assert [(each.key, each.value) for each in running.read(topic, 2)] == [(b"k", b"1"), (b"k", b"2")]
 
 
+@pytest.mark.integration
 def test_clients_can_connect(kafka: Kafka, kafka_topic: str) -> None:
     producer = Producer({"bootstrap.servers": kafka.bootstrap})
     producer.produce(kafka_topic, b"hello")

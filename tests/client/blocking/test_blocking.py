@@ -11,6 +11,8 @@ import pytest
 from ottla.client import ConsumerRecord, Topic, TopicPartition
 from ottla.client.blocking import Consumer, Producer
 
+pytestmark = pytest.mark.integration
+
 
 def a_member(bootstrap: str, topic: str) -> Consumer[bytes | None, bytes | None]:
     return Consumer(topic, bootstrap_servers=bootstrap, group_id=topic, auto_offset_reset="earliest")

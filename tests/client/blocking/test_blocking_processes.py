@@ -7,6 +7,8 @@ import pytest
 
 from ottla.client.blocking import Consumer
 
+pytestmark = pytest.mark.integration
+
 
 def output_of(program: str, *arguments: str) -> str:
     command = [sys.executable, "-W", "ignore", "-c", program, *arguments]

@@ -13,6 +13,8 @@ from ottla.client import RecordTooLarge, Topic
 from ottla.client.blocking import Consumer, Producer
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.integration
+
 
 def test_enqueue_writes_the_value_at_the_time_of_the_call(ottla_servers: str, topic: str) -> None:
     doses, dose = Topic(topic, value=dict), {}

@@ -8,6 +8,8 @@ import pytest
 
 from ottla.client.blocking import Producer
 
+pytestmark = pytest.mark.integration
+
 SCRIPT = """
 import sys
 from ottla.client.blocking import Consumer, Producer

@@ -31,6 +31,8 @@ from ottla.protocol.wire.messages.produce_request import ProduceRequest
 from tests.client.connecting.hostile_broker import TOPIC_ID, Reply, hostile_broker
 from tests.client.running import run
 
+pytestmark = pytest.mark.integration
+
 BROKEN: Sequence[Reply] = (
     b"\x7f\xff\xff\xff" + bytes(100),  # 2 GiB
     b"HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n",

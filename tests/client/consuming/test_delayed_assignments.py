@@ -11,6 +11,8 @@ from ottla.testing import broker
 from tests.client.running import run
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 SESSION_MS = 2_000
 
 

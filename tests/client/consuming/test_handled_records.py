@@ -23,6 +23,8 @@ from tests.client.conftest import GroupBroker
 from tests.client.running import run
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 
 class RemoteNumbers:
     """A serde that gets the schema for the numbers from 4 on from a registry, which the test controls."""

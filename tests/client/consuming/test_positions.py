@@ -56,6 +56,7 @@ def test_a_partition_of_another_consumer_cannot_be_paused(ottla_servers: str) ->
         Consumer("t", bootstrap_servers=ottla_servers).pause([TopicPartition("t", 0)])
 
 
+@pytest.mark.integration
 def test_the_blocking_consumer_has_the_same_methods(ottla_servers: str, topic: str) -> None:
     run(lambda: write_ignoring_result(ottla_servers, topic))
     with BlockingConsumer(topic, bootstrap_servers=ottla_servers, auto_offset_reset="earliest") as consumer:

@@ -13,6 +13,8 @@ from tests.client.conftest import GroupBroker
 from tests.client.running import run
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.integration
+
 
 def a_member(groups: GroupBroker, topic: str, **more: Any) -> Consumer:
     return Consumer(

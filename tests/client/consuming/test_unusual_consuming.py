@@ -20,6 +20,8 @@ from ottla.client import (
 from ottla.client.connecting.cluster import cluster_of
 from tests.client.running import run
 
+pytestmark = pytest.mark.integration
+
 
 def reader(
     servers: str, topic: str | Topic[bytes | None, int], **settings: Any

@@ -63,6 +63,7 @@ def dead_letter_of(
     return letters[0]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("in_transactions", [False, True])
 @pytest.mark.parametrize(
     ("value", "reason"),

@@ -9,6 +9,8 @@ from ottla.testing import broker
 from tests.client.conftest import GroupBroker
 from tests.client.running import run
 
+pytestmark = pytest.mark.integration
+
 
 def test_each_record_is_processed_exactly_once_despite_failures(groups: GroupBroker, topic: str) -> None:
     orders, results = Topic(topic, value=int), Topic(f"{topic}.results", value=int)

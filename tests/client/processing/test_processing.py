@@ -12,6 +12,8 @@ import pytest
 from ottla.client import Consumer, ConsumerRecord, Producer, Topic
 from tests.client.running import run
 
+pytestmark = pytest.mark.integration
+
 Record = ConsumerRecord[bytes | None, bytes | None]
 
 

@@ -114,6 +114,7 @@ def test_a_listener_chooses_where_to_start(groups: GroupBroker, topic: str, poli
     run(work)
 
 
+@pytest.mark.integration
 def test_a_listener_may_take_longer_than_the_session(topic: str) -> None:
     generations: list[int] = []
 

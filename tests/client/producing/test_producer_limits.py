@@ -15,6 +15,8 @@ from tests.client.connecting.hostile_broker import hostile_broker
 from tests.client.running import run
 from tests.client.schemas.schema_registry import schema_registry
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize("edge", [64, 8_192, 16_384, 65_536])
 def test_records_of_all_sizes_around_a_constant_are_written(

@@ -68,6 +68,7 @@ MOMENTS = st.datetimes(timezones=st.just(UTC))
 TEXTS = st.text("añ\0😀", max_size=3)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("type_", "hint", "values"),
     [

@@ -45,6 +45,7 @@ async def prepare(servers: str, topic: str, *values: int) -> Topic[bytes | None,
     return numbers
 
 
+@pytest.mark.integration
 def test_two_consumers_share_the_records_of_one_partition(share_servers: str, topic: str) -> None:
     async def work() -> None:
         numbers = await prepare(share_servers, topic, *range(20))
@@ -87,6 +88,7 @@ def test_a_record_is_delivered_again_after_an_exception(share_servers: str, topi
     run(work)
 
 
+@pytest.mark.integration
 def test_released_records_come_back_and_rejected_ones_do_not(share_servers: str, topic: str) -> None:
     async def work() -> None:
         numbers = await prepare(share_servers, topic, 1, 2, 3)
@@ -234,6 +236,7 @@ def test_a_blocking_process_releases_the_record_whose_error_it_raises(ottla_serv
         assert [(record.value, record.delivery_count) for record in consumer.poll()] == [(0, 2)]
 
 
+@pytest.mark.integration
 def test_process_sends_acknowledgements_while_a_later_record_takes_long(
     ottla_servers: str, topic: str
 ) -> None:

@@ -12,6 +12,8 @@ from ottla.testing import broker
 from tests.client.running import run
 from tests.client.share_groups.test_share_acknowledgements import a_worker
 
+pytestmark = pytest.mark.integration
+
 LOCK_MS = 2_000
 
 
@@ -49,7 +51,6 @@ def test_a_record_whose_lock_has_ended_comes_only_from_the_next_delivery(servers
     run(work)
 
 
-@pytest.mark.integration
 def test_records_keep_their_locks_while_the_first_of_their_key_waits_for_a_retry(
     servers: str, topic: str
 ) -> None:

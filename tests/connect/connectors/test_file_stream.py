@@ -25,6 +25,7 @@ def append(file: Path, data: bytes) -> None:
         output.write(data)
 
 
+@pytest.mark.integration
 def test_the_source_resumes_exactly_after_any_line(file: Path) -> None:
     file.write_bytes("José\n\r\nwindows\r\nmac\rlast\n".encode())
     values = ["José", "", "windows", "mac", "last"]
@@ -95,6 +96,7 @@ def test_a_source_without_a_file_says_what_to_set() -> None:
         SourceDriver(FileStreamSource, {"topic": "t"})
 
 
+@pytest.mark.integration
 def test_the_sink_loses_nothing(file: Path) -> None:
     def prepare() -> dict[str, Path]:
         file.unlink(missing_ok=True)

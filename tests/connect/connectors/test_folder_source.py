@@ -34,6 +34,7 @@ def values(source: SourceDriver) -> list[Any]:
     return [record.value for _ in range(2) for record in source.read()]
 
 
+@pytest.mark.integration
 def test_it_resumes_exactly_after_any_row_of_any_file(tmp_path: Path) -> None:
     (tmp_path / "a.csv").write_text('bed,note\n1,"two\nlines"\n\n2,\n')
     (tmp_path / "b.csv").write_text("ward\nnorth\n")
@@ -253,6 +254,7 @@ def test_utf_16_without_a_mark_is_read_only_with_its_encoding(encoding: str, tmp
         assert values(source) == ["José", "b"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("size", [2, 3, 1023, 1024, 1025, 5000])
 def test_runs_of_nuls_before_lines_are_skipped(size: int, tmp_path: Path) -> None:
     (tmp_path / "a").write_bytes(bytes(size) + b"bed\n1\n" + bytes(size) + b"2\n" + bytes(size))

@@ -17,6 +17,8 @@ from ottla.protocol.wire.message import Message
 from tests.protocol.wire.every_message import versions, written
 from tests.protocol.wire.inventing_reader import InventingReader
 
+pytestmark = pytest.mark.integration
+
 each_api = pytest.mark.parametrize("name", [name for name, api in REQUESTS.items() if api.key in api_key_map])
 
 

@@ -45,6 +45,7 @@ def test_without_a_response_the_controller_is_unreachable() -> None:
         asyncio.run(story(silent))
 
 
+@pytest.mark.integration
 def test_a_silent_connection_is_closed_also_by_a_request_that_waited_for_its_turn() -> None:
     class SilentNode(SmallestNode):
         def data_received(self, data: bytes) -> None:

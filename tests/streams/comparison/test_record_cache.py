@@ -188,6 +188,7 @@ def _differs(build: Build, seed: int) -> bool:
     return _run(build, seed, Random(-seed).choice(_CACHE_BYTES))[0] != _run(build, seed, 0)[0]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("generate", [random_tables, random_windows, random_expiry])
 @pytest.mark.parametrize("seeds", [_SEEDS, pytest.param(range(60, 600 * EFFORT), marks=pytest.mark.slow)])
 def test_the_cache_changes_no_final_table_of_a_random_topology(
@@ -201,6 +202,7 @@ def test_the_cache_changes_no_final_table_of_the_compared_topologies() -> None:
     assert [name for seed, name in enumerate(names) if _differs(TOPOLOGIES[name], seed)] == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name",
     [
@@ -286,6 +288,7 @@ def _only_expired_aggregates_have_their_old_value() -> Plant:
     return instead(aggregating, "forward_expired", forward)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("plant", "generate"),
     [

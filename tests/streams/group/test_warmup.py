@@ -12,6 +12,8 @@ from ottla.streams.group.tasks import ChangelogProgress, TaskId
 from tests.client.running import run
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 _PARTITIONS = 2
 _TASK = TaskId(0, 0)
 

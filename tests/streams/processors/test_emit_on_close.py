@@ -237,6 +237,7 @@ class Monitor:
             await wait_until_async(lambda: key in self.closed)
 
 
+@pytest.mark.integration
 def test_a_window_that_the_clock_has_closed_stays_closed_after_a_restart(
     ottla_servers: str, caplog: pytest.LogCaptureFixture
 ) -> None:

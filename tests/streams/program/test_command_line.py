@@ -47,6 +47,7 @@ def test_describe_prints_the_topology() -> None:
     assert flowchart.count("subgraph") == flowchart.count("  end\n") == 2
 
 
+@pytest.mark.integration
 def test_a_wrong_application_ends_with_a_message_without_traceback(bootstrap: str) -> None:
     done = Program(bootstrap).run("run")
     assert done.returncode == 1
@@ -116,6 +117,7 @@ def test_a_query_of_an_application_that_does_not_run_fails_immediately(ottla_ser
     assert "does not run" in program.run("query", "word-counts", "hello").stderr
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("command", "code"), [(("query", "word-counts", "hello"), 130), (("reset",), 130), (("run",), 0)]
 )
@@ -129,6 +131,7 @@ def test_ctrl_c_ends_a_command_that_waits_for_a_node(command: tuple[str, ...], c
     assert (process.returncode, errors) == (code, "")
 
 
+@pytest.mark.integration
 def test_ctrl_c_twice_ends_an_application_that_waits_for_a_missing_topic() -> None:
     with broker(auto_create_topics_enable="false") as node:
         program = Program(node.bootstrap)

@@ -5,10 +5,14 @@ import time
 from threading import Event
 from uuid import uuid4
 
+import pytest
+
 from ottla.client import Admin, Consumer, Producer
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, Topic
 from tests.client.running import run
+
+pytestmark = pytest.mark.integration
 
 _ORDERS = ("blood count", "x-ray")
 _SESSION_MS, _TRANSACTION_MS, _BLOCKED_S = 1_000, 800, 1.2

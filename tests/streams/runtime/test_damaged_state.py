@@ -23,6 +23,8 @@ from tests.client.running import run
 from tests.streams.runtime.test_running import WordCount
 from tests.support.own_process import in_own_process
 
+pytestmark = pytest.mark.integration
+
 Database = Callable[[Path, Mapping[str, str]], TaskState]
 _STORES = {"counts": "integers"}
 _OFFSETS = {TopicPartition("app-counts-changelog", 0): 7}

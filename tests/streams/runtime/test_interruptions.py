@@ -130,6 +130,7 @@ def test_run_in_an_event_loop_names_the_alternative() -> None:
     run(work)
 
 
+@pytest.mark.integration
 def test_a_query_waits_for_the_first_start_of_its_application(ottla_servers: str) -> None:
     async def work() -> None:
         words = WordCount(ottla_servers)

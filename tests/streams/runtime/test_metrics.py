@@ -4,12 +4,16 @@ from datetime import timedelta
 from math import isnan
 from time import time
 
+import pytest
+
 from ottla.client import MetricName, Producer
 from ottla.metrics.sensors import Latency, Sensors
 from ottla.streams import App, Context, TimeWindows, Topic, log_and_continue
 from tests.client.running import run
 from tests.streams.runtime.test_running import WordCount
 from tests.support.waiting import wait_until_async
+
+pytestmark = pytest.mark.integration
 
 TASK, UPDATER = "stream-task-metrics", "stream-state-updater-metrics"
 

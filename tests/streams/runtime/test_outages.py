@@ -12,6 +12,8 @@ from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, Topic
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
+pytestmark = pytest.mark.integration
+
 PULSES = Topic("pulses", key=str, value=int)
 OUT = Topic("out", key=str, value=int)
 FAILED = Topic("failed", key=str, value=int)

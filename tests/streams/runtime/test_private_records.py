@@ -8,6 +8,8 @@ from ottla.client import Topic
 from ottla.streams import App, log_and_continue
 from ottla.testing.streams import SimulatedTestDriver
 
+pytestmark = pytest.mark.integration
+
 NAME = "Ana Rivera"
 
 

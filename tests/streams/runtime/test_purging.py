@@ -2,11 +2,15 @@
 
 import asyncio
 
+import pytest
+
 from ottla.client import Admin
 from ottla.client.core.consumer.settings import EARLIEST
 from ottla.protocol.ids import TopicPartition
 from tests.client.running import run
 from tests.streams.runtime.test_running import WordCount
+
+pytestmark = pytest.mark.integration
 
 
 def test_processed_records_of_repartition_topics_are_deleted(bootstrap: str) -> None:

@@ -13,6 +13,8 @@ from ottla.streams import App, Topic, log_and_continue
 from tests.client.running import run
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 YEAR_2200_MS = 7_258_118_400_000
 REFUSED = {b"large": "more than 2000 bytes", b"future": "message.timestamp.after.max.ms", b"no key": "no key"}
 

@@ -19,6 +19,8 @@ from ottla.testing import broker
 from tests.client.running import run
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 
 class WordCount:
     """An application with topics of its own."""

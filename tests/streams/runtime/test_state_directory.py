@@ -132,6 +132,7 @@ def test_a_running_application_deletes_the_state_of_other_tasks(ottla_servers: s
     run(work)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("max_age_ms", "is_resumed"), [(None, True), (0, False)])
 def test_state_is_resumed_unless_it_is_too_old(
     ottla_servers: str, max_age_ms: int | None, *, is_resumed: bool
@@ -151,6 +152,7 @@ def test_state_is_resumed_unless_it_is_too_old(
     run(work)
 
 
+@pytest.mark.integration
 def test_state_from_before_a_reset_on_another_machine_is_not_used(ottla_servers: str, tmp_path: Path) -> None:
     async def work() -> None:
         words = WordCount(ottla_servers)
@@ -208,6 +210,7 @@ def test_a_global_table_continues_with_its_state_on_disk(ottla_servers: str) -> 
     run(work)
 
 
+@pytest.mark.integration
 def test_a_restored_table_is_resumed_although_its_topic_ends_with_a_marker(
     ottla_servers: str, caplog: pytest.LogCaptureFixture
 ) -> None:

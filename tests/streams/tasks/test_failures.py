@@ -47,6 +47,7 @@ def test_a_copy_of_a_topic_has_its_decodable_records_before_and_after_restarts()
             assert [key for key, _ in driver.read(FAILED)] == ["undecodable", "refused", "corrected"]
 
 
+@pytest.mark.integration
 def test_a_global_table_skips_an_undecodable_record_without_a_dead_letter() -> None:
     app = app_with_dead_letters()
     table = app.global_table(NUMBERS)
@@ -59,6 +60,7 @@ def test_a_global_table_skips_an_undecodable_record_without_a_dead_letter() -> N
             assert driver.read(FAILED) == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_stored", [False, True])
 def test_a_record_whose_result_is_too_large_goes_to_the_dead_letters(*, is_stored: bool) -> None:
     app = app_with_dead_letters()
@@ -101,6 +103,7 @@ def test_the_handler_gets_each_kind_of_failure_and_decides() -> None:
     assert [key for key, _ in driver.read(FAILED)] == ["a", "b", "c"]
 
 
+@pytest.mark.integration
 def test_without_dead_letters_a_skipped_record_is_logged_and_undone(caplog: pytest.LogCaptureFixture) -> None:
     app = App("app", error_handler=log_and_continue)
     app.stream(NUMBERS).group_by_key().reduce("sums", int.__add__).map_values(text_of).to(TEXTS)

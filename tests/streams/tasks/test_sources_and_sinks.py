@@ -11,6 +11,8 @@ from ottla.streams import App, Topic, TopologyTestDriver
 from ottla.testing.streams import SimulatedTestDriver
 from tests.client.running import run
 
+pytestmark = pytest.mark.integration
+
 TIMES, OUT = Topic("times", key=str, value=int), Topic("out", key=str, value=int)
 
 

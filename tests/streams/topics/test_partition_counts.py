@@ -10,6 +10,8 @@ from ottla.client import Producer
 from ottla.streams import App, Topic, TopologyError
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
+pytestmark = pytest.mark.integration
+
 BEDS, PULSES, ALARMS, OUT = (Topic(name, key=str, value=int) for name in ("beds", "pulses", "alarms", "out"))
 NOTICE_S = 6
 """After this time, an application has noticed new partitions."""

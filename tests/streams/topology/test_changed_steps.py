@@ -16,6 +16,8 @@ from tests.streams.runtime.test_running import WordCount
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 
 def with_lengths(words: WordCount) -> tuple[App, Table[str, int], Table[int, int]]:
     """Return the application with one more step: it also counts words by their length."""

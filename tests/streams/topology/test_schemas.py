@@ -27,6 +27,8 @@ from tests.client.running import run
 from tests.client.schemas.schema_registry import schema_registry, subjects
 from tests.support.oracle.ports import free_ports
 
+pytestmark = pytest.mark.integration
+
 SECOND = timedelta(seconds=1)
 OUT, DEAD = Topic("out", key=str, value=int), Topic("dead")
 

@@ -140,6 +140,7 @@ def test_settings_of_tls_without_a_key_store_open_no_port(keys: dict[str, str]) 
         pass
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("end", [b"\r", b"\r\n"])
 def test_the_messages_of_a_batch_file_are_read_exactly_once(tmp_path: Path, end: bytes) -> None:
     messages = [admission(number).replace(b"\r", end) for number in range(5)]

@@ -71,6 +71,7 @@ def test_lines_have_the_bytes_of_the_json_converter(value: Any) -> None:
     assert rows == [serialize("pulse", None, each) for each in values]
 
 
+@pytest.mark.integration
 def test_a_restart_at_any_step_repeats_nothing(tmp_path: Path) -> None:
     folders = []
 

@@ -24,6 +24,7 @@ def ids(source: SourceDriver, count: int | None = None) -> list[int]:
     return [record.value["id"] for record in source.read(count)]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("mode", ["incrementing", "timestamp+incrementing"])
 def test_it_resumes_exactly(db: Sqlite, mode: str) -> None:
     db.execute(

@@ -138,6 +138,7 @@ def _directories_of(broker_id: int) -> list[Uuid]:
     return [directory(broker_id, number) for number in _DIRECTORIES]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("block", blocks(5, quick=1))
 def test_no_leader_is_offline_after_a_random_history(block: int) -> None:
     for seed in range(block * 100, block * 100 + 100):

@@ -16,6 +16,8 @@ from tests.server.core.controller.cluster_history import World, move, run_histor
 from tests.server.core.controller.simulated_broker import Broker
 from tests.support.seeded import PlantedBug
 
+pytestmark = pytest.mark.integration
+
 IN_SYNC = "replicas in sync have all acknowledged records"
 _SEEDS = 20
 

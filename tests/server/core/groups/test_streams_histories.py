@@ -105,6 +105,7 @@ PLANTED = [
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("bug", PLANTED, ids=str)
 def test_a_planted_bug_is_found(bug: PlantedBug) -> None:
     assert bug.is_found(run)

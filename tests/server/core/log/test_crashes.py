@@ -260,6 +260,7 @@ def test_no_record_is_lost_if_the_process_is_killed(history: History) -> None:
         check_prefix(restart(disk, ledger, SMALL), ledger, ledger.end if history is producing else 0)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("survivors", POWER_CUTS)
 @pytest.mark.parametrize("history", [producing, following])
 @pytest.mark.parametrize("has_gaps", [False, True])
@@ -312,6 +313,7 @@ def state_of(log: PartitionLog) -> dict[bytes, bytes]:
     return state
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("survivors", [None, *POWER_CUTS])
 def test_a_crash_during_compaction_loses_no_value(survivors: Survivors | None) -> None:
     for crash_at in range(1, steps_of(compacting) + 1):

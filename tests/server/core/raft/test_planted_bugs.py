@@ -13,6 +13,8 @@ from ottla.server.core.raft.rpcs import fetch, vote
 from tests.server.core.raft.quorum_history import run_history
 from tests.support.seeded import PlantedBug
 
+pytestmark = pytest.mark.integration
+
 
 def vote_without_looking_at_the_log(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(vote, "EpochAndOffset", lambda epoch, offset: (1 << 30, 1 << 60))

@@ -101,6 +101,7 @@ def test_each_change_has_a_new_version() -> None:
     assert not found.authorize(ALICE, READ, ORDERS)
 
 
+@pytest.mark.integration
 def test_decisions_are_those_of_a_simple_model_in_10_000_cases() -> None:
     for seed in range(1_000):
         compare(seed)

@@ -5,10 +5,14 @@
 
 from pathlib import Path
 
+import pytest
+
 from ottla.cli.kafka.storage import main as storage
 from tests.server.requests.configs.recording import recorded, responses_of
 from tests.support.nodes.ottla_node import ottla_node
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka
+
+pytestmark = pytest.mark.integration
 
 
 def test_responses_are_the_same_as_those_of_kafka(tmp_path: Path) -> None:

@@ -48,6 +48,7 @@ async def _longest_wait_s(bystander: Client, client: Client, request: bytes) -> 
     return longest_s, response.result()
 
 
+@pytest.mark.integration
 def test_a_list_of_many_groups_does_not_delay_a_bystander() -> None:
     names = [f"group {number:05}" for number in range(30_000)]
 

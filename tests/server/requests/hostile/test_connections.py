@@ -10,6 +10,8 @@ from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from tests.server.requests.node_in_process import RunningNode, a_fetch_request, a_frame, a_node
 from tests.server.requests.node_with_logins import connection, node_with_logins
 
+pytestmark = pytest.mark.integration
+
 _MIB = 1024 * 1024
 
 

@@ -213,6 +213,7 @@ STAGES = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("stage", STAGES)
 @pytest.mark.parametrize("role", ["broker", "controller"])
 def test_an_exception_in_any_stage_of_any_api_affects_no_other_connection(

@@ -105,6 +105,7 @@ def test_a_share_session_ends_when_it_has_collected_many_partitions_that_do_not_
     run_secured(story)
 
 
+@pytest.mark.integration
 def test_a_connection_does_not_keep_the_share_sessions_that_it_has_replaced() -> None:
     def count() -> int:
         gc.collect()

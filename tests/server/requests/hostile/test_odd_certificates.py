@@ -77,6 +77,7 @@ def test_certificates_that_break_the_rules_of_their_encoding_are_served(tmp_path
     assert _principals(clients, tmp_path) == ["User:CN=lab_feed", "User:CN=Jos\ufffd", "User:CN=ana"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("count", [20, pytest.param(300, marks=pytest.mark.slow)])
 def test_generated_certificates_are_served_as_their_subjects(count: int, tmp_path: Path) -> None:
     clients = _generated(count)

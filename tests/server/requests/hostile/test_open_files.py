@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
+import pytest
+
 from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from ottla.server.network.socket_limit import SocketLimit
 from ottla.server.runtime.loop.clock import Clock
@@ -40,6 +42,7 @@ def _running(node: OttlaNode) -> Iterator[None]:
         node.kill()
 
 
+@pytest.mark.integration
 def test_idle_connections_without_a_login_stop_neither_logs_nor_other_clients(tmp_path: Path) -> None:
     ports = choose_ports()
     overrides = [f"{name}={value}" for name, value in listener_settings(ports, tmp_path).items()]
