@@ -29,12 +29,12 @@ hospital: python
 	@$(INSTALL) hospital --compile=background
 	@PYTHONPATH=src:examples/hospital exec $(RUN) -m hospital $(ARGS)
 
+# Many tests wait for a broker, so more of them run at once than a small machine has cores.
 test: python
 	@$(INSTALL) test --compile=now
-	$(RUN) $(PYTEST) -n 3 $(ARGS)
+	$(RUN) $(PYTEST) -n 4 $(ARGS)
 
-# Tests that compare with Apache Kafka, use clients in other languages or kill nodes of clusters. They often wait
-# for other processes, so more of them run at once.
+# Tests that compare with Apache Kafka, use clients in other languages, kill nodes of clusters or take long.
 integration: $(VENV)/integration compiled $(VENV)/kerberos peers
 	$(RUN) $(PYTEST) -n 4 --integration $(ARGS)
 
