@@ -7,7 +7,7 @@ from typing import Final, NamedTuple, TypeVar
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import list_offsets
-from ottla.client.core.call import ANYONE, Call, Node, RetriableError, Target
+from ottla.client.core.call import ANYONE, Call, CallTarget, Node, RetriableError
 from ottla.client.core.cluster_view import NodeAddress, metadata_request
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -86,7 +86,7 @@ async def _probe(cluster: Cluster, nodes: Sequence[NodeAddress]) -> dict[int, bo
     return {node.id: responds for node, responds in zip(nodes, answers, strict=True)}
 
 
-async def _responds(cluster: Cluster, target: Target) -> bool:
+async def _responds(cluster: Cluster, target: CallTarget) -> bool:
     try:
         return await call_once(
             cluster, Call("metadata", target, metadata_request([]), lambda _: True), _PROBE_S

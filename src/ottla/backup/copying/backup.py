@@ -10,7 +10,7 @@ from typing import Final
 from ottla.backup.copying.credentials import Credentials
 from ottla.backup.copying.series import Series
 from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject, StoreError, UnstableCluster
-from ottla.backup.progress import Progress, no_progress
+from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.expiry import expire
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import last_manifests
@@ -43,7 +43,7 @@ class BackupOptions:
     excluded: frozenset[str] = frozenset()
     """The topics to leave out."""
     controller_settings: ClientSettings | None = None
-    progress: Progress = no_progress
+    progress: ProgressCallback = no_progress
 
 
 class Backup:
@@ -184,7 +184,7 @@ class Backup:
             self._cluster, self._credentials, self._repository, last, excluded=self._options.excluded
         )
 
-    async def _add_point(self, series: Series, progress: Progress) -> None:
+    async def _add_point(self, series: Series, progress: ProgressCallback) -> None:
         await self._retry_point(series, progress)
         omissions = series.manifest.restore_point.omissions
         for omission in omissions:
@@ -196,7 +196,7 @@ class Backup:
             self._problem = ""
         await self._on_point(series.manifest)
 
-    async def _retry_point(self, series: Series, progress: Progress) -> None:
+    async def _retry_point(self, series: Series, progress: ProgressCallback) -> None:
         loop = asyncio.get_running_loop()
         failing_s = 0.0
         failures = 0

@@ -7,7 +7,7 @@ from typing import Any, TypeVar
 from ottla.backup.errors import UnstableCluster
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST, list_offsets
-from ottla.client.core.call import ANYONE, Node, Target
+from ottla.client.core.call import ANYONE, CallTarget, Node
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView, metadata_request
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import is_internal
@@ -37,7 +37,7 @@ class Leaders:
 
     async def refresh(self) -> None:
         """Read the view again. Brokers take turns, because the view of a fenced broker stays stale."""
-        sources: list[Target] = [ANYONE, *map(Node, self._cluster.view.nodes)]
+        sources: list[CallTarget] = [ANYONE, *map(Node, self._cluster.view.nodes)]
         self._refreshes += 1
         response = await self._cluster.request(
             sources[self._refreshes % len(sources)], metadata_request(None)

@@ -11,7 +11,7 @@ from ottla.backup.copying.recovery_line import Offsets
 from ottla.backup.copying.series_writer import SeriesWriter
 from ottla.backup.copying.transactions import Window, track_transactions
 from ottla.backup.errors import UnstableCluster
-from ottla.backup.progress import Progress, no_progress
+from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.manifest import Gap, PartitionCopy, TopicCopy
 from ottla.client.core.admin.offsets import EARLIEST
 from ottla.client.core.call import error_code
@@ -43,7 +43,7 @@ class LogCopier:
         self._new_copies: set[int] = set()
         """Ids of the copies that this process has begun, and that have not caught up yet."""
 
-    async def catch_up(self, delete_retention_ms: Mapping[str, int], progress: Progress) -> None:
+    async def catch_up(self, delete_retention_ms: Mapping[str, int], progress: ProgressCallback) -> None:
         """Copy these topics up to their current ends, and forget all other topics."""
         self._delete_retention_ms = delete_retention_ms
         view = self._leaders.view
@@ -74,7 +74,7 @@ class LogCopier:
         self._new_copies.clear()
 
     async def copy(
-        self, ends: Offsets, window: Window | None = None, progress: Progress = no_progress
+        self, ends: Offsets, window: Window | None = None, progress: ProgressCallback = no_progress
     ) -> None:
         """Copy all batches below `ends`. With a `window`, the batches must not be compacted yet."""
         missing = self._missing(ends)

@@ -13,7 +13,7 @@ from ottla.backup.copying.recovery_line import markers_to_roll_back
 from ottla.backup.copying.series_writer import SeriesWriter
 from ottla.backup.copying.transactions import Window
 from ottla.backup.errors import BackupError, UnstableCluster
-from ottla.backup.progress import Progress
+from ottla.backup.progress import ProgressCallback
 from ottla.backup.repository.manifest import Manifest, RestorePoint
 from ottla.backup.repository.repository import Repository
 from ottla.client.connecting.cluster import Cluster
@@ -58,7 +58,7 @@ class Series:
         self._busy: set[TopicPartition] = set()
         self._sampling_s = _SAMPLING_MIN_S
 
-    async def add_point(self, progress: Progress) -> None:
+    async def add_point(self, progress: ProgressCallback) -> None:
         """Try once to add a restore point. After UnstableCluster or a client's error, try again."""
         await self._catch_up(progress)
         copies = dict(self.manifest.copies())
@@ -97,7 +97,7 @@ class Series:
     def close(self) -> None:
         self._writer.close()
 
-    async def _catch_up(self, progress: Progress) -> None:
+    async def _catch_up(self, progress: ProgressCallback) -> None:
         """Copy in rounds, until a round is short, or no longer much shorter than the round before."""
         loop = asyncio.get_running_loop()
         previous_s = inf

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 
 from ottla.backup.errors import DamagedObject
-from ottla.backup.progress import Progress, no_progress
+from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.repository import Repository
 
 
@@ -20,7 +20,7 @@ class VerifiedSeries:
     """Describes the first damaged object. Later restore points of the series may need that object."""
 
 
-async def verify(repository: Repository, progress: Progress = no_progress) -> list[VerifiedSeries]:
+async def verify(repository: Repository, progress: ProgressCallback = no_progress) -> list[VerifiedSeries]:
     """Check all series, newest first. The batches in an object were checked before it was sealed."""
     lengths = {series: await repository.length(series) for series in await repository.series()}
     results = [VerifiedSeries(series) for series in lengths]

@@ -3,7 +3,7 @@
 from collections.abc import AsyncGenerator, Container
 from contextlib import aclosing
 
-from ottla.backup.progress import Progress
+from ottla.backup.progress import ProgressCallback
 from ottla.backup.repository.manifest import Manifest, PartitionCopy, RestorePoint
 from ottla.backup.repository.repository import Repository
 from ottla.protocol.ids import TopicPartition
@@ -12,7 +12,10 @@ from ottla.protocol.records.buffer import Buffer
 
 
 async def restored_batches(
-    repository: Repository, manifest: Manifest, partitions: Container[TopicPartition], progress: Progress
+    repository: Repository,
+    manifest: Manifest,
+    partitions: Container[TopicPartition],
+    progress: ProgressCallback,
 ) -> AsyncGenerator[tuple[TopicPartition, Buffer]]:
     """Yield runs of batches, in the order of each partition.
 

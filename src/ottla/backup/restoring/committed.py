@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator, Container
 
-from ottla.backup.progress import Progress, no_progress
+from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.batches import restored_batches
@@ -22,14 +22,16 @@ class CommittedRecords:
         self._aborted: set[tuple[TopicPartition, int | None]] = set()
         """The first offset of each aborted transaction."""
 
-    async def find_aborted(self, progress: Progress = no_progress) -> None:
+    async def find_aborted(self, progress: ProgressCallback = no_progress) -> None:
         async for partition, batch, header, first_offset in self._batches(progress):
             if header.is_control and (marker := end_transaction(batch, 0, header)) and marker.committed:
                 self._aborted.discard((partition, first_offset))
             elif first_offset is not None:
                 self._aborted.add((partition, first_offset))
 
-    async def read(self, progress: Progress = no_progress) -> AsyncIterator[tuple[TopicPartition, Record]]:
+    async def read(
+        self, progress: ProgressCallback = no_progress
+    ) -> AsyncIterator[tuple[TopicPartition, Record]]:
         async for partition, batch, header, first_offset in self._batches(progress):
             if not header.is_control and (partition, first_offset) not in self._aborted:
                 start_offset = self._manifest.copy_of(partition).start_offset
@@ -38,7 +40,7 @@ class CommittedRecords:
                         yield partition, record
 
     async def _batches(
-        self, progress: Progress
+        self, progress: ProgressCallback
     ) -> AsyncIterator[tuple[TopicPartition, memoryview, BatchHeader, int | None]]:
         """Yield each batch with the first offset of its transaction, or None."""
         first_offsets: dict[tuple[TopicPartition, int], int] = {}

@@ -7,7 +7,7 @@ from itertools import cycle
 from typing import Final, NamedTuple
 
 from ottla.backup.errors import BackupError
-from ottla.backup.progress import Progress, no_progress
+from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.batches import restored_batches
 from ottla.backup.restoring.new_cluster import BROKER_EPOCH, NewCluster
@@ -50,7 +50,7 @@ async def restore_nodes(
     repository: Repository,
     cluster: NewCluster,
     nodes: Sequence[NodeToRestore],
-    progress: Progress = no_progress,
+    progress: ProgressCallback = no_progress,
 ) -> None:
     """Fill and format the empty directories of some or all nodes of a cluster.
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from ottla.backup.errors import BackupError
-from ottla.backup.progress import Progress, no_progress
+from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.committed import CommittedRecords
@@ -59,7 +59,7 @@ class TopicRestore:
         self,
         admin: Admin,
         producer: Producer,
-        progress: Progress = no_progress,
+        progress: ProgressCallback = no_progress,
         *,
         keeps_expired: bool = False,
     ) -> RestoredTopic:
@@ -85,7 +85,7 @@ class TopicRestore:
         return self._result
 
     async def _produce(
-        self, producer: Producer, positions: dict[Reader, int], progress: Progress
+        self, producer: Producer, positions: dict[Reader, int], progress: ProgressCallback
     ) -> dict[Reader, int]:
         """Write the records, and return the new positions.
 

@@ -16,11 +16,11 @@ from ottla.client.core.call import (
     MOVED,
     Anyone,
     Call,
+    CallTarget,
     Controller,
     Coordinator,
     Node,
     RetriableError,
-    Target,
     error_code,
 )
 from ottla.client.core.cluster_view import ClusterView, NodeAddress, metadata_request
@@ -162,7 +162,7 @@ class Cluster:
         return self.view
 
     async def request(
-        self, to: Target, request: Message, *, connection_name: str = "", timeout_ms: int = 0
+        self, to: CallTarget, request: Message, *, connection_name: str = "", timeout_ms: int = 0
     ) -> Any:
         """Send a request without retries, and return the response. Raises Disconnected.
 
@@ -174,7 +174,7 @@ class Cluster:
             request, timeout_s=(timeout_ms or self.settings.request_timeout_ms) / 1000
         )
 
-    async def channel(self, to: Target, connection_name: str = "") -> Channel:
+    async def channel(self, to: CallTarget, connection_name: str = "") -> Channel:
         """Return an open channel to `to`. Raises Disconnected, RetriableError and ApiError."""
         self.check_open()
         self._responsiveness.loop = asyncio.get_running_loop()
@@ -245,7 +245,7 @@ class Cluster:
             attempt.failed += 1
             await self.back_off(attempt.failed)
 
-    async def _find_again(self, to: Target) -> None:
+    async def _find_again(self, to: CallTarget) -> None:
         if isinstance(to, Coordinator):
             self.forget_coordinator(to)
         else:

@@ -38,7 +38,7 @@ class Controller:
     """
 
 
-Target = Node | Coordinator | Anyone | Controller
+CallTarget = Node | Coordinator | Anyone | Controller
 ANYONE: Final = Anyone()
 CONTROLLER: Final = Controller()
 
@@ -61,7 +61,7 @@ class Call(Generic[Result]):
 
     name: str
     """The call's name in timeout messages, as in Kafka's clients."""
-    to: Target
+    to: CallTarget
     request: Message
     read: Callable[[Any], Result]
     version_max: int | None = None

@@ -8,7 +8,7 @@ from ottla.backup.copying.backup import Backup, BackupOptions
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.repository import Repository
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.call import Target
+from ottla.client.core.call import CallTarget
 from ottla.client.core.settings import ClientSettings
 from ottla.protocol.wire.message import Message
 from ottla.sim.backup.store import SimStore
@@ -26,7 +26,7 @@ class _DelayingCluster(Cluster):
 
     random: Random
 
-    async def request(self, to: Target, request: Message, **options: Any) -> Any:
+    async def request(self, to: CallTarget, request: Message, **options: Any) -> Any:
         if self.random.random() < _DELAYED_SHARE:
             await asyncio.sleep(self.random.uniform(0, _DELAY_MAX_S))
         return await super().request(to, request, **options)

@@ -8,7 +8,7 @@ from ottla.client.producer import Producer
 from ottla.client.producing.deliveries import RecordMetadata
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.topology.results import Change
+from ottla.streams.topology.results import ChangelogEntry
 
 
 class ChangelogBuffer:
@@ -16,14 +16,14 @@ class ChangelogBuffer:
 
     def __init__(self, producer: Producer) -> None:
         self._producer = producer
-        self._changes: defaultdict[TopicPartition, dict[bytes | int, Change]] = defaultdict(dict)
+        self._changes: defaultdict[TopicPartition, dict[bytes | int, ChangelogEntry]] = defaultdict(dict)
         self.versioned: set[TopicPartition] = set()
         """The changelogs that get every change. All others get only the last change of each key."""
         self.end_offsets: dict[TopicPartition, int] = {}
         """The offset after the last acknowledged change, by changelog."""
         self.failure: ApiError | None = None
 
-    def add(self, changes: list[Change]) -> None:
+    def add(self, changes: list[ChangelogEntry]) -> None:
         for changelog, consecutive in groupby(changes, itemgetter(0)):
             collected = self._changes[changelog]
             is_versioned = changelog in self.versioned

@@ -16,7 +16,7 @@ from ottla.streams.group.restore_progress import RestoreProgress
 from ottla.streams.group.tasks import NO_TASKS, TaskId, Tasks
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import Topology
-from ottla.streams.topology.results import Change
+from ottla.streams.topology.results import ChangelogEntry
 from ottla.streams.topology.timers import TimerCallback
 
 _REBALANCING = 1
@@ -107,7 +107,7 @@ class StreamsMetrics:
         task: StreamTask,
         records: Sequence[RawRecord],
         outputs: Sequence[EncodedRecord],
-        changes: Sequence[Change],
+        changes: Sequence[ChangelogEntry],
     ) -> None:
         """Count the records that a task has processed, and their results."""
         totals = self._by_task[task.id].totals

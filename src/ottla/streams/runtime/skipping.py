@@ -32,7 +32,7 @@ from ottla.streams.topology.failures import (
     refuses_event_loop,
 )
 from ottla.streams.topology.graph import Topology, TopologyError
-from ottla.streams.topology.results import Change, Output
+from ottla.streams.topology.results import ChangelogEntry, Output
 from ottla.streams.topology.stored_types import UnreadableState
 
 _TRACE_CHARACTERS_MAX: Final = 1_800
@@ -63,7 +63,9 @@ class Skipper:
         self._fatal_error: Exception | None = None
         """The last error that was not skipped. Outer steps catch it too, but do not ask the handler again."""
 
-    def check_results(self, outputs: Iterable[EncodedRecord], changes: Iterable[Change], now_ms: int) -> None:
+    def check_results(
+        self, outputs: Iterable[EncodedRecord], changes: Iterable[ChangelogEntry], now_ms: int
+    ) -> None:
         """Raise InvalidResult if a topic would refuse one of these records."""
         for topic, _, key, value, timestamp, headers in outputs:
             if violation := self._limits_of(topic).violation(key, value, timestamp, headers, now_ms):

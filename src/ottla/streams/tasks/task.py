@@ -44,7 +44,7 @@ from ottla.streams.topology.graph import (
     Topology,
 )
 from ottla.streams.topology.offset_metadata import STREAM_TIME, OffsetMetadata
-from ottla.streams.topology.results import Change
+from ottla.streams.topology.results import ChangelogEntry
 from ottla.streams.topology.stored_types import open_checked
 from ottla.streams.topology.timers import TimerCallback, Timers
 
@@ -95,7 +95,7 @@ class StreamTask:
         """The latest timestamp of all records."""
         self._stream_timers.handled_ms = self._stream_time.ms
         self._outputs: list[EncodedRecord] = []
-        self._changes: list[Change] = []
+        self._changes: list[ChangelogEntry] = []
         self.cache = RecordCache(self)
         self.record: RawRecord = self._placeholder("", None, None)
         """The record that is being processed."""
@@ -391,7 +391,7 @@ class StreamTask:
         if not isinstance(error, UndecodableRecord):  # its message already names partition and offset
             error.add_note(f"Task {self.id} failed at {place_of(self.record)}.")
 
-    def take_results(self) -> tuple[list[EncodedRecord], list[Change]]:
+    def take_results(self) -> tuple[list[EncodedRecord], list[ChangelogEntry]]:
         """Return the records to write and the changes of stores since the last call of this method."""
         results = self._outputs.copy(), self._changes.copy()
         del self._outputs[:], self._changes[:]  # in place: sinks and stores append to these lists

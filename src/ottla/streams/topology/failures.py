@@ -13,7 +13,7 @@ from ottla.client.topic import UndecodableRecord
 from ottla.protocol.errors import KafkaError
 from ottla.streams.state.task_state import StateFailed
 from ottla.streams.topology.graph import TopologyError
-from ottla.streams.topology.results import Change, Output
+from ottla.streams.topology.results import ChangelogEntry, Output
 
 IN_EVENT_LOOP = (
     "Steps run in an event loop. Call Django's ORM in `map_values_async`, with methods such as `aget`, "
@@ -76,7 +76,7 @@ class SkipPolicy(Protocol):
     """
 
     def check_results(
-        self, outputs: Iterable[EncodedRecord], changes: Iterable[Change], now_ms: int
+        self, outputs: Iterable[EncodedRecord], changes: Iterable[ChangelogEntry], now_ms: int
     ) -> None: ...
 
     def should_skip(self, failure: Failure) -> bool: ...

@@ -19,5 +19,5 @@ class Output(NamedTuple):
     headers: Sequence[Header] = ()
 
 
-Change = tuple[TopicPartition, bytes, bytes | None, int]
+ChangelogEntry = tuple[TopicPartition, bytes, bytes | None, int]
 """A change of a store: its changelog, and key, value and timestamp of the record to write there."""

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from enum import IntEnum
 from typing import NamedTuple
 
-from ottla.client.core.call import ANYONE, Call, Node, Target, raise_error
+from ottla.client.core.call import ANYONE, Call, CallTarget, Node, raise_error
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.wire.messages.describe_configs_request import (
     DescribeConfigsRequest,
@@ -62,7 +62,7 @@ class ConfigEntry(NamedTuple):
         return self.source == ConfigSource.DEFAULT_CONFIG
 
 
-def node_of(resource: ConfigResource) -> Target:
+def node_of(resource: ConfigResource) -> CallTarget:
     """Return the node to call about a resource. Only a broker itself knows its full configuration."""
     if resource.type in (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER) and resource.name:
         return Node(int(resource.name))
