@@ -19,6 +19,13 @@ class ToolParser(ArgumentParser):
         except SystemExit:
             raise Ended(help_code) from None
 
+    def parse_intermixed(self, arguments: list[str]) -> Namespace:
+        """Like `parse`, but positional arguments may stand on both sides of an option."""
+        try:
+            return self.parse_intermixed_args(arguments)
+        except SystemExit:
+            raise Ended(1) from None
+
     def error(self, message: str) -> NoReturn:
         sys.stderr.write(f"{self.format_usage()}{self.prog}: error: {message}\n")
         raise Ended(1)

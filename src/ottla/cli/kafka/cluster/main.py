@@ -21,7 +21,6 @@ _COMMANDS = {
 
 
 def run(arguments: list[str]) -> int:
-
     try:
         return _run_action(_parse(arguments))
     except Ended as ended:

@@ -27,7 +27,7 @@ def _parse(arguments: list[str]) -> Namespace:
     parser = ToolParser("kafka-metadata-shell", description="The Apache Kafka metadata shell")
     parser.add_argument("--snapshot", "-s", required=True, help="The metadata snapshot file to read.")
     parser.add_argument("command", nargs="*", default=[], help="The command to run.")
-    return parser.parse(arguments)
+    return parser.parse_intermixed(arguments)
 
 
 def _show(given: Namespace) -> None:
