@@ -78,7 +78,7 @@ class DescribedStreamsGroup(NamedTuple):
 def describe_streams_group(group: str, *, with_description: bool = False) -> Call[DescribedStreamsGroup]:
     """Describe a streams group. Raises ApiError, such as GROUP_ID_NOT_FOUND.
 
-    Brokers before Apache Kafka 4.4 can't describe the topology. Asking them for it raises UnsupportedVersion.
+    Brokers before Apache Kafka 4.4 can't describe the topology. Asking them for it raises KafkaError.
     """
     request = StreamsGroupDescribeRequest(group_ids=[group], include_topology_description=with_description)
     return Call("describeStreamsGroups", Coordinator(group), request, _described)
