@@ -158,7 +158,8 @@ def test_the_cache_needs_no_more_memory_than_its_setting() -> None:
             current.headers = ((f"trace-{number}", number.to_bytes(16)),)
             hold(f"patient-{number}", (number, number - 1), 10**12 + number)
             cache.evict(cache.bytes_max)
-        used_bytes, _ = tracemalloc.get_traced_memory()
+        own_code = [tracemalloc.Filter(True, path) for path in (__file__, "*/ottla/streams/*", "*/serdes/*")]
+        traces = tracemalloc.take_snapshot().filter_traces(own_code).traces  # other threads allocate too
     finally:
         tracemalloc.stop()
-    assert cache.bytes_max / 2 < used_bytes <= cache.bytes_max
+    assert cache.bytes_max / 2 < sum(trace.size for trace in traces) <= cache.bytes_max
