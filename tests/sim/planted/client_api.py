@@ -138,12 +138,14 @@ def _bug(plant: Callable[[], Plant], kind: type[Program], *invariants: Invariant
 
 
 _TRANSACTIONS = (Invariant.NO_ABORTED_READS, Invariant.ATOMICITY)
+_ASSERTED = Invariant.NO_UNEXPECTED_ERRORS
+"""An assertion of the producer can find a bug before any checker does."""
 _SKIPPED = (Invariant.HANDLED_BEFORE_COMMIT, Invariant.CONSISTENT_READS)
 BUGS = (
     _bug(_the_deadline_is_checked_before_the_records, ConsumingProgram, Invariant.LIVENESS),
-    _bug(_an_abort_keeps_the_buffer, TransactingProgram, *_TRANSACTIONS),
+    _bug(_an_abort_keeps_the_buffer, TransactingProgram, *_TRANSACTIONS, _ASSERTED),
     _bug(_a_refused_record_is_forgotten, TransactingProgram, *_TRANSACTIONS),
-    _bug(_records_need_no_transaction, TransactingProgram, *_TRANSACTIONS),
+    _bug(_records_need_no_transaction, TransactingProgram, *_TRANSACTIONS, _ASSERTED),
     _bug(_an_interrupted_commit_counts_as_aborted, TransactingProgram, *_TRANSACTIONS),
     _bug(_aborted_input_is_processed, CopyingProgram, Invariant.NO_ABORTED_READS),
     _bug(_held_records_count_as_handled, ConsumingProgram, *_SKIPPED),
