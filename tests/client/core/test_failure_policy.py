@@ -3,11 +3,12 @@
 import errno
 import socket
 from typing import Any
+from urllib.error import URLError
 
 import pytest
 
 from ottla.client import ApiError, CallTimedOut, ErrorCode, RegistryError
-from ottla.client.core.failure_policy import NOT_FAILED, Action, FailurePolicy
+from ottla.client.core.failure_policy import NOT_FAILED, Action, FailurePolicy, SkippedByOperator
 
 
 def error_of(path: str, *args: object, cause: Exception | None = None, **attributes: object) -> Any:
@@ -88,3 +89,23 @@ def test_a_function_replaces_the_default_except_for_brokers() -> None:
     policy = FailurePolicy(outage_errors=lambda error: False)
     assert not policy.is_outage(ConnectionError())
     assert policy.is_outage(CallTimedOut())
+
+
+def test_an_error_that_was_only_being_handled_is_no_cause() -> None:
+    error = KeyError()
+    error.__context__ = ConnectionError()
+    assert not FailurePolicy().is_outage(error)
+
+
+def test_the_reason_of_an_error_of_urllib_is_its_cause() -> None:
+    assert FailurePolicy().is_outage(URLError(ConnectionRefusedError()))
+
+
+@pytest.mark.parametrize("error", [KeyError(), ConnectionError(), SkippedByOperator()], ids=repr)
+def test_a_permanent_error_gets_no_retry(error: Exception) -> None:
+    policy = FailurePolicy(permanent_errors=[LookupError, ConnectionError])
+    assert policy.decide(error).action is Action.GIVE_UP
+
+
+def test_an_error_for_which_the_function_fails_is_no_outage() -> None:
+    assert not FailurePolicy(outage_errors=lambda error: error.args[0] == 503).is_outage(KeyError())

@@ -6,11 +6,25 @@ from typing import Final, NamedTuple
 
 from ottla.client.core.outages import causes, is_connection_error, is_kafka_outage
 from ottla.net.backoff import Backoff
+from ottla.protocol.errors import KafkaError
 
 OutageErrors = Sequence[type[Exception]] | Callable[[Exception], bool]
 """Error classes that mean an outage in addition to connection errors, or a function that decides instead."""
+ErrorClasses = Sequence[type[Exception]]
 RETRY_DELAYS_MS: Final = (100, 1_000, 10_000)
-_OUTAGE_BACKOFF: Final = Backoff(initial_ms=100, max_ms=5_000)
+OUTAGE_BACKOFF: Final = Backoff(initial_ms=100, max_ms=5_000)
+
+
+class CallOverdue(KafkaError):
+    """A call of the application has not ended within its timeout. It counts as a failed attempt."""
+
+
+class SkippedByOperator(KafkaError):
+    """The error in the dead letter of a record that an operator has skipped."""
+
+
+class LastDelivery(KafkaError):
+    """The error in the dead letter of a record that its share group would not deliver again."""
 
 
 class Action(Enum):
@@ -46,8 +60,15 @@ class FailurePolicy:
     """
 
     def __init__(
-        self, retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS, outage_errors: OutageErrors = ()
+        self,
+        retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS,
+        outage_errors: OutageErrors = (),
+        permanent_errors: ErrorClasses = (),
     ) -> None:
+        """`permanent_errors` are given up without a retry. Raises TypeError."""
+        self._permanent: tuple[type[Exception], ...] = (SkippedByOperator, *permanent_errors)
+        if not _are_error_classes(self._permanent):
+            raise TypeError("permanent_errors must be exception classes, such as [ValueError].")
         self._retry_delays_ms = tuple(retry_delays_ms)
         self._is_outage: Callable[[Exception], bool] = is_connection_error
         self._classes: tuple[type[Exception], ...] = ()
@@ -57,13 +78,20 @@ class FailurePolicy:
             self._is_outage = outage_errors
         else:
             self._classes = tuple(outage_errors)
-        if not all(isinstance(class_, type) and issubclass(class_, Exception) for class_ in self._classes):
+        if not _are_error_classes(self._classes):
             raise TypeError("outage_errors must be exception classes, or a function that gets an error.")
 
     def is_outage(self, error: Exception) -> bool:
         """Return whether `error` says that another system is unavailable, and nothing about the record."""
-        is_named = any(isinstance(cause, self._classes) for cause in causes(error))
-        return is_named or is_kafka_outage(error) or self._is_outage(error)
+        if is_kafka_outage(error):
+            return True
+        if isinstance(error, self._permanent):
+            return False
+        try:
+            return any(isinstance(cause, self._classes) for cause in causes(error)) or self._is_outage(error)
+        except Exception as mistake:  # noqa: BLE001  # one unexpected error must not end the reader
+            error.add_note(f"The function outage_errors has raised {type(mistake).__name__} for this error.")
+            return False
 
     def decide(
         self, error: Exception, previous: Decision = NOT_FAILED, *, is_permanent: bool = False
@@ -74,14 +102,19 @@ class FailurePolicy:
         """
         if self.is_outage(error):
             return wait_for_outage(previous)
+        is_permanent = is_permanent or isinstance(error, self._permanent)
         if is_permanent or previous.attempts >= len(self._retry_delays_ms):
             return Decision(Action.GIVE_UP, 0, previous.attempts + 1)
         return Decision(Action.RETRY, self._retry_delays_ms[previous.attempts], previous.attempts + 1)
+
+
+def _are_error_classes(classes: Sequence[object]) -> bool:
+    return all(isinstance(class_, type) and issubclass(class_, Exception) for class_ in classes)
 
 
 def wait_for_outage(previous: Decision = NOT_FAILED) -> Decision:
     """Return the decision for a failure that is known to be an outage."""
     outages = previous.outages + 1
     return previous._replace(
-        action=Action.WAIT, delay_ms=_OUTAGE_BACKOFF.without_jitter_ms(outages), outages=outages
+        action=Action.WAIT, delay_ms=OUTAGE_BACKOFF.without_jitter_ms(outages), outages=outages
     )

@@ -46,10 +46,15 @@ _NOT_OUTAGES: Final = (ErrorCode.CORRUPT_MESSAGE, ErrorCode.UNKNOWN_TOPIC_OR_PAR
 
 
 def causes(error: BaseException) -> list[BaseException]:
-    """Return `error` and all errors that its traceback shows. `raise ... from None` ends the chain."""
+    """Return `error` and its explicit causes, such as those of `raise ... from`.
+
+    An error that was only being handled is no cause: the code may have recovered from it.
+    """
     found = [error]
     for effect in found:
-        direct = [effect.__cause__ if effect.__suppress_context__ else effect.__context__]
+        direct = [effect.__cause__]
+        if isinstance(effect, OSError) and isinstance(reason := getattr(effect, "reason", None), OSError):
+            direct.append(reason)  # urllib does not use `from`
         if isinstance(effect, BaseExceptionGroup):
             direct += effect.exceptions
         found += [cause for cause in direct if cause is not None and id(cause) not in map(id, found)]
