@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from ottla.client.core.consumer.record import ConsumerRecord as ConsumerRecord
     from ottla.client.core.consumer.share_session import Acknowledgement as Acknowledgement
     from ottla.client.core.health import Health as Health
+    from ottla.client.core.health import WaitingRecord as WaitingRecord
     from ottla.client.core.outages import is_connection_error as is_connection_error
     from ottla.client.core.producer.transactions import ConsumerGroupMetadata as ConsumerGroupMetadata
     from ottla.client.core.producer.transactions import TransactionState as TransactionState
@@ -94,6 +95,7 @@ _MODULES = {
     "TransactionState": "ottla.client.core.producer.transactions",
     "UndecodableRecord": "ottla.client.topic",
     "UnknownTopicOrPartition": "ottla.protocol.errors",
+    "WaitingRecord": "ottla.client.core.health",
     "environment_properties": "ottla.client.configuring.properties",
     "is_connection_error": "ottla.client.core.outages",
     "nullable": "ottla.client.serdes.serde",

@@ -15,7 +15,7 @@ from ottla.client.core.health import Health
 from ottla.client.share_consumer import ShareConsumer
 
 AnyConsumer = Consumer[Any, Any] | ShareConsumer[Any, Any]
-_WORST_FIRST = ("failed", "stopped", "waiting", "starting", "running")
+_WORST_FIRST = ("failed", "hung", "stopped", "stalled", "waiting", "starting", "running")
 _log = logging.getLogger("ottla.client")
 
 

@@ -1,12 +1,33 @@
 """The health signal of clients and applications."""
 
 from dataclasses import dataclass
-from typing import Literal
+from datetime import UTC, datetime
+from typing import Literal, NamedTuple
+
+from ottla.protocol.ids import TopicPartition
+
+
+class WaitingRecord(NamedTuple):
+    """The first record of a partition that its reader has not finished within `stall_timeout_ms`."""
+
+    partition: TopicPartition
+    offset: int
+    since_ms: int
+    """When the reader first tried the record, in milliseconds since 1970."""
+    error_class: str
+    """The class of the last error. Empty if no call has ended yet."""
+    stalls_partition: bool
+    """Whether no record of the partition was finished in that time. If not, only one key waits."""
+
+    def __str__(self) -> str:
+        since = datetime.fromtimestamp(self.since_ms // 1000, UTC)
+        cause = f"after {self.error_class}" if self.error_class else "for a call that has not ended"
+        return f"{self.partition} waits at offset {self.offset} since {since:%Y-%m-%d %H:%M:%S} UTC, {cause}."
 
 
 @dataclass(frozen=True, slots=True)
 class Health:
-    """Whether a client or an application can do its work. It is true if the status is "running".
+    """Whether a client or an application does its work. It is true if the status is "running".
 
     Reading it waits for no request, so a probe can read it often.
 
@@ -19,10 +40,22 @@ class Health:
         ```
     """
 
-    status: Literal["starting", "running", "waiting", "stopped", "failed"]
-    """The status "waiting" means an outage of the brokers or of another system. The work resumes after it."""
+    status: Literal["starting", "running", "waiting", "stalled", "hung", "stopped", "failed"]
+    """With "waiting", the brokers are unavailable. With "stalled", a partition has records to handle, and
+    none was finished for `stall_timeout_ms`. With "hung", an overdue call can't be cancelled.
+    """
     reason: str = ""
-    """The cause of "waiting" or "failed". It never has the content of a record."""
+    """The cause of the status. It never has the content of a record."""
+    waiting_records: tuple[WaitingRecord, ...] = ()
+    """Where the reader waits. A running reader can have such records too, while other keys go on."""
+
+    @classmethod
+    def of_reader(cls, waiting_records: tuple[WaitingRecord, ...]) -> "Health":
+        """Return the health of a started reader that has its connections: "running" or "stalled"."""
+        stall = next((record for record in waiting_records if record.stalls_partition), None)
+        if stall is None:
+            return cls("running", waiting_records=waiting_records)
+        return cls("stalled", str(stall), waiting_records)
 
     @property
     def is_ready(self) -> bool:
@@ -32,7 +65,7 @@ class Health:
     @property
     def is_alive(self) -> bool:
         """Whether the work goes on now or later, without a restart. Use it for a liveness probe."""
-        return self.status not in ("stopped", "failed")
+        return self.status not in ("hung", "stopped", "failed")
 
     def __bool__(self) -> bool:
         return self.is_ready

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple, Protocol
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, LetterId, ReplayObstacle
+from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import fetch, fetch_letters, find_topic, size_of
@@ -47,6 +48,17 @@ class ReplayTarget(Protocol):
     def obstacle(self, letter: DeadLetter) -> ReplayObstacle | None:
         """Return why this reader refuses to replay a dead letter, or None."""
         return None
+
+    def waiting_records(self) -> Sequence[WaitingRecord]:
+        """Return where this process waits, as in its `Health`."""
+        return ()
+
+    def skip(self, partition: TopicPartition, offset: int) -> None:
+        """Give up a record of `waiting_records` with SkippedByOperator, also if a call for it hangs.
+
+        The reader writes the dead letter soon, and goes on. Repeated calls and other records have no effect.
+        """
+        return
 
     async def replay(self, replays: Sequence[Replay]) -> None:
         """Handle records in order, and write their receipts. Replays without a receipt are passed again."""

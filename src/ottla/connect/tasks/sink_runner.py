@@ -14,7 +14,7 @@ from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.consuming.restored_offsets import StoredOffset, stored_offsets_of
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
-from ottla.client.dead_letters.replays import Replay
+from ottla.client.dead_letters.replays import Replay, ReplayTarget
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.connect.api.connector import Sink
@@ -43,7 +43,7 @@ _Failures = list[tuple[int, StageError]]
 """Errors, each with the index of its record in the batch."""
 
 
-class SinkRunner(BaseRunner, RebalanceListener):
+class SinkRunner(BaseRunner, RebalanceListener, ReplayTarget):
     """Runs a sink. Also serves as the sink's `SinkTask` and as the consumer's rebalance listener."""
 
     def __init__(self, spec: TaskSpec, configured: Configured, worker: WorkerConfig) -> None:

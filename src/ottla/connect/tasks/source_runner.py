@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any, Final
 
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
-from ottla.client.dead_letters.replays import Replay
+from ottla.client.dead_letters.replays import Replay, ReplayTarget
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException
 from ottla.connect.api.calling import poll_source, run_source
@@ -36,7 +36,7 @@ _NEVER_GIVE_UP: Final = dict.fromkeys(("delivery_timeout_ms", "max_block_ms", "r
 _BACKLOG_CHECK_S: Final = 0.2
 
 
-class SourceRunner(BaseRunner):
+class SourceRunner(BaseRunner, ReplayTarget):
     """Runs a source, and is its `SourceTask`."""
 
     def __init__(
