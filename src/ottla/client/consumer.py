@@ -12,6 +12,7 @@ from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.assigned_partitions import AssignedPartitions
 from ottla.client.consuming.dead_letters import DeadLetters, dead_letters_to
+from ottla.client.consuming.earlier_letters import EarlierLetters
 from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.group_replays import GroupReplays
 from ottla.client.consuming.membership import Membership
@@ -38,6 +39,7 @@ from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.dead_letter import reader_name
 from ottla.client.core.failure_policy import (
     RETRY_DELAYS_MS,
+    ErrorClasses,
     FailurePolicy,
     OutageErrors,
 )
@@ -47,6 +49,7 @@ from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.client.diagnostics.first_connection import connect
 from ottla.client.diagnostics.telemetry import Telemetry
 from ottla.client.producer import Producer
+from ottla.client.producing.enqueued_writes import writes_of_handler
 from ottla.client.runtime.background import Background
 from ottla.client.runtime.closing import closing
 from ottla.client.topic import Key, Topic, Value
@@ -81,6 +84,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._cluster = Cluster(settings.addresses, settings, kind="consumer")
         self._listener = RebalanceListener()
         self._stored_offsets: OffsetLoader | None = None
+        self._earlier_letters: EarlierLetters | None = None
         self._uses_transactions = False
         self._topics = {} if isinstance(topics, re.Pattern) else by_name(topics)
         self._fetcher = Fetcher(settings, self._cluster.view)
@@ -95,7 +99,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._telemetry = Telemetry(self._cluster, "consumer", self._member_id)
         self._starting = asyncio.Lock()
         self._is_started = False
-        self._state = ProcessingState(self._cluster, self._topics)
+        self._state = ProcessingState(self._cluster, self._topics, settings.stall_timeout_ms)
         self._cluster.metrics.watch_total(
             "fetch.manager.records.consumed", lambda: self._stream.loaded_records
         )
@@ -134,6 +138,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             self._background.start(self._membership.run())
         self._background.start(self._subscription.run())
         self._background.start(self._fetch_sender.run())
+        self._background.start(self._state.watch_application(self._unhandled_offsets))
         self._telemetry.start()
         if wait:
             await self._subscription.find_start()
@@ -215,16 +220,17 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         if not callable(load):
             raise TypeError("stored_offsets must be a function that gets partitions and returns offsets.")
         self._stored_offsets = load
+        self._earlier_letters = EarlierLetters()
         self._fetch_sender.load_positions = partial(
-            load_positions, load, self._cluster, self._fetcher, self._state
+            load_positions, load, self._cluster, self._fetcher, self._state, self._earlier_letters
         )
 
     @property
     def health(self) -> Health:
-        """Whether this client works, waits for the end of an outage, or has failed. Use it for probes."""
+        """Whether this consumer makes progress, and where it waits. Use it for probes."""
         health = self._state.health(self._stream.failure, is_started=self._is_started)
         if health and self._membership is not None and not self._membership.has_coordinator:
-            return Health("waiting", "The group coordinator is unavailable.")
+            return Health("waiting", "The group coordinator is unavailable.", health.waiting_records)
         return health
 
     def metrics(self) -> dict[MetricName, float]:
@@ -286,6 +292,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         concurrency: int = 1,
         retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS,
         outage_errors: OutageErrors = (),
+        permanent_errors: ErrorClasses = (),
+        handler_timeout_ms: int | None = None,
         dead_letter_topic: str | None = None,
         accepts_replays: bool = False,
     ) -> None:
@@ -300,6 +308,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
             outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
                 that decides instead. During an outage, a record waits without limit and uses up no retry.
+            permanent_errors: Error classes that need no retry.
+            handler_timeout_ms: A longer call is cancelled, and is a failed attempt. Default:
+                `max_poll_interval_ms`.
             dead_letter_topic: Gets the records that still fail after all retries. If an operator replays
                 such a record, `handler` gets it again, with a `delivery_count`.
             accepts_replays: Only needed with `stored_offsets`. Confirms that `handler` does not store the
@@ -315,7 +326,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                 await consumer.process(admit, concurrency=20, dead_letter_topic="admissions.failed")
             ```
         """
-        policy = FailurePolicy(retry_delays_ms, outage_errors)
+        policy = FailurePolicy(retry_delays_ms, outage_errors, permanent_errors)
         ordering_key = by_key if concurrency == 1 else by_key_unless_null
         if self._stored_offsets is not None:
             ordering_key = by_partition  # a stored offset says that all earlier records are handled
@@ -325,7 +336,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                 "handled records are committed. To keep the offsets in your database, set `stored_offsets`."
             )
         refuses_replays = self._stored_offsets is not None and not accepts_replays
-        with self._state.active(concurrency), self._stream.processing():
+        timeout_ms = handler_timeout_ms or self._settings.max_poll_interval_ms
+        with self._state.active(concurrency, timeout_ms), self._stream.processing():
             async with dead_letters_to(dead_letter_topic, self._settings, self._reader_name) as dead_letters:
                 await RecordProcessor(
                     self._stream,
@@ -336,6 +348,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                     policy=policy,
                     dead_letters=dead_letters,
                     replays=GroupReplays(self, dead_letters, are_refused=refuses_replays),
+                    earlier_letters=self._earlier_letters,
                 ).run()
 
     @checked
@@ -347,6 +360,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         max_records: int = 500,
         retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS,
         outage_errors: OutageErrors = (),
+        permanent_errors: ErrorClasses = (),
+        handler_timeout_ms: int | None = None,
         dead_letter_topic: str | None = None,
     ) -> None:
         """Call `handler` for each record, exactly once, until `stop` is called.
@@ -362,6 +377,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
             outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
                 that decides instead. During an outage, a record waits without limit and uses up no retry.
+            permanent_errors: Error classes that need no retry.
+            handler_timeout_ms: A longer call is cancelled, and is a failed attempt. Default:
+                `max_poll_interval_ms`.
             dead_letter_topic: Gets the records that still fail after all retries, in a transaction too.
 
         Raises:
@@ -388,7 +406,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         letters = (
             None if dead_letter_topic is None else DeadLetters(dead_letter_topic, producer, self._reader_name)
         )
-        with self._state.active(concurrency=1), self._stream.processing():
+        timeout_ms = handler_timeout_ms or self._settings.max_poll_interval_ms
+        with self._state.active(1, timeout_ms), self._stream.processing():
             await TransactionalProcessor(
                 self._stream,
                 self._state,
@@ -396,7 +415,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                 membership=membership,
                 producer=producer,
                 max_records=max_records,
-                policy=FailurePolicy(retry_delays_ms, outage_errors),
+                policy=FailurePolicy(retry_delays_ms, outage_errors, permanent_errors),
                 dead_letters=letters,
                 replays=GroupReplays(self, letters),
             ).run()
@@ -448,6 +467,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             record = HANDLED_RECORD.get()
             if record is not None and self._uses_transactions:  # neither retries nor dead letters would help
                 raise Exit(RuntimeError("Remove `commit` from the handler: its transaction commits."))
+            if (writes := writes_of_handler()) is not None:
+                await writes.wait()
             positions = self._stream.queue.handled(including=record)
             if record is not None and record.delivery_count is not None:
                 offsets = None  # the offset of a replayed dead letter would move the group back
@@ -479,6 +500,15 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         return self._membership
 
     # --- background ------------------------------------------------------------------------------
+
+    def _unhandled_offsets(self) -> dict[TopicPartition, int]:
+        """Return the first offset of each partition whose records wait for the application."""
+        return {
+            partition: position.offset
+            for partition, position in self._stream.queue.handled().items()
+            if position.offset < (self._fetcher.end_offset(partition) or 0)
+            and not self._fetcher.is_paused(partition)
+        }
 
     def _member_id(self) -> str | None:
         return None if self._membership is None else self._membership.identity.member_id

@@ -3,11 +3,11 @@
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Iterable
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from functools import partial
 from typing import Any, Self, overload
 
-from ottla.client.configuring.arguments import checked
+from ottla.client.configuring.arguments import check_ranges, checked
 from ottla.client.configuring.configured_by import configured_by
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.health import Health
@@ -24,8 +24,10 @@ from ottla.client.producing.deliveries import (
     DeliveryCallback,
     RecordMetadata,
     check_callback,
+    notify_handler,
     settle,
 )
+from ottla.client.producing.enqueued_writes import ENQUEUED_WRITES, writes_of_handler
 from ottla.client.producing.partitioners import Partitioners
 from ottla.client.producing.sender import Sender
 from ottla.client.producing.transaction_methods import TransactionMethods
@@ -99,15 +101,24 @@ class Producer(TransactionMethods):
                     await self.close()
                     raise
 
-    async def close(self) -> None:
+    async def close(self, *, timeout_ms: int | None = None) -> None:
         """Write the enqueued records, and disconnect. Raises ApiError if a record could not be written.
 
         An open transaction is aborted, and an interrupted commit is completed.
+
+        Args:
+            timeout_ms: How long to wait for the brokers. The records that are not written by then fail.
+                Default: until `delivery_timeout_ms` has ended each record.
         """
+        check_ranges(timeout_ms=timeout_ms)
         async with closing(self._sender.close, self._telemetry.close, self._cluster.close):
-            await self.buffer.close()
-            await self._end_transaction()
-            await self.flush()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(None if timeout_ms is None else timeout_ms / 1000):
+                    await self.buffer.close()
+                    await self._end_transaction()
+                    self.buffer.drain_inbox()
+                    await self._sender.flush()
+        self._deliveries.raise_failure()
 
     async def __aenter__(self) -> Self:
         await self.start()
@@ -243,6 +254,8 @@ class Producer(TransactionMethods):
     ) -> None:
         """Add a record to the buffer, and wait only if the buffer is full. A background task writes it.
 
+        In a handler of `process`, the handler's record is handled only when this record is written.
+
         Args:
             on_delivery: A plain function that gets the RecordMetadata or the ApiError of the record. Its own
                 errors are logged. The other arguments are those of `send`.
@@ -269,10 +282,31 @@ class Producer(TransactionMethods):
         if self._trace is not None:
             with self._trace("create", name, headers or ()) as traced:
                 headers = traced
-        if (batch := self._appender.append(name, value, key, headers, partition, timestamp_ms)) is None:
+        if ENQUEUED_WRITES.get() is not None:
+            await self._enqueue_in_handler(name, value, key, headers, partition, timestamp_ms, on_delivery)
+        elif (batch := self._appender.append(name, value, key, headers, partition, timestamp_ms)) is None:
             await self.buffer.wait_and_append(name, value, key, headers, partition, timestamp_ms, on_delivery)
         elif on_delivery is not None:
             batch.tickets.append((batch.count - 1, on_delivery))
+
+    async def _enqueue_in_handler(
+        self,
+        name: str,
+        value: bytes | None,
+        key: bytes | None,
+        headers: Headers,
+        partition: int | None,
+        timestamp_ms: int | None,
+        on_delivery: DeliveryCallback | None = None,
+    ) -> None:
+        """Enqueue a record whose result the current handler gets, if there is one."""
+        writes = None if self.has_transactions else writes_of_handler()  # a commit checks its own records
+        ticket = on_delivery if writes is None else partial(notify_handler, writes, on_delivery)
+        batch = await self.buffer.wait_and_append(name, value, key, headers, partition, timestamp_ms, ticket)
+        if writes is not None:
+            writes.enqueued_count += 1
+            batch.awaited = True
+            self._sender.wake()
 
     async def enqueue_all(self, records: Iterable[EncodedRecord]) -> None:
         """Enqueue many records that are already encoded. This is faster than calling `enqueue` for each.
@@ -283,7 +317,8 @@ class Producer(TransactionMethods):
         """
         remaining = iter(records)
         partitioners = self._partitioners
-        while waiting := self._appender.append_all(remaining):
+        is_in_handler = writes_of_handler() is not None
+        while waiting := next(remaining, None) if is_in_handler else self._appender.append_all(remaining):
             topic, partition_hash, key, value, timestamp_ms, headers = waiting
             partition = None
             if partition_hash is not None:
@@ -292,7 +327,7 @@ class Producer(TransactionMethods):
                     await partitioners.find(topic)
                     self.buffer.check_open(transaction)
                 partition = partition_hash % len(partitioners[topic].partitions)
-            await self.buffer.wait_and_append(topic, value, key, headers, partition, timestamp_ms)
+            await self._enqueue_in_handler(topic, value, key, headers, partition, timestamp_ms)
 
     async def flush(self) -> None:
         """Wait until all earlier records are written. Raises EarlierRecordFailed if a record has failed."""

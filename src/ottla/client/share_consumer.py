@@ -27,10 +27,12 @@ from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.consuming.user_code import check_plain
 from ottla.client.core.backlog import Backlog
 from ottla.client.core.consumer.record import ConsumerRecord
+from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.client.core.failure_policy import (
     RETRY_DELAYS_MS,
+    ErrorClasses,
     FailurePolicy,
     OutageErrors,
 )
@@ -72,7 +74,7 @@ class ShareConsumer(Generic[Key, Value]):
         self._membership = ShareMembership(self._cluster, settings, list(self._topics))
         self._deliveries = ShareDeliveries(self._cluster, settings, self._membership)
         self._replays = ShareReplays(settings, settings.group_id, self._membership, self._deliveries)
-        self._state = ProcessingState(self._cluster, self._topics)
+        self._state = ProcessingState(self._cluster, self._topics, settings.stall_timeout_ms)
         self._telemetry = Telemetry(self._cluster, "consumer", lambda: self._membership.member_id)
         self._starting = asyncio.Lock()
         self._is_started = False
@@ -95,7 +97,7 @@ class ShareConsumer(Generic[Key, Value]):
                 self._is_started = True
                 self._thread = current_thread()
                 self._loop = asyncio.get_running_loop()
-                self._deliveries.start()
+                self._deliveries.start(self._state.watch_application(self._deliveries.unhandled_offsets))
                 self._replays.start()
                 self._telemetry.start()
 
@@ -125,7 +127,7 @@ class ShareConsumer(Generic[Key, Value]):
 
     @property
     def health(self) -> Health:
-        """Whether this client works, waits for the end of an outage, or has failed. Use it for probes."""
+        """Whether this consumer makes progress, and where it waits. Use it for probes."""
         return self._state.health(self._deliveries.failure, is_started=self._is_started)
 
     @property
@@ -232,13 +234,14 @@ class ShareConsumer(Generic[Key, Value]):
         concurrency: int = 1,
         retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS,
         outage_errors: OutageErrors = (),
+        permanent_errors: ErrorClasses = (),
+        handler_timeout_ms: int | None = None,
         dead_letter_topic: str | None = None,
     ) -> None:
         """Call `handler` for each record, until `stop` is called.
 
         A record is accepted when `handler` returns, unless `handler` has released or rejected it with
-        `acknowledge`. The broker may deliver a record again if that takes longer than half of the group's
-        `share.record.lock.duration.ms`. For slower work, let `handler` renew its record.
+        `acknowledge`. Until then, the consumer renews the lock of the record.
 
         Args:
             handler: A coroutine function, or a plain function, which runs in a thread.
@@ -246,6 +249,9 @@ class ShareConsumer(Generic[Key, Value]):
             retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
             outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
                 that decides instead. During an outage, a record waits without limit and uses up no retry.
+            permanent_errors: Error classes that need no retry.
+            handler_timeout_ms: A longer call is cancelled, and is a failed attempt. Default:
+                five minutes.
             dead_letter_topic: Gets the records that still fail after all retries. They are then rejected.
 
         Raises:
@@ -257,8 +263,8 @@ class ShareConsumer(Generic[Key, Value]):
                 await consumer.process(examine, concurrency=4, dead_letter_topic="scans.failed")
             ```
         """
-        policy = FailurePolicy(retry_delays_ms, outage_errors)
-        with self._state.active(concurrency):
+        policy = FailurePolicy(retry_delays_ms, outage_errors, permanent_errors)
+        with self._state.active(concurrency, handler_timeout_ms or ConsumerSettings.max_poll_interval_ms):
             async with dead_letters_to(
                 dead_letter_topic, self._settings, self._replays.reader
             ) as dead_letters:
@@ -273,12 +279,15 @@ class ShareConsumer(Generic[Key, Value]):
                     policy=policy,
                     dead_letters=dead_letters,
                     is_replay=self._deliveries.is_replay,
+                    is_last_delivery=self._replays.is_last_delivery,
                 )
+                self._replays.processor = processor
                 acknowledging = Background(self._deliveries.fail)
-                acknowledging.start(self._deliveries.acknowledge_regularly(processor.waiting_records))
+                acknowledging.start(self._deliveries.acknowledge_regularly(processor.pending_records))
                 try:
                     await processor.run()
                 finally:
+                    self._replays.processor = None
                     self._deliveries.acknowledge_all(Acknowledgement.RELEASE)
                     await acknowledging.stop()
 

@@ -163,8 +163,7 @@ def test_a_registry_error_of_a_handler_makes_no_dead_letter(ottla_servers: str, 
 
         await write(ottla_servers, topic, 1)
         async with Consumer(topic, **member_settings(ottla_servers, topic)) as consumer:
-            with pytest.raises(RegistryError):
-                await consumer.process(handle, retry_delays_ms=(), dead_letter_topic=f"{topic}.dead")
+            await consumer.process(handle, retry_delays_ms=(), dead_letter_topic=f"{topic}.dead")
         assert await committed(ottla_servers, topic) == 0
 
     run(work)

@@ -33,6 +33,11 @@ async def write(groups: GroupBroker, topic: str, value: bytes) -> None:
         await producer.send(topic, value, partition=0)
 
 
+def leave_during_slow_calls(member: Consumer) -> None:
+    """Apply `max_poll_interval_ms` to the running handler, as a rebalance would that waits for it."""
+    member._stream._is_processing = False
+
+
 async def be_replaced(slow: Consumer, groups: GroupBroker, topic: str) -> None:
     """Wait until `slow` has left the group, and another member has committed its record."""
     await asyncio.to_thread(wait_until, lambda: slow.group_metadata.generation <= 0, "the member to leave")
@@ -72,12 +77,15 @@ def test_a_slow_service_continues_after_the_records_that_another_member_has_proc
             async def handle(record: RawRecord) -> None:
                 handled.append(record.value)
                 if len(handled) == 1:
+                    leave_during_slow_calls(slow)
                     await be_replaced(slow, groups, topic)
                     await write(groups, topic, b"second")
                 else:
                     slow.stop()
 
-            await slow.process_in_transactions(handle, producer, retry_delays_ms=(1, 1))
+            await slow.process_in_transactions(
+                handle, producer, retry_delays_ms=(1, 1), handler_timeout_ms=60_000
+            )
 
     run(work)
     assert handled == [b"first", b"second"]
@@ -100,6 +108,7 @@ def test_a_member_that_has_left_cannot_commit_when_its_group_is_empty(
 def test_a_refused_commit_in_a_handler_is_no_failure_of_its_record(groups: GroupBroker, topic: str) -> None:
     async def work() -> None:
         async def handle(record: RawRecord) -> None:
+            leave_during_slow_calls(slow)
             await asyncio.to_thread(wait_until, lambda: slow.group_metadata.generation <= 0, "it to leave")
             async with a_member(groups, topic) as other:
                 await other.poll()
@@ -108,6 +117,6 @@ def test_a_refused_commit_in_a_handler_is_no_failure_of_its_record(groups: Group
 
         await write(groups, topic, b"first")
         async with a_member(groups, topic, max_poll_interval_ms=500) as slow:
-            await slow.process(handle, retry_delays_ms=())
+            await slow.process(handle, retry_delays_ms=(), handler_timeout_ms=60_000)
 
     run(work)

@@ -140,12 +140,11 @@ def test_a_dead_letter_that_fails_again_is_not_copied_for_ever(ottla_servers: st
         async with Consumer(topic, bootstrap_servers=ottla_servers, auto_offset_reset="earliest") as consumer:
 
             async def fail(record: ConsumerRecord[Any, Any]) -> None:
-                if record.headers:
-                    consumer.stop()
+                consumer.stop()
                 raise LookupError
 
-            with pytest.raises(LookupError):
-                await consumer.process(fail, retry_delays_ms=(), dead_letter_topic=topic)
+            await consumer.process(fail, retry_delays_ms=(), dead_letter_topic=topic)
+            assert list((await consumer.end_offsets(consumer.assignment)).values()) == [1]
 
     run(work)
 

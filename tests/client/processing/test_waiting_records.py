@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ottla.client import Admin, Consumer, Health, MetricName, Producer, TopicPartition
+from ottla.client import Admin, Consumer, MetricName, Producer, TopicPartition
 from ottla.testing import broker
 from tests.client.processing.test_processing import Record, a_consumer, write
 from tests.client.running import run
@@ -85,24 +85,22 @@ def test_a_key_with_a_long_backlog_leaves_memory_for_other_partitions(ottla_serv
     run(work)
 
 
-def test_a_named_outage_uses_up_no_attempt_and_shows_in_the_health(ottla_servers: str, topic: str) -> None:
+def test_a_named_outage_uses_up_no_attempt(ottla_servers: str, topic: str) -> None:
+    offsets = []
+
     async def work() -> None:
-        healths: list[Health] = []
-
         async def handle(record: Record) -> None:
-            healths.append(consumer.health)
-            if len(healths) == 1:
+            offsets.append(record.offset)
+            if len(offsets) == 1:
                 raise KeyError(record.value)
-            if record.offset == 1:
-                consumer.stop()
+            consumer.stop()
 
-        await write(ottla_servers, topic, b"private", b"")
+        await write(ottla_servers, topic, b"")
         async with a_consumer(ottla_servers, topic) as consumer:
             await consumer.process(handle, retry_delays_ms=(), outage_errors=[KeyError])
-        assert [health.status for health in healths] == ["running", "waiting", "running"]
-        assert "private" not in healths[1].reason
 
     run(work)
+    assert offsets == [0, 0]
 
 
 def test_a_commit_in_a_handler_includes_its_record(ottla_servers: str, topic: str) -> None:

@@ -20,6 +20,7 @@ from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.client.core.failure_policy import (
     RETRY_DELAYS_MS,
+    ErrorClasses,
     OutageErrors,
 )
 from ottla.client.core.health import Health
@@ -165,6 +166,8 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         concurrency: int = 1,
         retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS,
         outage_errors: OutageErrors = (),
+        permanent_errors: ErrorClasses = (),
+        handler_timeout_ms: int | None = None,
         dead_letter_topic: str | None = None,
         accepts_replays: bool = False,
     ) -> None:
@@ -179,6 +182,8 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
                 concurrency=concurrency,
                 retry_delays_ms=retry_delays_ms,
                 outage_errors=outage_errors,
+                permanent_errors=permanent_errors,
+                handler_timeout_ms=handler_timeout_ms,
                 dead_letter_topic=dead_letter_topic,
                 accepts_replays=accepts_replays,
             )
@@ -192,6 +197,8 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         max_records: int = 500,
         retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS,
         outage_errors: OutageErrors = (),
+        permanent_errors: ErrorClasses = (),
+        handler_timeout_ms: int | None = None,
         dead_letter_topic: str | None = None,
     ) -> None:
         """Call `handler` for each record in this thread, until `stop` is called.
@@ -206,13 +213,15 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
                 max_records=max_records,
                 retry_delays_ms=retry_delays_ms,
                 outage_errors=outage_errors,
+                permanent_errors=permanent_errors,
+                handler_timeout_ms=handler_timeout_ms,
                 dead_letter_topic=dead_letter_topic,
             )
         )
 
     @property
     def health(self) -> Health:
-        """Whether this client works, waits for the end of an outage, or has failed. Use it for probes."""
+        """Whether this consumer makes progress, and where it waits. Use it for probes."""
         return self._client.health
 
     @property

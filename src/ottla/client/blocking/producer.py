@@ -19,6 +19,7 @@ from ottla.client.core.producer.appender import Headers
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import TransactionState
 from ottla.client.producing.deliveries import DeliveryCallback, RecordMetadata, check_callback
+from ottla.client.producing.enqueued_writes import ENQUEUED_WRITES
 from ottla.client.topic import Key, Topic, Value, schemas_of
 from ottla.protocol.errors import KafkaError
 
@@ -80,11 +81,11 @@ class Producer(BlockingClient[producer.Producer]):
         self._caller.run(partial(self._client.start, wait=wait))
         _open_producers.add(self)
 
-    def close(self) -> None:
-        """Write the enqueued records, and disconnect. Raises ApiError if a record could not be written."""
+    def close(self, *, timeout_ms: int | None = None) -> None:
+        """Write the enqueued records, and disconnect. See `ottla.client.Producer.close`."""
         _open_producers.discard(self)
         try:
-            self._caller.run(self._client.close)
+            self._caller.run(partial(self._client.close, timeout_ms=timeout_ms))
         finally:
             self._callbacks.close()
 
@@ -182,7 +183,8 @@ class Producer(BlockingClient[producer.Producer]):
             check_callback(on_delivery)
             self._callbacks.prepare()
             on_delivery = partial(self._callbacks.post, on_delivery)
-        if self._is_traced or not self._client.buffer.offer(
+        needs_event_loop = self._is_traced or ENQUEUED_WRITES.get() is not None
+        if needs_event_loop or not self._client.buffer.offer(
             name, value, key, headers, partition, timestamp_ms, on_delivery
         ):
             enqueue = partial(

@@ -16,6 +16,7 @@ from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
 from ottla.client.core.failure_policy import (
     RETRY_DELAYS_MS,
+    ErrorClasses,
     OutageErrors,
 )
 from ottla.client.core.health import Health
@@ -99,6 +100,8 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
         concurrency: int = 1,
         retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS,
         outage_errors: OutageErrors = (),
+        permanent_errors: ErrorClasses = (),
+        handler_timeout_ms: int | None = None,
         dead_letter_topic: str | None = None,
     ) -> None:
         """Call `handler` for each record until `stop` is called.
@@ -112,6 +115,8 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
                 concurrency=concurrency,
                 retry_delays_ms=retry_delays_ms,
                 outage_errors=outage_errors,
+                permanent_errors=permanent_errors,
+                handler_timeout_ms=handler_timeout_ms,
                 dead_letter_topic=dead_letter_topic,
             )
         )
@@ -122,7 +127,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
 
     @property
     def health(self) -> Health:
-        """Whether this client works, waits for the end of an outage, or has failed. Use it for probes."""
+        """Whether this consumer makes progress, and where it waits. Use it for probes."""
         return self._client.health
 
     @property

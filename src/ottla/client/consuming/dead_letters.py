@@ -9,14 +9,15 @@ from typing import Any
 from ottla.client.administering.topics import create_topic
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.core.dead_letter import CONNECT, earlier_attempts, letter_headers, origin_of
+from ottla.client.core.dead_letter import CONNECT, LetterId, earlier_attempts, letter_headers, origin_of
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import find_topic
+from ottla.client.dead_letters.states import DeadLetterStatus, State, States
 from ottla.client.producer import Producer
 from ottla.client.runtime.ports import wall_ms
 from ottla.client.serdes.invalid_data import describe_error, text_of
-from ottla.client.serdes.serde import RegistryError
-from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
+from ottla.protocol.errors import ApiError, KafkaError, RecordRefused, RecordTooLarge
+from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
 
 _PRODUCER_SETTINGS: dict[str, Any] = {"max_request_size": 2**31 - 1, "compression_type": "gzip"}
@@ -24,7 +25,6 @@ _PRODUCER_SETTINGS: dict[str, Any] = {"max_request_size": 2**31 - 1, "compressio
 
 Its limits are high, because a record may have fit into its original topic only thanks to compression.
 """
-_TOO_LARGE = frozenset({ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE})
 _log = logging.getLogger("ottla.client")
 
 
@@ -41,41 +41,52 @@ class DeadLetters:
         self.topic = topic
         self.producer = producer
 
-    async def send(self, record: RawRecord, error: Exception, attempts: int) -> None:
-        """Write a dead letter. If it is too large, write it without the content of the record.
+    async def send(self, record: RawRecord, error: Exception, attempts: int) -> LetterId:
+        """Write a dead letter. If the topic refuses the content of the record, write it without that.
 
-        In a transaction, the size error is raised instead, because the transaction must be aborted first.
-
-        In two cases, `error` is raised and no dead letter is written. The first is a RegistryError, because
-        the record may be valid. The second is a record from the dead-letter topic itself, which would be
-        copied and read again endlessly.
+        In a transaction, the refusal is raised instead, because the transaction must be aborted first.
+        A record of the dead-letter topic itself is not copied, because it would be read again endlessly.
         """
-        if isinstance(error, RegistryError) or record.topic == self.topic:
-            raise error
+        if record.topic == self.topic:
+            _log.warning("%s stays a dead letter: %s", described(record), loggable(error))
+            return LetterId(record.partition, record.offset)
         _log.warning("%s goes to topic %s: %s", described(record), self.topic, loggable(error))
         await self._create_missing_topic()
         headers = self._headers(record, record.headers, error, attempts)
         try:
-            await self.producer.send(self.topic, record.value, key=record.key, headers=headers)
+            written = await self.producer.send(self.topic, record.value, key=record.key, headers=headers)
         except ApiError as refusal:
-            if self.producer.has_transactions or not is_too_large(refusal):
+            if self.producer.has_transactions or not is_refused_content(refusal):
                 raise
-            await self.send_without_content(record, error, attempts)
+            return await self.send_without_content(record, error, attempts)
+        return LetterId(written.partition, written.offset)
 
-    async def send_without_content(self, record: RawRecord, error: Exception, attempts: int) -> None:
+    async def send_without_content(self, record: RawRecord, error: Exception, attempts: int) -> LetterId:
         """Write a dead letter with only the error's headers.
 
         Its key is the record's topic, partition and offset.
         """
         _log.warning(
-            "%s is too large for topic %s, which gets only a reference to it. "
-            "Check the topic's max.message.bytes and the producer's max_request_size.",
+            "%s does not fit into topic %s, which gets only a reference to it. Check the topic's "
+            "max.message.bytes and cleanup.policy, and the producer's max_request_size.",
             described(record),
             self.topic,
         )
         place = f"{record.topic}-{record.partition}, offset {record.offset}"
-        await self.producer.send(
+        written = await self.producer.send(
             self.topic, None, key=place, headers=self._headers(record, None, error, attempts)
+        )
+        return LetterId(written.partition, written.offset)
+
+    async def request_replay(self, letter: LetterId, origin: TopicPartition) -> None:
+        """Ask this reader to handle one of its dead letters again, as an operator would."""
+        assert self.reader is not None, "only a reader with a name gets replays"
+        states = States(cluster_of(self.producer), self.topic)
+        await states.read_to_end()
+        if not states.exists:
+            await states.create()
+        await states.record(letter, DeadLetterStatus(State.REQUESTED, self.reader, origin)).send(
+            self.producer
         )
 
     async def _create_missing_topic(self) -> None:
@@ -114,9 +125,9 @@ async def dead_letters_to(
         yield DeadLetters(topic, producer, reader)
 
 
-def is_too_large(error: Exception) -> bool:
-    """Return whether the producer or the broker has refused a record because of its size."""
-    return isinstance(error, ApiError) and error.code in _TOO_LARGE
+def is_refused_content(error: Exception) -> bool:
+    """Return whether the producer or the broker has refused a record, for its size or its missing key."""
+    return isinstance(error, RecordTooLarge | RecordRefused)
 
 
 def loggable(error: Exception) -> str:

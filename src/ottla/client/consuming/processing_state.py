@@ -1,23 +1,30 @@
-"""The state of a `process` call: whether it must stop, waits for an outage, or has failed."""
+"""The state of a consumer's processing: its calls of the handler, its progress, and its health."""
 
 import asyncio
 import logging
-from collections.abc import Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any
+from functools import partial
+from typing import Any, Final
 
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.consuming.dead_letters import loggable
+from ottla.client.consuming.dead_letters import described, loggable
+from ottla.client.consuming.handler_call import HandlerCall
+from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.record_reader import TypedTopics, decode
 from ottla.client.consuming.user_code import call_handler, call_in_loop, raising_exits
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.failure_policy import Action, Decision
-from ottla.client.core.health import Health
+from ottla.client.core.failure_policy import Action, CallOverdue, Decision
+from ottla.client.core.health import Health, WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
+from ottla.client.core.progress_watch import ProgressWatch
+from ottla.client.runtime.ports import current_ports
 from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
+from ottla.protocol.ids import TopicPartition
 
 HANDLED_RECORD: ContextVar[RawRecord | None] = ContextVar("HANDLED_RECORD", default=None)
 """In a handler: its record. `commit` needs it."""
@@ -30,31 +37,46 @@ _OWNERSHIP_ERRORS = (
     ErrorCode.INVALID_RECORD_STATE,
 )
 """The errors of a commit whose partitions or records may belong to another consumer by now."""
+_SAMPLES_PER_STALL_TIMEOUT: Final = 10
 _log = logging.getLogger("ottla.client")
 
 
 class ProcessingState:
     """The state that a consumer shares with its processor, and the source of its health and metrics."""
 
-    def __init__(self, cluster: Cluster, topics: TypedTopics) -> None:
+    def __init__(self, cluster: Cluster, topics: TypedTopics, stall_timeout_ms: int) -> None:
         self._cluster = cluster
         self._topics = topics
+        self._stall_timeout_ms = stall_timeout_ms
         self.stopped = asyncio.Event()
         self.is_active = False
         self.caller_thread: Executor | None = None
         """Set by a blocking consumer: the thread that has called `process`."""
-        self._threads: Executor | None = None
+        self.progress = ProgressWatch(stall_timeout_ms)
+        self.start_problem = ""
+        """Why the consumer can't begin to read its new partitions, if the brokers are not the cause."""
+        self._now_s: Callable[[], float] = float
+        """The clock of the event loop, from the start on."""
+        self._wall_s = current_ports().wall_s
+        self._threads = Executor()
+        self._handler_timeout_ms = 0
+        self._calls: dict[HandlerCall, RawRecord] = {}
+        """The calls that wait for their result, and those that were given up and may not have ended."""
         self._failure: Exception | None = None
-        self._outages: dict[Hashable, str] = {}
-        """The error of each record, partition or transaction that waits for the end of an outage."""
+        self._outages: set[Hashable] = set()
+        """The records, partitions or transactions whose last error was an outage."""
+        cluster.metrics.watch_gauge("processing.stalled", self._count_stalls)
 
     @contextmanager
-    def active(self, concurrency: int) -> Iterator[None]:
+    def active(self, concurrency: int, handler_timeout_ms: int) -> Iterator[None]:
         """Enclose a call of `process`. Raises a handler's SystemExit."""
         if self.is_active:
             raise RuntimeError("This consumer is processing records already. Use `concurrency`.")
         self.is_active = True
         self._failure = None
+        self._handler_timeout_ms = handler_timeout_ms
+        self._now_s = asyncio.get_running_loop().time
+        self.progress = ProgressWatch(self._stall_timeout_ms)
         self._cluster.metrics.watch_gauge("processing.outage", lambda: min(len(self._outages), 1))
         self._cluster.metrics.count("processing.retry", 0)
         pool = ThreadPoolExecutor(concurrency, "ottla.handler")
@@ -67,23 +89,52 @@ class ProcessingState:
             raise
         finally:
             self.is_active = False
+            self.progress = ProgressWatch(self._stall_timeout_ms)
             self._outages.clear()
             pool.shutdown(wait=False)
 
-    async def handle(self, handler: Any, record: RawRecord) -> None:
+    # --- calls of the handler --------------------------------------------------------------------
+
+    def start_call(self, handler: Any, record: RawRecord) -> HandlerCall:
+        """Call `handler` in the background. Pass the call to `result_of`."""
+        call = HandlerCall(partial(self._handle, handler, record), self._threads)
+        self._calls[call] = record
+        return call
+
+    async def result_of(self, call: HandlerCall) -> None:
+        """Wait until the handler returns, or is overdue. Raises its error, or CallOverdue."""
+        timer = asyncio.get_running_loop().call_later(self._handler_timeout_ms / 1000, self._on_overdue, call)
+        try:
+            await call.result()
+        finally:
+            timer.cancel()
+            if call.has_ended:
+                self._calls.pop(call, None)
+
+    def give_up_call(self, partition: TopicPartition, offset: int, error: Exception) -> None:
+        """Cancel the running call for a record, if there is one."""
+        for call, record in self._calls.items():
+            if (partition_of(record), record.offset) == (partition, offset):
+                call.give_up(error)
+
+    def forget_ended_calls(self) -> bool:
+        """Forget the calls that were given up and have ended. Returns whether no call is left."""
+        self._calls = {call: record for call, record in self._calls.items() if not call.has_ended}
+        return not self._calls
+
+    async def _handle(self, handler: Any, record: RawRecord, threads: Executor) -> None:
         """Decode a record and call `handler`. Each attempt decodes again: handlers may change values."""
         try:
             decoded = await call_in_loop(decode, self._topics, record)
         except RegistryError as error:
-            error.is_temporary = (
-                True  # even a refusal, such as a missing permission, is not the record's fault
-            )
+            error.is_temporary = True  # even a refusal is not the record's fault
             raise
-        token = HANDLED_RECORD.set(record)
-        try:
-            await call_handler(self._threads, handler, decoded)
-        finally:
-            HANDLED_RECORD.reset(token)
+        HANDLED_RECORD.set(record)
+        await call_handler(threads, handler, decoded)
+
+    def _on_overdue(self, call: HandlerCall) -> None:
+        text = f"The handler has not returned within handler_timeout_ms={self._handler_timeout_ms}."
+        call.give_up(CallOverdue(text) if self.has_brokers else CallTimedOut(f"{text} No broker responds."))
 
     @contextmanager
     def committing(self) -> Iterator[None]:
@@ -100,17 +151,26 @@ class ProcessingState:
                 raise
             _log.warning("A commit in a handler failed, and processing goes on: %s", error)
 
-    async def until_thread_is_idle(self) -> None:
-        """Wait for the only handler thread, which a cancellation can't interrupt."""
-        if self._threads is not self.caller_thread:
-            await asyncio.get_running_loop().run_in_executor(self._threads, lambda: None)
+    # --- progress --------------------------------------------------------------------------------
+
+    def begin(self, record: RawRecord) -> None:
+        """Called before each attempt to finish a record."""
+        self.progress.begin(partition_of(record), record.offset, self._now_ms())
+
+    def finish(self, record: RawRecord) -> None:
+        self.progress.finish(partition_of(record), record.offset, self._now_ms())
+
+    def fail(self, waiter: Hashable, record: RawRecord, error: Exception, decision: Decision) -> None:
+        """Called when an attempt has failed. `waiter` is the record or its partition."""
+        self.progress.fail(partition_of(record), record.offset, error)
+        self.report(waiter, described(record), error, decision)
 
     def report(self, waiter: Hashable, subject: str, error: Exception, decision: Decision) -> None:
         """Log and count a failure. `subject` names `waiter` in the log. An outage is logged once."""
         if decision.action is Action.WAIT:
             if not self._outages:
                 _log.warning("%s waits for the end of an outage: %s", subject, loggable(error))
-            self._outages[waiter] = loggable(error)
+            self._outages.add(waiter)
             return
         self.end_outage(waiter)
         if decision.action is Action.RETRY:
@@ -119,8 +179,38 @@ class ProcessingState:
 
     def end_outage(self, waiter: Hashable) -> None:
         """Called when `waiter` has succeeded, or was given up."""
-        if self._outages.pop(waiter, None) and not self._outages:
-            _log.warning("No record waits for the end of an outage any more.")
+        if waiter in self._outages:
+            self._outages.remove(waiter)
+            if not self._outages:
+                _log.warning("No record waits for the end of an outage any more.")
+
+    async def watch_application(self, unhandled: Callable[[], Mapping[TopicPartition, int]]) -> None:
+        """Watch the progress of an application that polls, until cancelled.
+
+        `unhandled` returns the first offset of each partition that has records to handle. These offsets are
+        sampled, because a note for each record would slow down the application's loop.
+        """
+        self._now_s = asyncio.get_running_loop().time
+        previous: Mapping[TopicPartition, int] = {}
+        while True:
+            await asyncio.sleep(self._stall_timeout_ms / 1000 / _SAMPLES_PER_STALL_TIMEOUT)
+            if self.is_active:
+                previous = {}
+            elif (offsets := unhandled()) != previous:
+                previous = offsets
+                self.progress = ProgressWatch(self._stall_timeout_ms)
+                for partition, offset in offsets.items():
+                    self.progress.begin(partition, offset, self._now_ms())
+
+    # --- health ----------------------------------------------------------------------------------
+
+    @property
+    def has_brokers(self) -> bool:
+        """Whether brokers respond. If not, a slow handler may only be waiting for its producer."""
+        return self._cluster.health(is_started=True).is_ready
+
+    def waiting_records(self) -> tuple[WaitingRecord, ...]:
+        return self.progress.waiting_records(self._now_ms(), int(self._wall_s() * 1000))
 
     def health(self, failure: BaseException | None, *, is_started: bool) -> Health:
         """Return the health of the consumer. `failure` is the error that its next poll would raise."""
@@ -128,6 +218,19 @@ class ProcessingState:
         error = self._failure or (failure if is_open else None)
         if isinstance(error, Exception):
             return Health("failed", loggable(error))
-        health = self._cluster.health(is_started=is_started)
-        reasons = list(self._outages.values())  # a copy, because other threads read the health
-        return Health("waiting", reasons[0]) if health and reasons else health
+        if not is_open:
+            return self._cluster.health(is_started=is_started)
+        waiting = self.waiting_records()
+        for call, record in self._calls.copy().items():  # other threads read the health
+            if call.is_hung:
+                return Health("hung", f"{described(record)} has a handler that can't be cancelled.", waiting)
+        connections = self._cluster.health(is_started=True)
+        if problem := connections.reason or self.start_problem:
+            return Health("waiting", problem, waiting)
+        return Health.of_reader(waiting)
+
+    def _count_stalls(self) -> int:
+        return sum(record.stalls_partition for record in self.waiting_records())
+
+    def _now_ms(self) -> int:
+        return int(self._now_s() * 1000)

@@ -3,26 +3,48 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Hashable, Sequence
 from contextlib import AbstractContextManager
+from enum import Enum, auto
 from functools import partial
 from typing import Any, Final, Generic, Protocol, TypeVar
 
-from ottla.client.consuming.dead_letters import DeadLetters, described
+from ottla.client.connecting.cluster import cluster_of
+from ottla.client.consuming.dead_letters import DeadLetters
+from ottla.client.consuming.earlier_letters import EarlierLetters
 from ottla.client.consuming.group_replays import GroupReplays
+from ottla.client.consuming.handler_call import HandlerCall
 from ottla.client.consuming.loop_yielder import LoopYielder
 from ottla.client.consuming.processing_state import ProcessingState
+from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.user_code import call_in_loop, check_handler
 from ottla.client.core.backlog import Backlog, PendingRecord
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.core.failure_policy import Action, FailurePolicy, wait_for_outage
+from ottla.client.core.failure_policy import (
+    Action,
+    Decision,
+    FailurePolicy,
+    LastDelivery,
+    SkippedByOperator,
+    wait_for_outage,
+)
+from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.dead_letters.replays import Replay
+from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
+from ottla.protocol.ids import TopicPartition
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")
 Handler = Callable[[ConsumerRecord[Key, Value]], Awaitable[None] | None]
 _CHECK_INTERVAL_S: Final = 0.5
 """How often to check whether waiting records were revoked or resumed, or their consumer has failed."""
+_CANCELLING_CHECK_S: Final = 0.01
+
+
+class _Outcome(Enum):
+    FINISHED = auto()
+    PAUSED = auto()
+    FAILED = auto()
 
 
 class RecordSource(Protocol):
@@ -62,7 +84,9 @@ class RecordProcessor(Generic[Key, Value]):
         policy: FailurePolicy,
         dead_letters: DeadLetters | None,
         replays: GroupReplays | None = None,
+        earlier_letters: EarlierLetters | None = None,
         is_replay: Callable[[RawRecord], bool] = lambda record: record.delivery_count is not None,
+        is_last_delivery: Callable[[RawRecord], bool] = lambda record: False,
     ) -> None:
         """Without `dead_letters`, a record that can't be processed ends the processing."""
         check_handler(handler)
@@ -74,14 +98,15 @@ class RecordProcessor(Generic[Key, Value]):
         self._policy = policy
         self._dead_letters = dead_letters
         self._replays = replays
+        self._earlier_letters = earlier_letters
         self._is_replay = is_replay
+        self._is_last_delivery = is_last_delivery
         self._replayed: dict[int, Replay] = {}
         """The replays in the backlog, by the `id()` of their records. The source does not know them."""
         self._replay_has_ended = asyncio.Event()
         self._loop = asyncio.get_running_loop()
         self._yielder = LoopYielder()
-        self._attempts: dict[PendingRecord, asyncio.Task[int | None]] = {}
-        self._last_start_s = 0.0
+        self._attempts: dict[PendingRecord, asyncio.Task[_Outcome]] = {}
         self._timer: asyncio.TimerHandle | None = None
         self._wants_record = asyncio.Event()
         self._is_ending = False
@@ -97,7 +122,7 @@ class RecordProcessor(Generic[Key, Value]):
             asyncio.create_task(work) for work in (self._read(), self._watch_source(), stopped.wait())
         ]
         if self._replays is not None:
-            tasks.append(asyncio.create_task(self._replays.follow(self._replay)))
+            tasks.append(asyncio.create_task(self._replays.follow(self)))
         try:
             await asyncio.wait((*tasks, self._failure), return_when=asyncio.FIRST_COMPLETED)
         finally:
@@ -111,15 +136,24 @@ class RecordProcessor(Generic[Key, Value]):
             if outcome.done() and not outcome.cancelled():
                 outcome.result()
 
-    def waiting_records(self, hung_after_s: float) -> list[RawRecord]:
-        """Return the pending records that no handler has. Returns [] if all running handlers seem to hang."""
-        if self._attempts and self._loop.time() > self._last_start_s + hung_after_s:
-            return []
-        return [
-            pending.record
-            for pending in self._backlog
-            if pending.final_error or pending not in self._attempts
-        ]
+    def pending_records(self) -> list[RawRecord]:
+        """Return the records that were read and are not finished."""
+        return [pending.record for pending in self._backlog]
+
+    def waiting_records(self) -> Sequence[WaitingRecord]:
+        return self._state.waiting_records()
+
+    def skip(self, partition: TopicPartition, offset: int) -> None:
+        """Make a waiting record a dead letter, also if its call hangs."""
+        error = SkippedByOperator("An operator has skipped the record.")
+        for pending in self._backlog:
+            is_open = not pending.is_handled and pending.final_error is None
+            if is_open and (partition_of(pending.record), pending.record.offset) == (partition, offset):
+                pending.final_error = error
+                self._state.give_up_call(partition, offset, error)
+                self._backlog.end_delays(lambda delayed: delayed.final_error is error)
+                self._dispatch()
+                return
 
     async def _read(self) -> None:
         while not self._state.stopped.is_set():
@@ -131,7 +165,7 @@ class RecordProcessor(Generic[Key, Value]):
                 self._wants_record.clear()
                 await self._wants_record.wait()
 
-    async def _replay(self, replays: Sequence[Replay]) -> None:
+    async def replay(self, replays: Sequence[Replay]) -> None:
         """Add replayed dead letters to the backlog, and wait until they have left it."""
         for replay in replays:
             self._replayed[id(replay.record)] = replay
@@ -148,7 +182,7 @@ class RecordProcessor(Generic[Key, Value]):
 
     async def _watch_source(self) -> None:
         while (failure := self._source.failure) is None:
-            self._backlog.end_delays(lambda record: not self._owns(record))
+            self._backlog.end_delays(lambda pending: not self._owns(pending.record))
             self._dispatch()
             await asyncio.sleep(_CHECK_INTERVAL_S)
         raise failure
@@ -161,7 +195,6 @@ class RecordProcessor(Generic[Key, Value]):
             return
         now_s = self._loop.time()
         while pending := self._backlog.start_next(now_s):
-            self._last_start_s = now_s
             self._attempts[pending] = asyncio.create_task(self._attempt(pending))
             self._attempts[pending].add_done_callback(partial(self._on_end, pending))
         if (due_s := self._backlog.next_due_s) is not None:
@@ -169,75 +202,139 @@ class RecordProcessor(Generic[Key, Value]):
         if self._backlog.wants_record:
             self._wants_record.set()
 
-    def _on_end(self, pending: PendingRecord, task: "asyncio.Task[int | None]") -> None:
+    def _on_end(self, pending: PendingRecord, task: "asyncio.Task[_Outcome]") -> None:
         del self._attempts[pending]
         if task.cancelled() and self._is_ending:
             return
+        now_s = self._loop.time()
         error = RuntimeError("The task of a handler was cancelled.") if task.cancelled() else task.exception()
         if error is not None:
             if not self._failure.done():
                 self._failure.set_exception(error)
-        elif (delay_ms := task.result()) is not None:
-            self._backlog.delay(pending, self._loop.time() + delay_ms / 1000)
-        else:
+        elif task.result() is _Outcome.FINISHED:
             self._backlog.remove(pending)
             if self._replayed.pop(id(pending.record), None):
                 self._replay_has_ended.set()
+            self._state.finish(pending.record)
             self._state.end_outage(pending)
+        elif task.result() is _Outcome.PAUSED:
+            self._state.finish(pending.record)  # a pause is no stall
+            self._backlog.delay(pending, now_s + _CHECK_INTERVAL_S)
+        elif pending.decision.action is Action.WAIT:
+            self._backlog.delay_for_outage(pending, now_s)
+        else:
+            self._backlog.delay(pending, now_s + pending.decision.delay_ms / 1000)
         self._dispatch()
 
-    async def _attempt(self, pending: PendingRecord) -> int | None:
-        """Try to finish a record. Returns the milliseconds until its next attempt, if it needs one."""
+    async def _attempt(self, pending: PendingRecord) -> _Outcome:
+        """Try to finish a record. The attempt lasts as long as its call, so no call of its key overlaps."""
         await self._yielder.yield_if_due()
         record = pending.record
         if not self._owns(record):
-            return None
+            return _Outcome.FINISHED
         if not self._source.may_start(record):
-            return int(_CHECK_INTERVAL_S * 1000)
+            return _Outcome.PAUSED
+        self._state.begin(record)
         with self._source.working():
-            if not (await self._try_handler(pending) and await self._try_finish(pending)):
-                return pending.decision.delay_ms
-            return None
+            call = await self._try_handler(pending)
+            is_finished = await self._try_finish(pending)
+        while call is not None and not (call.has_ended or self._is_ending):
+            await asyncio.sleep(_CHECK_INTERVAL_S if call.is_hung else _CANCELLING_CHECK_S)
+            is_finished = is_finished or not self._owns(record) or await self._try_finish(pending)
+            self._state.forget_ended_calls()
+        return _Outcome.FINISHED if is_finished else _Outcome.FAILED
 
-    async def _try_handler(self, pending: PendingRecord) -> bool:
-        """Call the handler, unless the record was given up. Returns False if the call must be repeated."""
-        if pending.is_handled or pending.final_error is not None:
-            return True
+    async def _try_handler(self, pending: PendingRecord) -> HandlerCall | None:
+        """Call the handler if the record needs that, and note the result in `pending`. Returns the call."""
+        call = None
         try:
-            await self._state.handle(self._handler, pending.record)
+            if await self._needs_call(pending):
+                call = self._state.start_call(self._handler, pending.record)
+                await self._state.result_of(call)
+                if not call.writes.is_complete:
+                    self._backlog.lend_slot(pending)
+                    self._dispatch()
+                await call.writes.wait()
+                pending.is_handled = True
+                pending.final_error = None  # a skip has come too late
         except Exception as error:  # noqa: BLE001  # the policy decides
-            # The retries of a replay would hold up all later replays.
-            is_permanent = isinstance(error, UndecodableRecord) or (
-                self._dead_letters is not None and self._is_replay(pending.record)
+            self._on_failure(pending, error)
+        return call
+
+    async def _needs_call(self, pending: PendingRecord) -> bool:
+        record = pending.record
+        letters = self._dead_letters
+        if pending.is_handled or pending.final_error is not None:
+            return False
+        if letters is None or letters.reader is None or self._is_replay(record):
+            return True
+        if self._is_last_delivery(record):
+            pending.final_error = LastDelivery(
+                "Restarts have used up its deliveries. It returns as a replay."
             )
-            pending.decision = self._policy.decide(error, pending.decision, is_permanent=is_permanent)
-            self._state.report(pending, described(pending.record), error, pending.decision)
-            if pending.decision.action is not Action.GIVE_UP:
-                return False
-            pending.final_error = error
-        else:
-            pending.is_handled = True
-        return True
+        elif self._earlier_letters is not None:
+            cluster = cluster_of(letters.producer)
+            pending.is_handled = await self._earlier_letters.cover(
+                record, cluster, letters.topic, letters.reader
+            )
+        return not pending.is_handled and pending.final_error is None
+
+    def _on_failure(self, pending: PendingRecord, error: Exception) -> None:
+        has_letters = self._dead_letters is not None
+        # The retries of a replay would hold up all later replays.
+        is_permanent = has_letters and self._is_replay(pending.record)
+        pending.decision = decide(
+            self._policy,
+            pending.final_error or error,
+            pending.decision,
+            has_letters=has_letters,
+            is_permanent=is_permanent,
+        )
+        self._state.fail(pending, pending.record, error, pending.decision)
+        if pending.decision.action is Action.GIVE_UP:
+            pending.final_error = pending.final_error or error
 
     async def _try_finish(self, pending: PendingRecord) -> bool:
-        """Write the record's dead letter and receipt, if any. Returns False if a write must be repeated."""
+        """Write the record's dead letter and receipt, if any. Returns whether the record is finished."""
+        record = pending.record
         letters = self._dead_letters
+        if pending.final_error is None and not pending.is_handled:
+            return False
         if pending.final_error is not None and letters is None:
             raise pending.final_error
         try:
             if letters and pending.final_error is not None:
-                await letters.send(pending.record, pending.final_error, pending.decision.attempts)
-            if letters and (replay := self._replayed.get(id(pending.record))):
+                letter = await letters.send(record, pending.final_error, pending.decision.attempts)
+                if isinstance(pending.final_error, LastDelivery):
+                    await letters.request_replay(letter, partition_of(record))
+            if letters and (replay := self._replayed.get(id(record))):
                 await replay.receipt.send(letters.producer)
             else:
-                self._source.finish(pending.record, pending.final_error)
+                self._source.finish(record, pending.final_error)
         except Exception as error:
             if not is_kafka_outage(error):
                 raise
             pending.decision = wait_for_outage(pending.decision)
-            self._state.report(pending, described(pending.record), error, pending.decision)
+            self._state.fail(pending, record, error, pending.decision)
             return False
         return True
+
+
+def decide(
+    policy: FailurePolicy,
+    error: Exception,
+    previous: Decision,
+    *,
+    has_letters: bool,
+    is_permanent: bool = False,
+) -> Decision:
+    """Return the next step for a consumer's record. An error of the registry makes no dead letter."""
+    decision = policy.decide(
+        error, previous, is_permanent=is_permanent or isinstance(error, UndecodableRecord)
+    )
+    if decision.action is Action.GIVE_UP and has_letters and isinstance(error, RegistryError):
+        return wait_for_outage(previous)
+    return decision
 
 
 def by_partition(record: RawRecord) -> Hashable:

@@ -119,11 +119,14 @@ class RecordStream:
 
     def may_start(self, record: RawRecord) -> bool:
         """Return False while the record must wait for a rebalance, or for `resume`."""
-        return not (self.is_paused or self._fetcher.is_paused(partition_of(record)))
+        return not (self.is_paused or self.is_partition_paused(partition_of(record)))
+
+    def is_partition_paused(self, partition: TopicPartition) -> bool:
+        return self._fetcher.is_paused(partition)
 
     @contextmanager
     def processing(self) -> Iterator[None]:
-        """Enclose a processor's run, in which only `working` counts for `max_poll_interval_ms`.
+        """Enclose a processor's run, for which `max_poll_interval_ms` limits only a rebalance.
 
         On exit, seek back to the unfinished records.
         """
@@ -149,14 +152,15 @@ class RecordStream:
     def postpone(self, record: RawRecord, delay_ms: int) -> None:
         """When `record` is fetched again, hold back its partition until `delay_ms` from now."""
         partition = partition_of(record)
-
-        def resume() -> None:
-            if self._postponed.get(partition) == record.offset:
-                del self._postponed[partition]
-                self._changed.set()
-
         self._postponed[partition] = record.offset
-        asyncio.get_running_loop().call_later(delay_ms / 1000, resume)
+        asyncio.get_running_loop().call_later(
+            delay_ms / 1000, self.end_postponement, partition, record.offset
+        )
+
+    def end_postponement(self, partition: TopicPartition, offset: int) -> None:
+        if self._postponed.get(partition) == offset:
+            del self._postponed[partition]
+            self._changed.set()
 
     def finish(self, record: RawRecord, error: Exception | None = None) -> None:
         """Count a record of `next_unfinished` as handled, also if it became a dead letter with `error`."""
@@ -204,8 +208,8 @@ class RecordStream:
     @property
     def in_progress(self) -> object:
         """A token for the application's current work, or None if it is idle. Progress changes the token."""
-        if self._is_processing:
-            return None if self.queue.is_idle else self._progress
+        if self._is_processing:  # each call of a handler has its own timeout
+            return None
         return None if self._is_waiting and self.queue.is_idle else self.queue.held or self._progress
 
     async def until_idle(self) -> None:
@@ -216,7 +220,7 @@ class RecordStream:
 
     async def until_reading(self) -> None:
         """Wait until the application has handled its records, and waits for more."""
-        while self.in_progress is not None:
+        while self.in_progress is not None or not self.queue.is_idle:
             self._has_progressed.clear()
             await self._has_progressed.wait()
 

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Coroutine, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import Any, NamedTuple
 
@@ -17,6 +17,7 @@ from ottla.client.core.call import Node, RetriableError, error_code
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement, ShareSession
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
+from ottla.client.core.failure_policy import LastDelivery
 from ottla.client.runtime.background import Background
 from ottla.client.topic import UndecodableRecord
 from ottla.net.channel import Disconnected
@@ -83,8 +84,10 @@ class ShareDeliveries:
             "The consumer is not started. Use `async with ShareConsumer(...) as consumer:`"
         )
 
-    def start(self) -> None:
+    def start(self, watch: Coroutine[Any, Any, None]) -> None:
+        """Join the group, and run `watch` until `close`."""
         self.failure = None
+        self._background.start(watch)
         self._membership.start(self._background)
 
     def fail(self, error: Exception) -> None:
@@ -162,6 +165,14 @@ class ShareDeliveries:
         delivery = self._delivered.get(partition_of(record), {}).get(record.offset)
         return delivery is not None and delivery.record is record
 
+    def unhandled_offsets(self) -> dict[TopicPartition, int]:
+        """Return the first offset of each partition whose records the application has, or could get."""
+        delivered = (
+            delivery for of_partition in self._delivered.values() for delivery in of_partition.values()
+        )
+        records = [delivery.record for delivery in (*delivered, *self._arrived)]
+        return {partition_of(record): record.offset for record in reversed(records)}
+
     def is_replay(self, record: RawRecord) -> bool:
         """Return whether the record is a replayed dead letter that is not acknowledged yet."""
         return self.owns(record) and self._delivered[partition_of(record)][record.offset].is_replay
@@ -177,26 +188,26 @@ class ShareDeliveries:
     def finish(self, record: RawRecord, error: Exception | None = None) -> None:
         """Accept a record, or reject it because of `error`."""
         if self.owns(record):  # not if the handler has done so
-            # A replay that has failed again is complete too, because it has a new dead letter.
-            is_accepted = error is None or self.is_replay(record)
+            # A rejection could give these records a second dead letter, in the queue of the brokers.
+            is_accepted = error is None or isinstance(error, LastDelivery) or self.is_replay(record)
             self.acknowledge(record, Acknowledgement.ACCEPT if is_accepted else Acknowledgement.REJECT)
 
-    async def acknowledge_regularly(self, waiting_records: Callable[[float], list[RawRecord]]) -> None:
+    async def acknowledge_regularly(self, pending_records: Callable[[], list[RawRecord]]) -> None:
         """Send acknowledgements periodically, until cancelled.
 
         They can't wait for the next fetch, because the locks may have expired by then.
 
-        Also renews the locks of the delivered records that wait for something other than a handler.
+        Also renews the locks of the records that the processor has not finished.
         """
         while True:
             await asyncio.sleep(min(_ACKNOWLEDGE_INTERVAL_S, self._lock_ms / 4000 or math.inf))
-            self._background.start(self._acknowledge_and_renew(waiting_records))
+            self._background.start(self._acknowledge_and_renew(pending_records))
 
-    async def _acknowledge_and_renew(self, waiting_records: Callable[[float], list[RawRecord]]) -> None:
+    async def _acknowledge_and_renew(self, pending_records: Callable[[], list[RawRecord]]) -> None:
         await self._try_to_acknowledge()  # separately, because the group may forbid renewals
         now_s = asyncio.get_running_loop().time()
         has_renewals = False
-        for record in waiting_records(self._lock_ms / 1000):
+        for record in pending_records():
             delivered = self._delivered.get(partition_of(record), {})
             if (
                 delivery := delivered.get(record.offset)

@@ -7,11 +7,14 @@ from typing import Final
 
 from ottla.client.administering.configs import describe_configs
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.consuming.group_replays import Processor
 from ottla.client.consuming.share_deliveries import ShareDeliveries
 from ottla.client.consuming.share_membership import ShareMembership
 from ottla.client.core.admin.share_groups import describe_share_group
+from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement
 from ottla.client.core.dead_letter import reader_name
+from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.replays import Replay, ReplayTarget, follow_replays
@@ -23,6 +26,8 @@ from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 
 _QUEUE_SETTING: Final = "errors.deadletterqueue.topic.name"
+_LIMIT_SETTING: Final = "share.delivery.count.limit"
+_DEFAULT_LIMIT: Final = 5
 _CLOSING_S: Final = 5
 
 
@@ -43,12 +48,15 @@ class ShareReplays(ReplayTarget):
         self._deliveries = deliveries
         self.reader = reader_name("share-group", group_id)
         self._background = Background(deliveries.fail)
+        self.processor: Processor | None = None
+        """Set during `process`."""
+        self._delivery_count_limit = _DEFAULT_LIMIT
         self._topics: set[str] = set()
         self._delivering = asyncio.Lock()
         """Allows one replay at a time, because two dead letters can have the same origin."""
 
     def start(self) -> None:
-        self._background.start(self._follow_queue_of_brokers())
+        self._background.start(self._follow_group_settings())
 
     async def close(self) -> None:
         async with closing(self._cluster.close):
@@ -60,12 +68,14 @@ class ShareReplays(ReplayTarget):
             self._topics.add(topic)
             self._background.start(follow_replays(self._cluster.settings, topic, self.reader, self))
 
-    async def _follow_queue_of_brokers(self) -> None:
+    async def _follow_group_settings(self) -> None:
         group = ConfigResource(ConfigResourceType.GROUP, self._group_id)
         while True:
             with suppress(KafkaError):  # most groups have no queue, and so do not need DescribeConfigs
                 entries = (await describe_configs(self._cluster, [group]))[group]
-                self.follow(next((entry.value for entry in entries if entry.name == _QUEUE_SETTING), None))
+                values = {entry.name: entry.value for entry in entries}
+                self._delivery_count_limit = int(values.get(_LIMIT_SETTING) or _DEFAULT_LIMIT)
+                self.follow(values.get(_QUEUE_SETTING))
             await asyncio.sleep(self._cluster.settings.metadata_max_age_ms / 1000)
 
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
@@ -75,6 +85,18 @@ class ShareReplays(ReplayTarget):
         )
         owners = {partition: member.id for member in members for partition in member.assignment}
         return {origin for origin in origins if owners.get(origin) == self._membership.member_id}
+
+    def is_last_delivery(self, record: RawRecord) -> bool:
+        """Return whether the brokers would drop `record` if this consumer released it, or was killed."""
+        is_last = (record.delivery_count or 0) >= self._delivery_count_limit
+        return is_last and not self._deliveries.is_replay(record)
+
+    def waiting_records(self) -> Sequence[WaitingRecord]:
+        return () if self.processor is None else self.processor.waiting_records()
+
+    def skip(self, partition: TopicPartition, offset: int) -> None:
+        if self.processor is not None:
+            self.processor.skip(partition, offset)
 
     async def replay(self, replays: Sequence[Replay]) -> None:
         for replay in replays:

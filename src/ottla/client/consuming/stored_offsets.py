@@ -8,6 +8,8 @@ from typing import Final
 from ottla.client.configuring.arguments import check_argument, check_offsets
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.consuming.dead_letters import loggable
+from ottla.client.consuming.earlier_letters import EarlierLetters
 from ottla.client.consuming.processing_state import ProcessingState
 from ottla.client.consuming.record_queue import Positions
 from ottla.client.consuming.restored_offsets import Offsets, check_not_ahead, stored_offsets_of
@@ -29,6 +31,7 @@ async def load_positions(
     cluster: Cluster,
     fetcher: Fetcher,
     state: ProcessingState,
+    letters: EarlierLetters,
     partitions: Sequence[TopicPartition],
 ) -> Positions:
     """Return the stored positions. Raises ClusterRestored, and the errors of `load` except for outages."""
@@ -41,6 +44,9 @@ async def load_positions(
     )
     check_offsets({partition: offset for partition, (offset, _) in stored.items()})
     await check_not_ahead(cluster, stored, _ADVICE, read_committed=fetcher.read_committed)
+    letters.start_at(
+        dict.fromkeys(partitions, 0) | {partition: offset for partition, (offset, _) in stored.items()}
+    )
     return {partition: CommittedOffset(offset) for partition, (offset, _) in stored.items()}
 
 
@@ -57,7 +63,9 @@ async def _load(load: OffsetLoader, state: ProcessingState, partitions: Sequence
             state.report(load_positions, "Loading the stored offsets", error, decision)
             if decision.action is Action.GIVE_UP:
                 raise
+            state.start_problem = f"The stored offsets can't be loaded: {loggable(error)}"
         await asyncio.sleep(decision.delay_ms / 1000)
+    state.start_problem = ""
     state.end_outage(load_positions)
     check_argument("The result of stored_offsets", offsets, Mapping[tuple[str, int], int | tuple[int, str]])
     return offsets

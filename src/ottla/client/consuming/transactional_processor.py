@@ -2,17 +2,16 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from inspect import iscoroutinefunction
 from typing import Generic
 
 from ottla.client.connecting.cluster import cluster_of
-from ottla.client.consuming.dead_letters import DeadLetters, described, is_too_large
+from ottla.client.consuming.dead_letters import DeadLetters, is_refused_content
 from ottla.client.consuming.group_replays import GroupReplays
 from ottla.client.consuming.membership import Membership
 from ottla.client.consuming.processing_state import ProcessingState
-from ottla.client.consuming.record_processor import Handler
+from ottla.client.consuming.record_processor import Handler, decide
 from ottla.client.consuming.record_queue import first_positions, partition_of
 from ottla.client.consuming.record_reader import RecordReader
 from ottla.client.consuming.record_stream import RecordStream
@@ -22,18 +21,23 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import (
     NOT_FAILED,
     Action,
+    CallOverdue,
     Decision,
     FailurePolicy,
+    SkippedByOperator,
     wait_for_outage,
 )
+from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import causes, is_kafka_outage
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import TransactionState
+from ottla.client.core.shared_backoff import SharedBackoff
+from ottla.client.core.transaction_sizes import TransactionSizes
 from ottla.client.dead_letters.replays import Replay
 from ottla.client.producer import Producer
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import Key, UndecodableRecord, Value
-from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
+from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 
 _log = logging.getLogger("ottla.client")
@@ -67,7 +71,8 @@ _INTERRUPTED = frozenset(
 
 If a newer producer has fenced this producer instead, the abort fails too, which ends the processing.
 """
-_EXCUSED_TIMEOUTS = 2
+_CHECK_INTERVAL_S = 0.1
+_SKIPPED = "An operator has skipped the record."
 _TOO_SLOW = "The handler takes longer than the transaction_timeout_ms of the producer."
 _UNUSABLE = (TransactionState.UNINITIALIZED, TransactionState.OPEN, TransactionState.FAILED)
 """States after a failure in which the producer can't begin a transaction, however long it waits."""
@@ -78,15 +83,15 @@ This includes a fenced producer, whose first commit attempt may have succeeded b
 """
 
 
-_Process = Callable[[RawRecord], Awaitable[None]]
+_Process = Callable[[RawRecord], Awaitable[object]]
 
 
 class _RecordFailed(Exception):
-    """A record of a transaction failed. `processed` is the number of earlier records to retry first."""
+    """A transaction has failed because of one of its first `count` records."""
 
-    def __init__(self, processed: int, error: Exception) -> None:
+    def __init__(self, count: int, error: Exception) -> None:
         super().__init__()
-        self.processed = processed
+        self.count = count
         self.error = error
 
 
@@ -95,6 +100,9 @@ class TransactionalProcessor(Generic[Key, Value]):
 
     A transaction commits one offset for each partition. So while a record waits for a retry, its whole
     partition waits. The record is then fetched again, and no transaction stays open meanwhile.
+
+    Only the failure of a transaction with one record counts as an attempt. The records of a larger one run
+    again, each in its own transaction. So an abort repeats a successful call once, and not without end.
     """
 
     def __init__(
@@ -117,6 +125,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._reader = RecordReader[bytes | None, bytes | None](stream, {})
         self._producer = producer
         self._handler = handler
+        self._sizes = TransactionSizes(max_records)
         self._max_records = max_records
         self._policy = policy
         self._dead_letters = dead_letters
@@ -128,15 +137,21 @@ class TransactionalProcessor(Generic[Key, Value]):
         """Number of records that the last transaction committed. A cancelled transaction may still commit."""
         self._failures: dict[TopicPartition, tuple[int, Decision]] = {}
         """The offset and the history of the record that waits in each partition."""
-        self._timeouts = 0
-        """Number of transactions since the last commit that the coordinator has aborted as too slow."""
+        self._skipped: set[tuple[TopicPartition, int]] = set()
+        """The waiting records that an operator has skipped, by partition and offset."""
+        self._replayed: RawRecord | None = None
+        self._backoff = SharedBackoff()
+        self._backoff_round = 0
+        self._longest_call_s = 0.0
+        """The duration of the longest call in the current transaction."""
+        self._now_s = asyncio.get_running_loop().time
         self._aborts = NOT_FAILED
         """The history of the failures since the last commit that no record has caused."""
 
     async def run(self) -> None:
         """Process records until the consumer is stopped, and finish the current transaction."""
         stopping = asyncio.create_task(self._stopped.wait())
-        following = asyncio.create_task(self._replays.follow(self._replay))
+        following = asyncio.create_task(self._replays.follow(self))
         try:
             while not self._stopped.is_set():
                 polling = asyncio.create_task(call_in_loop(self._poll))
@@ -155,6 +170,16 @@ class TransactionalProcessor(Generic[Key, Value]):
             following.cancel()
             await asyncio.gather(following, return_exceptions=True)
 
+    def waiting_records(self) -> Sequence[WaitingRecord]:
+        return self._state.waiting_records()
+
+    def skip(self, partition: TopicPartition, offset: int) -> None:
+        """Make a waiting record a dead letter, also if its call hangs."""
+        if self._state.progress.is_unfinished(partition, offset) and (partition, offset) not in self._skipped:
+            self._skipped.add((partition, offset))
+            self._state.give_up_call(partition, offset, SkippedByOperator(_SKIPPED))
+            self._stream.end_postponement(partition, offset)
+
     async def _poll(self) -> list[RawRecord]:
         """Settle the last transaction, and return the next records. Returns [] after a second without any."""
         await asyncio.sleep(self._aborts.delay_ms / 1000)
@@ -166,7 +191,8 @@ class TransactionalProcessor(Generic[Key, Value]):
             return []
         records = await self._reader.poll(self._max_records, timeout_s=1)
         if not records:
-            self._forget_failures(())
+            self._end_aborts()
+        self._forget_moved()
         return records
 
     async def _settle(self) -> None:
@@ -184,14 +210,16 @@ class TransactionalProcessor(Generic[Key, Value]):
         After an error, or when a rebalance begins, the remaining records are fetched again.
         """
         try:
-            while records and not (self._stopped.is_set() or self._stream.is_paused):
+            while records and await self._wait_for_turn(records[0]):
                 self._committed_count = 0
                 try:
-                    await self._transact_first(records)
+                    is_postponed = await self._transact_first(records)
                 finally:
                     records = records[self._committed_count :]
-                if not self._committed_count:
-                    break
+                if is_postponed:  # the other partitions get the next turn
+                    partition = partition_of(records[0])
+                    self._read_again([records[0]])
+                    records = [record for record in records if partition_of(record) != partition]
         except _RecordFailed as failed:
             if isinstance(failed.error, UndecodableRecord):
                 records = records[1:]
@@ -199,10 +227,29 @@ class TransactionalProcessor(Generic[Key, Value]):
         except Exception as error:  # noqa: BLE001  # the policy decides
             self._on_abort(error)
         finally:
-            self._stream.read_again(
-                {key: at for key, at in first_positions(records).items() if self._owns(key)}
-            )
+            self._read_again(records)
             self._stream.release()
+
+    def _read_again(self, records: list[RawRecord]) -> None:
+        positions = first_positions(records)
+        self._stream.read_again(
+            {partition: at for partition, at in positions.items() if self._owns(partition)}
+        )
+
+    async def _wait_for_turn(self, record: RawRecord) -> bool:
+        """Wait for the shared back-off, and for an overdue call, which could write into a later transaction.
+
+        Returns False after a stop, or when a rebalance begins.
+        """
+        while not (self._stopped.is_set() or self._stream.is_paused):
+            is_due = self._state.forget_ended_calls() and self._now_s() >= self._backoff.next_try_s
+            if is_due or self._is_skipped(record):
+                return True
+            await asyncio.sleep(_CHECK_INTERVAL_S)
+        return False
+
+    def _is_skipped(self, record: RawRecord) -> bool:
+        return (partition_of(record), record.offset) in self._skipped
 
     def _owns(self, partition: TopicPartition) -> bool:
         """Return whether the polled records of `partition` are still for this consumer to process."""
@@ -212,6 +259,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         """Set the pause after a failure that no record has caused. Raises `error` if no retry can help."""
         if cluster_of(self._producer).is_closed or self._producer.transaction_state in _UNUSABLE:
             raise error
+        self._sizes.shrink()
         if _is_interruption(error):
             self._aborts = wait_for_outage(self._aborts)
         else:
@@ -220,60 +268,74 @@ class TransactionalProcessor(Generic[Key, Value]):
             raise error
         self._state.report(self, "A transaction", error, self._aborts)
 
-    def _forget_failures(self, committed: Iterable[TopicPartition]) -> None:
-        """Forget the aborts, and the failed records that are committed or belong to another consumer now."""
+    def _end_aborts(self) -> None:
         self._aborts = NOT_FAILED
         self._state.end_outage(self)
-        positions = self._stream.queue.handled() if self._failures else {}
+
+    def _forget_moved(self) -> None:
+        """Forget the failed records that are committed, paused, or belong to another consumer now."""
+        positions = self._stream.queue.handled()
+        replayed = self._replayed and (partition_of(self._replayed), self._replayed.offset)
+
+        def is_waiting(partition: TopicPartition, offset: int) -> bool:
+            is_unhandled = partition in positions and positions[partition].offset <= offset
+            return (is_unhandled and not self._stream.is_partition_paused(partition)) or (
+                partition,
+                offset,
+            ) == replayed
+
+        self._state.progress.keep_only(is_waiting)
+        self._skipped = {place for place in self._skipped if is_waiting(*place)}
         for partition, (offset, _) in list(self._failures.items()):
-            if partition in committed or partition not in positions or positions[partition].offset > offset:
+            if not is_waiting(partition, offset):
                 del self._failures[partition]
                 self._state.end_outage(partition)
 
-    async def _transact_first(self, records: list[RawRecord]) -> None:
-        """Process the first records in one transaction.
+    async def _transact_first(self, records: list[RawRecord]) -> bool:
+        """Process the first records in one transaction. Returns whether the first must wait for a retry."""
+        first = records[0]
+        if self._is_skipped(first):
+            return await self._on_failure(first, SkippedByOperator(_SKIPPED))
+        self._backoff_round = self._backoff.start(self._now_s())
+        try:
+            await self._transact(self._sizes.take(records), self._handle)
+        except _RecordFailed as failed:
+            self._sizes.shrink(records[: failed.count])
+            return failed.count == 1 and await self._on_failure(first, failed.error)
+        self._sizes.grow(self._committed_count)
+        return False
 
-        If a record fails, the records before it are committed first. Only a failure of the first record of a
-        transaction counts as an attempt.
+    async def _on_failure(self, record: RawRecord, error: Exception) -> bool:
+        """Postpone a failed record and return True, or write its dead letter.
+
+        Without a topic for dead letters, raise _RecordFailed.
         """
-        while True:
-            try:
-                return await self._transact(records, self._handle)
-            except _RecordFailed as failed:
-                error = failed.error
-                if not failed.processed:
-                    break
-                records = records[: failed.processed]
-        return await self._on_failure(records[0], error)
-
-    async def _on_failure(self, record: RawRecord, error: Exception) -> None:
-        """Postpone a failed record, or write its dead letter. Without a topic for it, raise _RecordFailed."""
         partition = partition_of(record)
         offset, previous = self._failures.get(partition, (None, NOT_FAILED))
-        decision = self._policy.decide(
-            error,
-            previous if offset == record.offset else NOT_FAILED,
-            is_permanent=isinstance(error, UndecodableRecord),
-        )
+        previous = previous if offset == record.offset else NOT_FAILED
+        decision = decide(self._policy, error, previous, has_letters=self._dead_letters is not None)
         self._failures[partition] = record.offset, decision
-        self._state.report(partition, described(record), error, decision)
+        self._state.fail(partition, record, error, decision)
+        if decision.action is Action.WAIT:
+            self._backoff.fail(self._backoff_round, self._now_s())
         if decision.action is not Action.GIVE_UP:
             self._stream.postpone(record, decision.delay_ms)
-        elif self._dead_letters is None:
-            raise _RecordFailed(0, error)
-        else:
-            await self._transact_dead_letter(partial(self._transact, [record]), error, decision)
+            return True
+        if self._dead_letters is None:
+            raise _RecordFailed(1, error)
+        await self._transact_dead_letter(partial(self._transact, [record]), error, decision)
+        return False
 
     async def _transact_dead_letter(
         self, transact: Callable[[_Process], Awaitable[None]], error: Exception, decision: Decision
     ) -> None:
-        """Write the dead letter of a record in a transaction, without its content if that is too large."""
+        """Write the dead letter of a record in a transaction, without its content if the topic refuses it."""
         letters = self._dead_letters
         assert letters is not None, "only a consumer with a dead-letter topic gives up a record or replays it"
         try:
             return await transact(partial(letters.send, error=error, attempts=decision.attempts))
         except _RecordFailed as refused:
-            if not is_too_large(refused.error):
+            if not is_refused_content(refused.error):
                 raise
         return await transact(partial(letters.send_without_content, error=error, attempts=decision.attempts))
 
@@ -285,56 +347,62 @@ class TransactionalProcessor(Generic[Key, Value]):
         """
         member = self._membership.identity
         next_offsets: dict[TopicPartition, CommittedOffset] = {}
-        now_s = asyncio.get_running_loop().time
-        began_s = now_s()
+        ends_s = self._now_s() + _TRANSACTION_S
+        self._longest_call_s = 0
         count = 0
         try:
             async with self._producer.transaction():
-                while count < len(records) and (not count or now_s() < began_s + _TRANSACTION_S):
+                while count < len(records) and (not count or self._now_s() < ends_s):
                     record = records[count]
                     partition = partition_of(record)
+                    if count:  # only the last record waits for the commit
+                        self._state.finish(records[count - 1])
                     if self._owns(partition):
-                        await self._attempt(process, record, count)
+                        await self._attempt(process, record, count + 1)
                         next_offsets[partition] = CommittedOffset(record.offset + 1, record.leader_epoch)
                     count += 1
                 if next_offsets:
                     self._membership.offsets_in_doubt = next_offsets
                     await self._producer.send_offsets(member, next_offsets)
         except ApiError as error:
-            if self._keeps_timing_out(error, now_s() - began_s):
-                raise _RecordFailed(count // 2, KafkaError(_TOO_SLOW)) from None
+            if error.code in _INTERRUPTED and self._was_too_slow():
+                raise _RecordFailed(max(count, 1), CallOverdue(_TOO_SLOW)) from None
             if error.code not in _REFUSED_RESULT:
                 raise
-            # Any of the records may have caused the refused output. Bisect them to find that record.
-            raise _RecordFailed(count // 2, error) from error
+            raise _RecordFailed(count, error) from error  # any record may have caused the refused result
         finally:
             state = self._producer.transaction_state
-            if state is TransactionState.COMMITTED:
+            if state is TransactionState.COMMITTED and count:
                 self._committed_count = count
-                self._timeouts = 0
-                self._forget_failures(next_offsets)
+                self._state.finish(records[count - 1])
+                self._backoff.end()
+                self._end_aborts()
             if state not in _OUTCOME_UNKNOWN:
                 self._membership.offsets_in_doubt = {}
 
-    def _keeps_timing_out(self, error: ApiError, duration_s: float) -> bool:
-        """Return whether the handler is too slow. An outage explains one timeout, not several in a row."""
+    def _was_too_slow(self) -> bool:
+        """Return whether one call has outlasted the transaction. Otherwise an outage explains a timeout."""
         settings = cluster_of(self._producer).settings
         assert isinstance(settings, ProducerSettings), "the cluster belongs to a producer"
-        has_timed_out = error.code in _INTERRUPTED and duration_s * 1000 > settings.transaction_timeout_ms
-        self._timeouts += has_timed_out
-        return has_timed_out and self._timeouts > _EXCUSED_TIMEOUTS
+        return self._longest_call_s * 1000 > settings.transaction_timeout_ms
 
-    async def _attempt(self, process: _Process, record: RawRecord, index: int) -> None:
-        """Process the record at `index` of a transaction. Raises _RecordFailed for the record's errors."""
+    async def _attempt(self, process: _Process, record: RawRecord, count: int) -> None:
+        """Process the last of `count` records of a transaction. Raises _RecordFailed for its errors."""
+        self._state.begin(record)
+        began_s = self._now_s()
         try:
             with self._stream.working():
                 await process(record)
         except Exception as error:
+            self._state.progress.fail(partition_of(record), record.offset, error)
             if _is_interruption(error) and not _is_about_handler(error):
                 raise
-            raise _RecordFailed(index, error) from error
+            raise _RecordFailed(count, error) from error
+        finally:
+            if self._state.has_brokers:
+                self._longest_call_s = max(self._longest_call_s, self._now_s() - began_s)
 
-    async def _replay(self, replays: Sequence[Replay]) -> None:
+    async def replay(self, replays: Sequence[Replay]) -> None:
         """Process replayed dead letters. After an abort, those without a committed receipt come again."""
         member = self._membership.identity
         try:
@@ -346,6 +414,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         except Exception as error:  # noqa: BLE001  # the policy decides
             self._on_abort(error)
         finally:
+            self._replayed = None
             self._state.end_outage(self._replays)
 
     async def _replay_one(self, replay: Replay, member: object) -> bool:
@@ -357,19 +426,22 @@ class TransactionalProcessor(Generic[Key, Value]):
 
         transact = partial(self._transact_replay, replay)
         decision = NOT_FAILED
+        self._replayed = record = replay.record
         while True:
             async with self._using_producer:
-                if self._stopped.is_set() or not may_start():
+                if not (await self._wait_for_turn(record) and may_start()):
                     return False
                 await self._settle()
                 try:
+                    if self._is_skipped(record):
+                        raise _RecordFailed(1, SkippedByOperator(_SKIPPED))
                     await transact(self._handle)
                 except _RecordFailed as failed:
                     error = failed.error
                 else:
                     return True
-                decision = self._policy.decide(error, decision, is_permanent=True)
-                self._state.report(self._replays, described(replay.record), error, decision)
+                decision = decide(self._policy, error, decision, has_letters=True, is_permanent=True)
+                self._state.fail(self._replays, record, error, decision)
                 if decision.action is Action.GIVE_UP:
                     await self._transact_dead_letter(transact, error, decision)
                     return True
@@ -383,22 +455,26 @@ class TransactionalProcessor(Generic[Key, Value]):
         try:
             with self._stream.working():
                 async with self._producer.transaction():
-                    await self._attempt(process, replay.record, 0)
+                    await self._attempt(process, replay.record, 1)
                     await replay.receipt.send(self._producer)
                     if positions:
                         await self._producer.send_offsets(member, positions)
         except ApiError as error:
             if error.code not in _REFUSED_RESULT:
                 raise
-            raise _RecordFailed(0, error) from error
+            raise _RecordFailed(1, error) from error
+        self._state.finish(replay.record)
+        self._skipped.discard((partition_of(replay.record), replay.record.offset))
 
     async def _handle(self, record: RawRecord) -> None:
+        call = self._state.start_call(self._handler, record)
         try:
-            await self._state.handle(self._handler, record)
+            await self._state.result_of(call)
         except asyncio.CancelledError:
-            if not iscoroutinefunction(self._handler):  # its thread could write into a later transaction
-                await self._state.until_thread_is_idle()
+            if self._state.caller_thread is None:  # its thread could write into a later transaction
+                await call.until_thread_has_ended()
             raise
+        await call.writes.wait()  # of other producers
 
 
 def _is_interruption(error: Exception) -> bool:

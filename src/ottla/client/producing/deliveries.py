@@ -7,6 +7,7 @@ from inspect import iscoroutinefunction
 from typing import Any, NamedTuple
 
 from ottla.client.core.producer.producer import Failed, Outcome
+from ottla.client.producing.enqueued_writes import EnqueuedWrites, writes_of_handler
 from ottla.client.serdes.invalid_data import describe_error
 from ottla.protocol.errors import ApiError
 
@@ -77,7 +78,10 @@ class Deliveries:
         await self._completed.wait()
 
     def raise_failure(self) -> None:
-        """Raise the remembered error, once."""
+        """Raise the remembered error, once. A handler gets only the errors of its own records."""
+        if (writes := writes_of_handler()) is not None:
+            writes.raise_failure()
+            return
         failure = self._failure
         self._failure = None
         if failure is not None:
@@ -92,6 +96,15 @@ def settle(future: "asyncio.Future[RecordMetadata]", result: RecordMetadata | Ap
         future.set_exception(result)
     else:
         future.set_result(result)
+
+
+def notify_handler(
+    writes: EnqueuedWrites, on_delivery: DeliveryCallback | None, result: RecordMetadata | ApiError
+) -> None:
+    """Pass the result of a record to the handler that has enqueued it, and to its own callback."""
+    writes.on_result(result)
+    if on_delivery is not None:
+        on_delivery(result)
 
 
 def check_callback(on_delivery: object) -> None:

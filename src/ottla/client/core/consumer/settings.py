@@ -6,6 +6,7 @@ from datetime import timedelta
 from typing import Literal
 
 from ottla.client.core.consumer.assignors import ASSIGNORS
+from ottla.client.core.progress_watch import STALL_TIMEOUT_MS
 from ottla.client.core.settings import ClientSettings, check_choice
 
 EARLIEST = -2
@@ -64,6 +65,8 @@ class ConsumerSettings(ClientSettings):
 
     If the application exceeds it, other consumers get its partitions.
     """
+    stall_timeout_ms: int = STALL_TIMEOUT_MS
+    """The consumer is not ready if it has records to handle, and finishes none for this time."""
     max_poll_records: int = 500
     """How many records `poll` returns at most, unless it is called with `max_records`."""
     isolation_level: Literal["read_uncommitted", "read_committed"] = "read_uncommitted"
@@ -87,6 +90,8 @@ class ConsumerSettings(ClientSettings):
         super().__post_init__()
         if not isinstance(self.auto_offset_reset, timedelta):
             check_choice("auto_offset_reset", self.auto_offset_reset, tuple(_RESETS))
+        if self.stall_timeout_ms < 1:
+            raise ValueError("stall_timeout_ms must be at least 1.")
         if self.max_poll_records < 1:
             raise ValueError(f"max_poll_records must be at least 1, not {self.max_poll_records}.")
         check_choice("group_protocol", self.group_protocol, ("classic", "consumer"))

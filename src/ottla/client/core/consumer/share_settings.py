@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from typing import Literal
 
+from ottla.client.core.progress_watch import STALL_TIMEOUT_MS
 from ottla.client.core.settings import ClientSettings
 
 
@@ -14,6 +15,8 @@ class ShareConsumerSettings(ClientSettings):
     """Name of the share group. Several of its consumers can read the same partition at the same time."""
     max_poll_records: int = 500
     """How many records to fetch at once. Until they are acknowledged, other consumers can't get them."""
+    stall_timeout_ms: int = STALL_TIMEOUT_MS
+    """The consumer is not ready if it has records to handle, and finishes none for this time."""
     share_acquire_mode: Literal["batch_optimized", "record_limit"] = "batch_optimized"
     """With `record_limit`, a fetch never returns more than `max_poll_records`, even if this splits a batch.
     """
@@ -25,3 +28,8 @@ class ShareConsumerSettings(ClientSettings):
     """How long the broker may wait for new records."""
     client_rack: str = ""
     """Rack or zone of this client, like `broker.rack`."""
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        if self.stall_timeout_ms < 1:
+            raise ValueError("stall_timeout_ms must be at least 1.")

@@ -1,0 +1,60 @@
+"""The records that one call of a handler has enqueued. Its input is handled only when they are written."""
+
+import asyncio
+from contextlib import suppress
+from contextvars import ContextVar
+from typing import Final
+
+from ottla.protocol.errors import ApiError
+
+ENQUEUED_WRITES: Final[ContextVar["EnqueuedWrites | None"]] = ContextVar("ENQUEUED_WRITES", default=None)
+"""Set in a handler, and in the tasks that it starts. These tasks can outlive the call."""
+
+
+class EnqueuedWrites:
+    """Collects the results of records, so that an error reaches the call that has enqueued the record.
+
+    The producer may run in another thread than the handler's consumer.
+    """
+
+    def __init__(self) -> None:
+        self.is_open = True
+        """Whether the call is still running."""
+        self.enqueued_count = 0
+        self._completed_count = 0
+        self._failure: ApiError | None = None
+        self._loop = asyncio.get_running_loop()
+        self._waiters: list[asyncio.Event] = []
+
+    @property
+    def is_complete(self) -> bool:
+        return self._completed_count >= self.enqueued_count
+
+    def on_result(self, result: object) -> None:
+        """Called by the producer with the result of a record."""
+        if isinstance(result, ApiError) and self._failure is None:
+            self._failure = result
+        with suppress(RuntimeError):  # the consumer's event loop is closed
+            self._loop.call_soon_threadsafe(self._count_result)
+
+    async def wait(self) -> None:
+        """Wait until each record is written or has failed. Raises the first ApiError."""
+        while not self.is_complete:
+            self._waiters.append(asyncio.Event())
+            await self._waiters[-1].wait()
+        self.raise_failure()
+
+    def raise_failure(self) -> None:
+        if self._failure is not None:  # all records of a batch share this error, so raise a copy
+            raise ApiError(self._failure.code, f"An enqueued record was not written: {self._failure}")
+
+    def _count_result(self) -> None:
+        self._completed_count += 1
+        while self._waiters and self.is_complete:
+            self._waiters.pop().set()
+
+
+def writes_of_handler() -> EnqueuedWrites | None:
+    """Return the writes of the handler that makes the current call, or None outside of a handler."""
+    writes = ENQUEUED_WRITES.get()
+    return writes if writes is not None and writes.is_open else None

@@ -1,0 +1,137 @@
+"""A call that hangs or a write that fails shows in the health, and holds up as little as possible."""
+
+import asyncio
+import threading
+from collections import Counter
+from typing import Any
+
+import pytest
+
+from ottla.client import ApiError, Consumer, Producer, Topic, blocking
+from ottla.testing import broker
+from tests.client.processing.test_processing import Record, a_consumer, write
+from tests.client.running import run
+from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
+from tests.support.waiting import wait_until_async
+
+PULSES = Topic("pulses", key=str, value=int)
+MEMBER: dict[str, Any] = {"bootstrap_servers": SERVERS, "group_id": "ward", "auto_offset_reset": "earliest"}
+
+
+def test_a_thread_that_hangs_holds_only_its_key_and_the_consumer_is_not_alive(
+    ottla_servers: str, topic: str
+) -> None:
+    released = threading.Event()
+    handled = []
+
+    def handle(record: Record) -> None:
+        if record.value == b"hangs":
+            released.wait()
+        handled.append(record.value)
+
+    async def work() -> None:
+        await write(ottla_servers, topic, b"hangs", b"behind", key=b"ana")
+        async with a_consumer(ottla_servers, topic) as consumer, asyncio.TaskGroup() as tasks:
+            tasks.create_task(consumer.process(handle, concurrency=2, handler_timeout_ms=300))
+            try:
+                await wait_until_async(lambda: not consumer.health.is_alive)
+                await write(ottla_servers, topic, b"other", key=b"luis")
+                await wait_until_async(lambda: handled == [b"other"])
+            finally:
+                released.set()
+            await wait_until_async(lambda: b"behind" in handled and consumer.health.is_ready)
+            consumer.stop()
+
+    run(work)
+
+
+def test_a_refused_write_of_a_blocking_producer_fails_the_record_that_enqueued_it(
+    ottla_servers: str, topic: str
+) -> None:
+    def forward(record: Record) -> None:
+        producer.enqueue(f"{topic}.results", bytes(1_500_000))
+
+    run(lambda: write(ottla_servers, topic, b"1"))
+    with (
+        blocking.Producer(bootstrap_servers=ottla_servers, max_request_size=2_000_000) as producer,
+        blocking.Consumer(topic, bootstrap_servers=ottla_servers, auto_offset_reset="earliest") as consumer,
+        pytest.raises(ApiError, match="An enqueued record was not written"),
+    ):
+        consumer.process(forward, retry_delays_ms=())
+
+
+def test_a_handler_that_enqueues_keeps_the_order_of_its_partition(ottla_servers: str, topic: str) -> None:
+    offsets = []
+
+    async def work() -> None:
+        async def forward(record: Record) -> None:
+            offsets.append(record.offset)
+            await producer.enqueue(f"{topic}.results", record.value)
+            if len(offsets) == 60:
+                consumer.stop()
+
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            for number in range(60):
+                await producer.enqueue(topic, b"", key=str(number**2 % 7))
+            await producer.flush()
+            async with a_consumer(ottla_servers, topic) as consumer:
+                await consumer.process(forward)
+
+    run(work)
+    assert offsets == list(range(60))
+
+
+def test_a_close_with_a_timeout_fails_the_unwritten_records() -> None:
+    async def work() -> None:
+        with broker() as running:
+            producer = Producer(bootstrap_servers=running.bootstrap)
+            await producer.start()
+            await producer.send("pulses", b"72")
+        await producer.enqueue("pulses", b"73")
+        with pytest.raises(ApiError, match="closed before the record was written"):
+            await producer.close(timeout_ms=50)
+
+    run(work)
+
+
+def test_a_loop_that_takes_no_more_records_is_stalled() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await node.send(PULSES, ana=72, luis=80)
+        async with Consumer(PULSES, stall_timeout_ms=5_000, **MEMBER) as consumer:
+            await consumer.poll(1)
+            await asyncio.sleep(6)
+            assert str(consumer.health).startswith("stalled: pulses-0 waits at offset 0")
+            await consumer.poll(1)
+            await consumer.poll(timeout_ms=7_000)
+            assert consumer.health.is_ready
+
+    with_a_node(check)
+
+
+def test_transactions_finish_beside_a_rate_limit_and_repeat_a_call_once() -> None:
+    async def check(node: SimulatedNode) -> None:
+        calls_by_second = Counter[int]()
+        successes = Counter[int]()
+
+        async def handle(record: Any) -> None:
+            calls_by_second[second := int(asyncio.get_running_loop().time())] += 1
+            if calls_by_second[second] > 10:
+                raise ConnectionError
+            successes[record.value] += 1
+            await producer.enqueue(Topic("results", value=int), record.value)
+
+        await node.create(PULSES.name, "results")
+        await node.send(PULSES, **{str(number): number for number in range(60)})
+        async with (
+            Consumer(PULSES, **MEMBER) as consumer,
+            Producer(bootstrap_servers=SERVERS, transactional_id="ward") as producer,
+            asyncio.TaskGroup() as tasks,
+        ):
+            tasks.create_task(consumer.process_in_transactions(handle, producer))
+            await asyncio.sleep(30)
+            consumer.stop()
+        assert [value for _, value in await node.read(Topic("results", value=int))] == list(range(60))
+        assert max(successes.values()) <= 2
+
+    with_a_node(check)
