@@ -37,6 +37,7 @@ class ReplayObstacle(StrEnum):
     PARTLY_PROCESSED = "partly-processed"
     NOT_ACCEPTED = "not-accepted"
     TABLE = "table"
+    UNREADABLE = "unreadable"
 
 
 class LetterId(NamedTuple):

@@ -1,4 +1,4 @@
-"""Passes the dead letters whose replay is requested to the reader that failed."""
+"""Passes the requests of operators to a reader: replays of dead letters, records sent again, and skips."""
 
 import asyncio
 import logging
@@ -12,7 +12,13 @@ from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import fetch, fetch_letters, find_topic, size_of
-from ottla.client.dead_letters.states import DeadLetterStatus, State, StateRecord, States, write_states
+from ottla.client.dead_letters.reader_entries import Registration, Resend, ResendEnd, ResendReceipt
+from ottla.client.dead_letters.resends import next_records, reference_to
+from ottla.client.dead_letters.states import DeadLetterStatus, State, StateRecord, States
+from ottla.client.dead_letters.waits import WaitReporter
+from ottla.client.runtime.background import Background
+from ottla.client.runtime.closing import closing
+from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 
@@ -27,9 +33,10 @@ _log = logging.getLogger("ottla.client")
 
 
 class Replay(NamedTuple):
-    """A failed record that its reader gets again."""
+    """A record that its reader gets again."""
 
     letter: DeadLetter
+    """Its dead letter. For a record that is sent again, it exists only in memory."""
     record: RawRecord
     """The record with its original topic, partition and offset. `delivery_count` counts its attempts."""
     receipt: StateRecord
@@ -66,35 +73,55 @@ class ReplayTarget(Protocol):
 
 
 async def follow_replays(settings: ClientSettings, topic: str, reader: str, target: ReplayTarget) -> None:
-    """Pass the requested replays of a dead-letter topic to `target`, until cancelled.
+    """Pass the requests in the state topic of `topic` to `target`, and report its waits, until cancelled.
 
-    Raises only the errors of `target.replay`. Trouble with the replays must not stop the reader's other work.
+    Raises only the errors of `target`. Trouble with the requests must not stop the reader's other work.
     """
-    cluster = Cluster(settings.addresses, settings, lambda _: None)
-    follower = _Follower(cluster, topic, reader, target)
+    # Skips need their own task and connections: a replay can block, and so does the wait for requests.
+    for_replays, for_waits = (Cluster(settings.addresses, settings, lambda _: None) for _ in range(2))
+    follower = _Follower(for_replays, topic, reader, target)
+    reporter = WaitReporter(States(for_waits, topic), reader, target.skip)
     has_warned = False
-    try:
+
+    async def pause_after(error: KafkaError) -> None:
+        nonlocal has_warned
+        is_outage = is_kafka_outage(error)
+        if not (is_outage or has_warned):
+            has_warned = True
+            _log.warning(
+                "Dead letters in %s can't be replayed, and no record can be skipped: %s %s needs Read on "
+                "this topic, and Create, Read and Write on the topic %s.",
+                topic,
+                error,
+                reader,
+                follower.states.topic,
+            )
+        await asyncio.sleep(_RECHECK_MS / 1000 if is_outage else _REFUSED_PAUSE_S)
+
+    async def pass_replays() -> None:
         while True:
             try:
                 replays = await follower.next_replays()
             except KafkaError as error:
-                is_outage = is_kafka_outage(error)
-                if not (is_outage or has_warned):
-                    has_warned = True
-                    _log.warning(
-                        "Dead letters in %s can't be replayed: %s %s needs Read on this topic, and Create, "
-                        "Read and Write on the topic %s.",
-                        topic,
-                        error,
-                        reader,
-                        follower.states.topic,
-                    )
-                await asyncio.sleep(_RECHECK_MS / 1000 if is_outage else _REFUSED_PAUSE_S)
+                await pause_after(error)
             else:
                 await target.replay(replays)
-                await cluster.back_off(1)  # the target may have postponed them all
-    finally:
-        await cluster.close()
+                await for_replays.back_off(1)  # the target may have postponed them all
+
+    async def report_waits() -> None:
+        while True:
+            try:
+                await reporter.update(target.waiting_records())
+            except KafkaError as error:
+                await pause_after(error)
+            await asyncio.sleep(_RECHECK_MS / 1000)
+
+    failure: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+    background = Background(lambda error: None if failure.done() else failure.set_exception(error))
+    async with closing(background.stop, for_replays.close, for_waits.close):
+        background.start(pass_replays())
+        background.start(report_waits())
+        await failure
 
 
 class _Follower:
@@ -106,20 +133,31 @@ class _Follower:
         self._reader = reader
         self._target = target
         self.states = States(cluster, topic)
+        self._has_registered = False
 
     async def next_replays(self) -> list[Replay]:
         """Wait for requests, and return at least one replay."""
+        states = self.states
         while True:
-            await self.states.read_to_end()
-            if not self.states.exists:
-                await self.states.create()
+            await states.read_to_end()
+            if not states.exists:
+                await states.create()
                 await asyncio.sleep(_RECHECK_MS / 1000)
-            elif not self._requests():
-                await self.states.wait_for_change(_IDLE_MS)
-            elif not (ids := await self._own_requests()):
-                await asyncio.sleep(_RECHECK_MS / 1000)
-            elif replays := await self._start(ids):
+            elif not (self._has_registered and self._reader in states.entries.of(Registration)):
+                await self._register()
+            elif not (origins := self._origins()):
+                await states.wait_for_change(_IDLE_MS)
+            elif replays := await self._own_replays(await self._target.owned(origins)):
                 return replays
+
+    async def _register(self) -> None:
+        await self.states.write([self.states.entry(Registration(self._reader, wall_ms()))])
+        self._has_registered = True
+        await self.states.read_to_end(awaits_transactions=True)
+
+    def _origins(self) -> set[TopicPartition]:
+        resends = self.states.entries.open_resends(self._reader)
+        return {*self._requests().values(), *(resend.partition for resend in resends)}
 
     def _requests(self) -> dict[LetterId, TopicPartition]:
         return {
@@ -128,11 +166,42 @@ class _Follower:
             if status.is_waiting and status.reader == self._reader
         }
 
-    async def _own_requests(self) -> list[LetterId]:
-        owned = await self._target.owned(set(self._requests().values()))
+    async def _own_replays(self, owned: Container[TopicPartition]) -> list[Replay]:
+        """Return the next replays of these partitions, if any. Dead letters come first."""
         await self.states.read_to_end(awaits_transactions=True)  # for the receipts of the previous owner
-        ids = sorted(id_ for id_, origin in self._requests().items() if origin in owned)
-        return ids[:_BATCH_MAX]
+        if ids := sorted(id_ for id_, origin in self._requests().items() if origin in owned):
+            return await self._start(ids[:_BATCH_MAX])
+        for resend in self.states.entries.open_resends(self._reader):
+            if resend.partition in owned:
+                return await self._continue(resend)
+        await asyncio.sleep(_RECHECK_MS / 1000)
+        return []
+
+    async def _continue(self, resend: Resend) -> list[Replay]:
+        """Return the next records that are sent again, or close the request."""
+        states = self.states
+        records = await next_records(self._cluster, resend, states.entries)
+        if isinstance(records, ReplayObstacle):
+            return await self._close(resend, records)
+        if not records:
+            return await self._close(resend, None)
+        rejection = states.entry(ResendEnd(resend.id, obstacle=ReplayObstacle.NOT_ACCEPTED))
+        replays = [
+            Replay(
+                letter=reference_to(record, resend),
+                record=record._replace(delivery_count=1),
+                receipt=states.entry(ResendReceipt(resend.id, record.offset)),
+                rejection=rejection,
+            )
+            for record in records
+        ]
+        if obstacle := self._target.obstacle(replays[0].letter):
+            return await self._close(resend, obstacle)
+        return replays
+
+    async def _close(self, resend: Resend, obstacle: ReplayObstacle | None) -> list[Replay]:
+        await self.states.write([self.states.entry(ResendEnd(resend.id, obstacle=obstacle))])
+        return []
 
     async def _start(self, ids: list[LetterId]) -> list[Replay]:
         """Load records, and mark their replays as started or refused.
@@ -162,7 +231,7 @@ class _Follower:
                 if (size := size + size_of(record)) > _BATCH_BYTES_MAX:
                     break
         if changes:
-            await write_states(self._cluster, states.topic, changes)
+            await states.write(changes)
         return replays
 
     async def _restore(self, letter: DeadLetter) -> RawRecord | ReplayObstacle:

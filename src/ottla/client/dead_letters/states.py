@@ -5,7 +5,7 @@
       +------ refused ------+            Any dead letter that is not replayed can become discarded.
 
 Operators write `requested` and `discarded`, and the reader that failed writes the other states. The topic is
-compacted, has one partition, and holds no content of records.
+compacted, has one partition, and holds no content of records. It also has the `reader_entries`.
 """
 
 from collections.abc import Iterable
@@ -23,13 +23,16 @@ from ottla.client.core.dead_letter import LetterId, ReplayObstacle
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import fetch, find_topic
 from ottla.client.dead_letters.id_set import IdSet
+from ottla.client.dead_letters.reader_entries import KINDS, Entry, ReaderEntries
 from ottla.client.producer import Producer
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.json_serdes import Json
+from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 
 SUFFIX: Final = ".replay-state"
 _TRANSACTION_WAIT_MS: Final = 500
+_CLASSES: Final[dict[str, type]] = {kind: class_ for class_, kind in KINDS.items()}
 
 
 class State(StrEnum):
@@ -87,7 +90,7 @@ class States:
 
     def __init__(self, cluster: Cluster, dead_letter_topic: str) -> None:
         self._cluster = cluster
-        self._dead_letter_topic = dead_letter_topic
+        self.dead_letter_topic = dead_letter_topic
         self.topic = dead_letter_topic + SUFFIX
         self._reset(b"", b"")
 
@@ -99,6 +102,7 @@ class States:
         self.closed = IdSet()
         self.unclosed: dict[LetterId, DeadLetterStatus] = {}
         """The dead letters whose replay is requested, started or refused."""
+        self.entries = ReaderEntries()
 
     @property
     def exists(self) -> bool:
@@ -106,7 +110,7 @@ class States:
 
     async def create(self) -> None:
         """Create the state topic, with as many replicas as the dead-letter topic."""
-        letters = await find_topic(self._cluster, self._dead_letter_topic)
+        letters = await find_topic(self._cluster, self.dead_letter_topic)
         factor = len(letters.partitions[0].replicas) if letters else CLUSTER_DEFAULT
         await create_topic(
             self._cluster, self.topic, 1, factor, configs={"cleanup.policy": "compact"}, exist_ok=True
@@ -114,7 +118,7 @@ class States:
 
     async def read_to_end(self, *, awaits_transactions: bool = False) -> None:
         """Apply the new records, up to the last stable offset or else up to the high watermark."""
-        letters = await find_topic(self._cluster, self._dead_letter_topic)
+        letters = await find_topic(self._cluster, self.dead_letter_topic)
         own = await find_topic(self._cluster, self.topic)
         ids = (letters.id if letters else b"", own.id if own else b"")
         if ids != (self.letters_id, self._own_id):
@@ -133,7 +137,22 @@ class States:
     async def wait_for_change(self, timeout_ms: int) -> None:
         await fetch(self._cluster, TopicPartition(self.topic, 0), self._offset, timeout_ms)
 
+    async def write(self, records: Iterable[StateRecord]) -> None:
+        """Write records durably, and create the state topic if it did not exist at the last read."""
+        if not self.exists:
+            await self.create()
+        await write_states(self._cluster, self.topic, records)
+
     def _apply(self, record: RawRecord) -> None:
+        kind, _, key = (record.key or b"").decode(errors="replace").partition(" ")
+        if (class_ := _CLASSES.get(kind)) is None:
+            self._apply_status(record)
+        elif record.value is None:
+            self.entries.of(class_).pop(key, None)
+        else:
+            self.entries.of(class_)[key] = _serde(class_).deserialize(record.value)
+
+    def _apply_status(self, record: RawRecord) -> None:
         key = _serde(_Key).deserialize(record.key)
         if key.topic_id != self.letters_id.hex():
             return
@@ -156,6 +175,15 @@ class States:
         """Return the records that remove the status of a dead letter that no longer exists."""
         return [StateRecord(self.topic, self._key(letter, is_closed), None) for is_closed in (False, True)]
 
+    def entry(self, entry: Entry) -> StateRecord:
+        """Return the record that adds or replaces an entry."""
+        class_: type = type(entry)
+        return self.removal(entry)._replace(value=_serde(class_).serialize(entry))
+
+    def removal(self, entry: Entry) -> StateRecord:
+        """Return the tombstone of an entry."""
+        return StateRecord(self.topic, f"{KINDS[type(entry)]} {entry.key}".encode(), None)
+
     def _key(self, letter: LetterId, is_closed: bool) -> bytes:
         return _serde(_Key).serialize(_Key(self.letters_id.hex(), letter, is_closed))
 
@@ -164,9 +192,14 @@ async def write_states(cluster: Cluster, topic: str, records: Iterable[StateReco
     """Write records to a state topic durably. Raises KafkaError."""
     producer = Producer(**_connection_settings(cluster))
     cluster_of(producer).never_created = {topic}
-    async with producer:
+    try:
+        await producer.start()
         for _, key, value in records:
             await producer.enqueue(topic, value, key=key, partition=0)
+        await producer.flush()
+    finally:
+        with suppress(KafkaError):  # a cancelled call neither waits for its records, nor reports their loss
+            await producer.close(timeout_ms=0)
 
 
 def _connection_settings(cluster: Cluster) -> dict[str, Any]:

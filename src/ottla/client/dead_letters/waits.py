@@ -1,0 +1,63 @@
+"""Publishes where a reader waits, and passes an operator's skip to it."""
+
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from ottla.client.core.health import WaitingRecord
+from ottla.client.dead_letters.reader_entries import REPORT_LIFETIME_MS, SkipRequest, WaitReport
+from ottla.client.dead_letters.states import StateRecord, States
+from ottla.client.runtime.ports import wall_ms
+from ottla.protocol.ids import TopicPartition
+
+_RENEWAL_MS: Final = REPORT_LIFETIME_MS // 4
+
+
+class WaitReporter:
+    """The reports of one process. While no record waits, it sends no requests."""
+
+    def __init__(self, states: States, reader: str, skip: Callable[[TopicPartition, int], None]) -> None:
+        self._states = states
+        self._reader = reader
+        self._skip = skip
+        self._published: dict[str, WaitReport] = {}
+
+    async def update(self, waiting: Sequence[WaitingRecord]) -> None:
+        """Deliver the skips of the waiting records, and publish what has changed. Raises KafkaError."""
+        if not (waiting or self._published):
+            return
+        states = self._states
+        await states.read_to_end()
+        now_ms = wall_ms()
+        reports = (WaitReport(self._reader, record, now_ms) for record in waiting)
+        current = {report.key: report for report in reports}
+        for key, report in current.items():
+            if (request := states.entries.of(SkipRequest).get(key)) and request.applies_to(report):
+                self._skip(report.record.partition, report.record.offset)
+        changes = [states.entry(report) for report in current.values() if self._is_news(report)]
+        changes += self._withdrawals(current, now_ms)
+        self._published |= current  # a write that fails may still take effect
+        if changes:
+            await states.write(changes)
+        self._published = current
+
+    def _is_news(self, report: WaitReport) -> bool:
+        known = self._states.entries.of(WaitReport).get(report.key)
+        if known is None or report.at_ms - known.at_ms >= _RENEWAL_MS:
+            return True
+        # The start of a wait is computed from two clocks, so it varies a little.
+        return known.record != report.record._replace(since_ms=known.record.since_ms)
+
+    def _withdrawals(self, current: dict[str, WaitReport], now_ms: int) -> list[StateRecord]:
+        """Remove the reports that have ended, and the reports that stopped processes have left behind."""
+        stored = self._states.entries.of(WaitReport)
+        expired = {
+            key: report
+            for key, report in stored.items()
+            if report.reader == self._reader and report.has_expired(now_ms)
+        }
+        return [
+            self._states.removal(entry)
+            for key, report in (expired | self._published).items()
+            if key not in current
+            for entry in (report, SkipRequest(report))
+        ]
