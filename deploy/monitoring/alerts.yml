@@ -172,15 +172,16 @@ groups:
       - alert: OttlaGroupStuck
         expr: >-
           count by (job, consumergroup, topic) (min_over_time(kafka_consumergroup_lag[5m]) > 0
-          and changes(kafka_consumergroup_current_offset[5m]) == 0)
+          and changes(kafka_consumergroup_current_offset[5m]) == 0
+          unless on (consumergroup, topic, partition) ottla_reader_waiting_since_seconds)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The group {{ $labels.consumergroup }} does not advance in {{ $labels.topic }}."
           description: >-
-            Records wait, but the group commits nothing. Its consumers are down, keep rebalancing, or fail at
-            the same record again and again. `ottla groups` shows its members. Read the log of the consumer that
-            owns the partition.
+            Records wait, but the group commits nothing, and does not report why. Its consumers are down, keep
+            rebalancing, or are blocked at a record. Run `ottla explain`, and read the log of the consumer that
+            owns the partition. Only a reader with a dead-letter topic reports such a record, and can skip it.
 
       - alert: OttlaConnectTaskFailed
         expr: max_over_time(kafka_connect_connector_task_status{status="failed"}[2m]) == 1
@@ -204,6 +205,18 @@ groups:
           description: >-
             A restore would lose data. Check that the backup runs. Its log says what it waits for, and what it may
             not read.
+
+      - alert: OttlaReaderStalled
+        expr: max without (instance) (ottla_reader_waiting_since_seconds)
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.reader }} waits at offset {{ $labels.offset }} of {{ $labels.topic }}-{{ $labels.partition }}
+            since {{ $value | humanizeTimestamp }}, after {{ or $labels.error "a call that has not ended" }}.
+          description: >-
+            Later records of its key or its partition wait too. Correct the cause, and the reader goes on. To make
+            the record a dead letter instead, use the console, or run
+            `ottla readers skip '{{ $labels.reader }}' --at={{ $labels.topic }}-{{ $labels.partition }}@{{ $labels.offset }}`.
 
       - alert: OttlaDeadLettersOpen
         expr: max by (job, topic, reader) (ottla_dead_letters_open) > 0

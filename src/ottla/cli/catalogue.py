@@ -6,7 +6,7 @@ from typing import Final
 
 COMMANDS_BY_TASK: Final = {
     "Run": ("start", "console", "registry", "container"),
-    "Work with data": ("topics", "produce", "tail", "schemas", "connect", "dead-letters"),
+    "Work with data": ("topics", "produce", "tail", "schemas", "connect", "dead-letters", "readers"),
     "Inspect and diagnose": ("cluster", "groups", "transactions", "explain", "doctor", "health"),
     "Operate": ("may-stop", "rebalance", "decommission", "backup", "restore"),
     "Set up": ("apply", "export", "certificates", "completion", "help"),

@@ -45,6 +45,10 @@ _PERMISSIONS: Final = {
         ("dead-letters.replay", "dead-letters.discard"),
         "Read (Topic {topic}), Read and Write (Topic {topic}.replay-state)",
     ),
+    **dict.fromkeys(
+        ("reader.skip", "reader.send-again", "reader.cancel"),
+        "Read (Topic DEAD_LETTER_TOPIC), Read and Write (Topic DEAD_LETTER_TOPIC.replay-state)",
+    ),
     "topic.create": "Create (Topic)",
     "topic.configure": "AlterConfigs (Topic)",
     "topic.partitions": "Alter (Topic)",

@@ -14,14 +14,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.dead_letter import DeadLetter, LetterId, ReplayObstacle
 from ottla.client.dead_letters.fetching import fetch, fetch_letters
 from ottla.client.dead_letters.id_set import IdSet
-from ottla.client.dead_letters.states import (
-    SUFFIX,
-    DeadLetterStatus,
-    State,
-    StateRecord,
-    States,
-    write_states,
-)
+from ottla.client.dead_letters.states import SUFFIX, DeadLetterStatus, State, StateRecord, States
 from ottla.overview.findings import NotFound
 from ottla.overview.text import Text
 from ottla.protocol.errors import KafkaError
@@ -57,6 +50,9 @@ OBSTACLES: Final = {
     ),
     ReplayObstacle.TABLE: Text(
         "A table must stay equal to its topic. Write the correct value to that topic."
+    ),
+    ReplayObstacle.UNREADABLE: Text(
+        "The reader can't read the original message. For a connector, its producer needs Read on that topic."
     ),
 }
 _ALREADY_WAITING: Final = Text("Its replay is already requested.")
@@ -217,13 +213,9 @@ class DeadLetterTopic:
     async def _write(self, records: Iterable[StateRecord]) -> None:
         """Write states, and remove the states of the dead letters that retention has deleted."""
         states = self._states
-        if not states.exists:
-            await states.create()
         known = chain(states.closed, list(states.unclosed))
         expired = (id_ for id_ in known if id_.offset < self._starts.get(id_.partition, 0))
-        await write_states(
-            self._cluster, states.topic, chain(records, chain.from_iterable(map(states.tombstones, expired)))
-        )
+        await states.write(chain(records, chain.from_iterable(map(states.tombstones, expired))))
 
 
 class Summary(NamedTuple):

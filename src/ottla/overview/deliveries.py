@@ -1,15 +1,12 @@
 """Finds out what each reader of a topic has done with one record."""
 
 from collections.abc import Iterable, Mapping
-from typing import Final, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
-from ottla.client.core.admin.groups import GroupType
-from ottla.client.core.dead_letter import reader_name
 from ottla.overview.dead_letters import DeadLetterTopic, OpenLetter
 from ottla.overview.groups import GroupProgress
+from ottla.overview.readers import reader_of
 from ottla.protocol.ids import TopicPartition
-
-_SINK_GROUP_PREFIX: Final = "connect-"
 
 
 class Delivery(NamedTuple):
@@ -33,11 +30,11 @@ async def deliveries(
     before it commits, so a failed record then never counts as passed.
     """
     found = {}
-    for name, group in groups.items():
+    for group in groups.values():
         if any(topic == partition.topic for topic, _ in group.partitions):
             progress = group.partitions.get(partition)
             is_passed = progress is not None and (progress.committed or 0) > offset
-            found[_reader_of(name, group)] = Delivery("passed" if is_passed else "waiting")
+            found[reader_of(group.listing)] = Delivery("passed" if is_passed else "waiting")
     failed = {}
     for topic in dead_letter_topics:
         letters = topic.letters_of(partition, offset)
@@ -45,13 +42,3 @@ async def deliveries(
         async for letter in topic.describe(filter(topic.is_open, letters)):
             failed[letter.reader] = Delivery("failed", topic, letter)
     return dict(sorted((found | failed).items()))
-
-
-def _reader_of(name: str, group: GroupProgress) -> str:
-    if group.listing.type is GroupType.STREAMS:
-        return reader_name("streams", name)
-    if group.listing.type is GroupType.SHARE:
-        return reader_name("share-group", name)
-    if name.startswith(_SINK_GROUP_PREFIX):
-        return reader_name("sink", name.removeprefix(_SINK_GROUP_PREFIX))
-    return reader_name("group", name)

@@ -10,6 +10,7 @@ from ottla.client.core.admin.groups import GroupListing, GroupType
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.single_record import record_at
 from ottla.client.core.cluster_view import ClusterView
+from ottla.client.dead_letters.reader_entries import WaitReport
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.brokers import FAILURES, Brokers, call_once, known_offsets, probe_brokers
 from ottla.overview.findings import NotFound, Suggestion
@@ -74,6 +75,13 @@ class GroupProgress(NamedTuple):
     coordinator: int = -1
     error: str | None = None
     """Why the members or the offsets are unknown."""
+    reader: str | None = None
+    """The name under which the group takes requests, if it does. `Readers.added_to` sets this and `waits`."""
+    waits: tuple[WaitReport, ...] = ()
+
+    @property
+    def is_stalled(self) -> bool:
+        return any(report.record.stalls_partition for report in self.waits)
 
     @property
     def lag(self) -> int | None:

@@ -5,13 +5,16 @@ from typing import Any
 
 import click
 
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.name_completion import complete_groups
 from ottla.cli.toolkit.output import Screen, number_text, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
+from ottla.cli.toolkit.waits import wait_json, wait_lines
+from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState
 from ottla.overview.groups import GroupProgress, GroupsState, fetch_groups
 from ottla.overview.phrases import duration_text
+from ottla.overview.readers import Readers
 
 
 @click.command()
@@ -22,9 +25,19 @@ def command(target: TargetCluster, group: str | None = None, **view: Any) -> int
 
     With --list, this is kafka-groups.sh: see groups-tool --help.
     """
-    return Overview(screen, as_json).show_cluster(
-        target, lambda cluster: fetch_groups(cluster, group), **view
-    )
+
+    async def work(cluster: Cluster) -> int:
+        readers = Readers(cluster)
+
+        async def fetch() -> GroupsState:
+            return await readers.added_to(await fetch_groups(cluster, group))
+
+        return await Overview(with_waits, as_json).show(fetch, **view)
+
+    def with_waits(state: GroupsState) -> Screen:
+        return [*screen(state), *wait_lines((wait for found in state.groups for wait in found.waits), target)]
+
+    return run_connected(target, work)
 
 
 def screen(state: GroupsState) -> Screen:
@@ -81,6 +94,8 @@ def _one(group: GroupProgress, now_ms: int) -> Screen:
 def _state(group: GroupProgress) -> tuple[str, str]:
     """Return the state of a group, and its style."""
     state = group.listing.state
+    if group.waits:
+        return (f"{state.value}, stalled", "red") if group.is_stalled else (f"{state.value}, waits", "yellow")
     if state is GroupState.STABLE and group.unowned:
         partitions = "1 partition" if group.unowned == 1 else f"{group.unowned} partitions"
         return f"{state.value}, {partitions} without an owner", "yellow"
@@ -99,6 +114,7 @@ def _group_as_json(group: GroupProgress) -> dict[str, Any]:
         "type": group.listing.type.value,
         "lastRebalance": None if last is None else {"sinceMs": last.since_ms, "reason": last.reason},
         "members": group.members,
+        "waits": list(map(wait_json, group.waits)),
         "partitions": [
             {
                 "topic": topic_partition.topic,

@@ -2,9 +2,11 @@
 
 import asyncio
 import json
+from contextlib import suppress
 from http import HTTPStatus
 from typing import Final
 
+from ottla.client.core.dead_letter import reader_name
 from ottla.console.rendering.listing import listing
 from ottla.console.request import ConsoleRequest, Page
 from ottla.console.watching.connectors import Connector, fetch_config, fetch_connectors, fetch_topics
@@ -50,16 +52,25 @@ async def show_connector(request: ConsoleRequest) -> Response:
     connect = await _connect(request, Operation.DESCRIBE)
     config = await fetch_config(connect, name)
     found, topics = await asyncio.gather(all_connectors(request), fetch_topics(connect, name))
+    reader = reader_name("sink", name)
+    readers = request.watcher.groups.readers
+    with suppress(HttpError):  # Connect's own status is useful while the brokers are unavailable
+        await request.watcher.snapshot()
+    takes_requests = reader in readers.names()
     dead_topic = (config.get("errors.deadletterqueue.topic.name") or "").strip()
+    if not dead_topic and takes_requests:
+        dead_topic = readers.states_of(reader).dead_letter_topic
     if not dead_topic and "MllpSource" in (config.get("connector.class") or ""):
-        dead_topic = f"{config.get('topic')}.failed"  # the only connector with a default
-    snapshot = await request.watcher.snapshot() if dead_topic else None
+        dead_topic = f"{config.get('topic')}.failed"  # the only source with a default
+    snapshot = request.watcher.latest
     return request.render(
         "connector.html",
         connector=next((connector for connector in found if connector.name == name), Connector(name)),
         config=config,
         config_text=json.dumps(config, indent=2, ensure_ascii=False),
         topics=topics,
+        reader=reader if takes_requests else None,
+        waits=readers.waits(reader),
         dead_topic=dead_topic,
         dead_letters=snapshot
         and sum(partition.records or 0 for partition in snapshot.topics.get(dead_topic, ())),

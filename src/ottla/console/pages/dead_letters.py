@@ -79,6 +79,7 @@ async def list_deliveries(request: ConsoleRequest) -> Response:
         partition=partition,
         offset=position.offset,
         deliveries=found,
+        takers=request.watcher.groups.readers.names(),
         unread=summary.unread,
         groups_gap=snapshot.groups_gap,
         order_warning=ORDER_WARNING,

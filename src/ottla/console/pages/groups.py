@@ -8,7 +8,6 @@ from ottla.client.core.admin.groups import GroupState, GroupType, delete_group
 from ottla.console.pages.explanations import answers
 from ottla.console.rendering.listing import listing
 from ottla.console.request import ConsoleRequest, Page
-from ottla.overview.explanations.member_causes import is_stuck
 from ottla.overview.explanations.questions import Watched, explain_missing_group, explain_watched_group
 from ottla.overview.explanations.rebalances import is_rebalancing
 from ottla.overview.group_coordinator import Member
@@ -142,7 +141,8 @@ def _row(request: ConsoleRequest, group: GroupProgress) -> GroupRow:
 
 def _state(request: ConsoleRequest, group: GroupProgress) -> tuple[str, str]:
     state = group.listing.state
-    watched = request.watcher.groups.watched
+    if group.waits:
+        return (Text("Stalled"), "bad") if group.is_stalled else (Text("A message waits"), "warn")
     if group.error is not None:
         return Text("Unknown"), "warn"
     if is_rebalancing(group):
@@ -155,8 +155,7 @@ def _state(request: ConsoleRequest, group: GroupProgress) -> tuple[str, str]:
         progress.end is None and bool(progress.readers) for progress in group.partitions.values()
     ):
         return Text("{n} offline", n=offline), "bad"
-    movement = watched.movements.get(group.listing.id)
-    if any(is_stuck(movement, *entry, watched.state.now_ms) for entry in group.partitions.items()):
+    if request.watcher.groups.is_stuck(group):
         return Text("Not advancing"), "bad"
     if group.unowned:
         return Text("{n} without an owner", n=group.unowned), "warn"

@@ -1,9 +1,10 @@
-"""Metrics for Prometheus: open dead letters, and lags named as in kafka_exporter and kafka-lag-exporter."""
+"""Metrics for Prometheus: dead letters, waits, and lags named as in kafka_exporter and kafka-lag-exporter."""
 
 from collections.abc import Callable, Iterator
 from http import HTTPStatus
 from typing import Final
 
+from ottla.client.dead_letters.reader_entries import WaitReport
 from ottla.console.pages.dead_letters import COUNTING_S
 from ottla.console.request import ConsoleRequest, Page
 from ottla.console.watching.snapshot import Snapshot
@@ -11,6 +12,7 @@ from ottla.metrics.prometheus import CONTENT_TYPE, Family, Samples, gauge, lines
 from ottla.overview.cluster.state import ClusterState
 from ottla.overview.dead_letters import Summary
 from ottla.overview.groups import PartitionProgress
+from ottla.overview.readers import group_of
 from ottla.overview.text import Text
 from ottla.overview.topics import PartitionState
 from ottla.web.errors import unavailable
@@ -42,6 +44,7 @@ async def show_metrics(request: ConsoleRequest) -> Response:
         *_families(snapshot),
         *_replicas(snapshot),
         *_backup(snapshot.cluster),
+        _waits(snapshot),
         *_dead_letters(await request.watcher.dead_letters.summary(COUNTING_S)),
     ]
     return Response(HTTPStatus.OK, "".join(lines(families)).encode(), CONTENT_TYPE)
@@ -55,6 +58,25 @@ def _backup(cluster: ClusterState) -> Iterator[Family]:
     yield gauge("ottla_backup_age_seconds", "The age of the latest restore point.", status.age_ms / 1000)
     yield gauge("ottla_backup_age_max_seconds", "The age at which it is overdue.", status.age_max_ms / 1000)
     yield gauge("ottla_backup_omissions", "Things that the backup may not read.", status.omissions)
+
+
+def _waits(snapshot: Snapshot) -> Family:
+    def labels(report: WaitReport) -> dict[str, str | int]:
+        record = report.record
+        return {
+            "reader": report.reader,
+            "consumergroup": group_of(report.reader),
+            "topic": record.partition.topic,
+            "partition": record.partition.partition,
+            "offset": record.offset,
+            "error": record.error_class,
+        }
+
+    return gauge(
+        "ottla_reader_waiting_since_seconds",
+        "When a reader began a record that it has not finished within its stall timeout.",
+        ((labels(report), report.record.since_ms // 1000) for report in snapshot.waits),
+    )
 
 
 def _dead_letters(summary: Summary) -> Iterator[Family]:

@@ -5,14 +5,18 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.dead_letters.reader_entries import WaitReport
 from ottla.client.runtime.ports import wall_ms
 from ottla.console.watching.groups import GroupTracker
 from ottla.overview import disks
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.findings import findings
 from ottla.overview.cluster.state import ClusterState
-from ottla.overview.findings import Finding, Severity
+from ottla.overview.explanations.explanation import explain_command
+from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.groups import GroupProgress
+from ottla.overview.readers import wait_finding
+from ottla.overview.text import Text
 from ottla.overview.topics import PartitionState, by_topic
 
 
@@ -27,11 +31,20 @@ class Snapshot:
     groups: Mapping[str, GroupProgress]
     groups_gap: str = ""
     """Why groups may be missing."""
+    waits: Sequence[WaitReport] = ()
+    """Where readers report that they wait."""
+    stuck_groups: Sequence[str] = ()
+    """The groups that report no wait, although they have members and a lag, and their offset stands still."""
 
     @cached_property
     def findings(self) -> list[Finding]:
         """The problems, the worst first."""
         found = [*findings(self.cluster), *disks.findings(self.disks)]
+        bootstrap = self.cluster.bootstrap
+        found += (wait_finding(report, bootstrap) for report in self.waits)
+        for name in self.stuck_groups:
+            why = Suggestion(Text("To find out why:"), explain_command(bootstrap, "group", name))
+            found.append(Finding(Severity.RISKY, Text("The group {name} does not advance.", name=name), why))
         if self.groups_gap:
             found.append(Finding(Severity.RISKY, self.groups_gap))
         return sorted(found, key=lambda finding: finding.severity)
@@ -49,9 +62,18 @@ class Snapshot:
 
 async def take_snapshot(cluster: Cluster, tracker: GroupTracker) -> Snapshot:
     """Fetch the current state of the cluster. Raises KafkaError."""
-    groups = await tracker.poll(cluster)  # first, because it finds out which brokers respond
+    groups = await tracker.poll()  # first, because it finds out which brokers respond
     state = await fetch_cluster(cluster)
     found = await disks.fetch_disks(cluster, sorted(groups.brokers.responding))
     topics = await by_topic(cluster, groups.brokers, state.partitions, found)
     by_name = {group.listing.id: group for group in groups.groups}
-    return Snapshot(wall_ms(), state, found, topics, by_name, groups.gap or "")
+    return Snapshot(
+        at_ms=wall_ms(),
+        cluster=state,
+        disks=found,
+        topics=topics,
+        groups=by_name,
+        groups_gap=groups.gap or "",
+        waits=tracker.readers.waits(),
+        stuck_groups=[name for name, group in by_name.items() if tracker.is_stuck(group) and not group.waits],
+    )

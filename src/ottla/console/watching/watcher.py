@@ -55,7 +55,7 @@ class Watcher:
         self.readers = asyncio.Semaphore(_READERS_MAX)
         """Limits concurrent reads of records: each holds megabytes, and all share one connection."""
         self.history = History()
-        self.groups = GroupTracker()
+        self.groups = GroupTracker(self.cluster)
         self.dead_letters = DeadLetterTopics(self.cluster)
         self.latest: Snapshot | None = None
         self.error = ""

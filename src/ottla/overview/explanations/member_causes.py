@@ -1,5 +1,6 @@
 """Causes of lag in a group's members: an empty group, an unassigned partition, or a stuck member."""
 
+from ottla.client.dead_letters.reader_entries import WaitReport
 from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.group_facts import (
     LATE_MS,
@@ -14,6 +15,7 @@ from ottla.overview.explanations.rebalances import is_rebalancing
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.groups import PartitionProgress
 from ottla.overview.phrases import duration_text, listed
+from ottla.overview.readers import NEEDS_DEAD_LETTERS, wait_finding, wait_text
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
@@ -101,9 +103,8 @@ def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:
     standstill_ms = min(map(facts.standstill_ms, names))
     severity = Severity.BAD if standstill_ms >= LONG_WATCH_MS else Severity.RISKY
     answer = Text(
-        "The member {client} on {host} has {partition}, but commits nothing. It may fail on the next record "
-        "again and again, wait for another system, commit rarely, or have stopped within its session "
-        "timeout.",
+        "The member {client} on {host} has {partition}, but commits nothing. It may be blocked at the next "
+        "record, commit rarely, or have stopped within its session timeout.",
         client=owner.name,
         host=owner.host.lstrip("/"),
         partition=str(names[0]),
@@ -114,7 +115,17 @@ def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:
         command("console-consumer", facts.bootstrap, *where, "--max-messages", 1),
     )
     evidence = [standstill_text(facts, names), *position_texts(facts, names)]
-    return answer_about(facts, "member-stuck", severity, answer, evidence, show)
+    levers = () if facts.group.reader else (Suggestion(NEEDS_DEAD_LETTERS),)
+    return answer_about(facts, "member-stuck", severity, answer, evidence, show, *levers)
+
+
+def explain_wait(facts: GroupFacts, report: WaitReport) -> Explanation:
+    """Explain a record that the group itself reports as waiting."""
+    severity, _, remedy = wait_finding(report, facts.bootstrap)
+    assert remedy is not None, "each wait has a remedy"
+    names = [report.record.partition] if report.record.partition in facts.group.partitions else []
+    cause = "reader-stalled" if report.record.stalls_partition else "record-waits"
+    return answer_about(facts, cause, severity, wait_text(report), position_texts(facts, names), remedy)
 
 
 def standstill_text(facts: GroupFacts, names: Partitions) -> Text:

@@ -21,6 +21,7 @@ from ottla.overview.explanations.member_causes import (
     explain_no_members,
     explain_stuck,
     explain_unowned,
+    explain_wait,
     is_unread,
     stands_still,
 )
@@ -37,7 +38,9 @@ def explain_progress(facts: GroupFacts) -> list[Explanation]:
     if group.members is None:
         return []
     found = list(group_causes(facts))
-    rest = dict(group.partitions)
+    found += (explain_wait(facts, report) for report in group.waits)
+    stalled = {report.record.partition for report in group.waits}
+    rest = {name: progress for name, progress in group.partitions.items() if name not in stalled}
     for applies, explain in _RULES:
         if names := [name for name, progress in rest.items() if applies(facts, name, progress)]:
             found.append(explain(facts, sorted(names, key=lambda name: -(rest[name].lag or 0))))

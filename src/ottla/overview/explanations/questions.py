@@ -20,6 +20,7 @@ from ottla.overview.explanations.summaries import explain_gap, summarised
 from ottla.overview.explanations.transactions import Blocker, explain_blocker, fetch_blockers
 from ottla.overview.findings import NotFound, Severity, Suggestion
 from ottla.overview.groups import OFFSETS_TOPIC, GroupProgress, GroupsState, fetch_groups, with_delays
+from ottla.overview.readers import Readers
 from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
@@ -54,7 +55,7 @@ async def watch_groups(cluster: Cluster, name: str | None, topic: str | None = N
         await asyncio.sleep(_LOOK_INTERVAL_S)
         state = await fetch_groups(cluster, name)
         movements = moved(movements, state)
-    return Watched(state, movements)
+    return Watched(await Readers(cluster).added_to(state), movements)
 
 
 def _any_waits(watched: Watched, since_ms: int, topic: str | None) -> bool:
@@ -92,7 +93,8 @@ async def explain_topic(
     readers = [group for group in watched.state.groups if not group.partitions.keys().isdisjoint(names)]
     narrowed = [
         group._replace(
-            partitions={name: group.partitions[name] for name in names if name in group.partitions}
+            partitions={name: group.partitions[name] for name in names if name in group.partitions},
+            waits=tuple(report for report in group.waits if report.record.partition in names),
         )
         for group in readers
     ]

@@ -1,0 +1,37 @@
+"""Prints where readers wait."""
+
+from collections.abc import Iterable
+from typing import Any
+
+from ottla.cli.toolkit.cluster_access import TargetCluster
+from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, styled, wrapped
+from ottla.client.dead_letters.reader_entries import WaitReport
+from ottla.ottla_command import ottla_command
+from ottla.overview.readers import wait_finding
+
+
+def wait_lines(reports: Iterable[WaitReport], target: TargetCluster) -> Screen:
+    """Return a paragraph for each wait, with the command that skips its record."""
+    config = ("--command-config", target.command_config) if target.command_config else ()
+    lines: Screen = []
+    for report in reports:
+        severity, what, suggestion = wait_finding(report, target.bootstrap)
+        assert suggestion is not None, "each wait has a remedy"
+        lines += ["", *(styled(line, SEVERITY_STYLES[severity]) for line in wrapped(what, ""))]
+        lines += wrapped(suggestion.text, "  ")
+        if suggestion.command:
+            lines.append(styled(f"    {ottla_command(*suggestion.command, *config)}", "bold"))
+    return lines
+
+
+def wait_json(report: WaitReport) -> dict[str, Any]:
+    record = report.record
+    return {
+        "reader": report.reader,
+        "topic": record.partition.topic,
+        "partition": record.partition.partition,
+        "offset": record.offset,
+        "sinceMs": record.since_ms,
+        "errorClass": record.error_class or None,
+        "stallsPartition": record.stalls_partition,
+    }

@@ -1,0 +1,115 @@
+"""One reader: where it waits, and the requests to skip a message or to send messages again."""
+
+from collections.abc import Sequence
+from datetime import UTC
+from http import HTTPStatus
+from typing import Final
+
+from ottla.client.runtime.ports import wall_ms
+from ottla.console.pages.topic_identity import check_identity, identity
+from ottla.console.request import ConsoleRequest, Page
+from ottla.overview import reader_requests
+from ottla.overview.findings import NotFound
+from ottla.overview.reader_requests import OffsetSelection, ResendPlan, TimeSelection, parse_offsets
+from ottla.overview.readers import READING_S, group_of
+from ottla.overview.records.cursor import ReadRefused
+from ottla.overview.records.times import parse_time
+from ottla.overview.text import Text
+from ottla.protocol.ids import TopicPartition
+from ottla.web.errors import HttpError
+from ottla.web.messages import Response
+
+_SKIP_S: Final = 10
+_RESEND_S: Final = 3
+"""How long a request waits for the reader. Afterwards, the page shows the progress."""
+
+
+async def show_reader(request: ConsoleRequest) -> Response:
+    name = request.parts["reader"]
+    snapshot = await request.watcher.snapshot()
+    readers = request.watcher.groups.readers
+    await readers.refresh(READING_S)
+    dead_letter_topic = readers.states_of(name).dead_letter_topic
+    plan: ResendPlan | None = None
+    refusal = None
+    if topic := request.query.get("topic"):
+        try:
+            plan = await reader_requests.plan_resend(readers, name, topic, _selection(request))
+        except (HttpError, NotFound, ReadRefused) as error:
+            refusal = error.args[0]
+    requests = plan.requests if plan else []
+    return request.render(
+        "reader.html",
+        name=name,
+        group=snapshot.groups.get(group_of(name)),
+        dead_letter_topic=dead_letter_topic if dead_letter_topic in snapshot.topics else "",
+        waits=readers.waits(name),
+        resends=readers.resends(name),
+        plan=plan,
+        encoded=" ".join(f"{resend.partition.partition}@{resend.offsets}" for resend in requests),
+        identity=identity(request, {resend.partition.topic for resend in requests}),
+        refusal=refusal,
+    )
+
+
+async def skip(request: ConsoleRequest) -> Response:
+    name = request.form["reader"]
+    partition = TopicPartition(request.form["topic"], request.whole_number("partition"))
+    offset = request.whole_number("offset")
+    await request.audit("reader.skip", reader=name, origin=f"{partition}@{offset}")
+    readers = request.watcher.groups.readers
+    report = await reader_requests.find_wait(readers, name, partition, offset)
+    topic, letter, text = await reader_requests.skip(readers, report, _SKIP_S)
+    if letter is None:
+        raise HttpError(HTTPStatus.GATEWAY_TIMEOUT, text)
+    return request.redirect(request.url("dead-letters", topic, reader=name), text)
+
+
+async def send_again(request: ConsoleRequest) -> Response:
+    """Send the offsets of the preview, so that a range by time does not grow after the user has seen it."""
+    name = request.parts["reader"]
+    topic = request.form["topic"]
+    selection = _decode(request.form["ranges"])
+    await request.audit("reader.send-again", reader=name, topic=topic, ranges=request.form["ranges"].split())
+    await check_identity(request, {topic})
+    readers = request.watcher.groups.readers
+    plan = await reader_requests.plan_resend(readers, name, topic, selection)
+    statuses = await reader_requests.send_again(readers, plan, _RESEND_S)
+    outcome = reader_requests.resend_outcome(statuses)
+    if any(status.obstacle for status in statuses):
+        raise HttpError(HTTPStatus.CONFLICT, outcome)
+    return request.redirect(request.url("readers", name), outcome)
+
+
+async def cancel(request: ConsoleRequest) -> Response:
+    name = request.parts["reader"]
+    await request.audit("reader.cancel", reader=name)
+    count = await reader_requests.cancel_resends(request.watcher.groups.readers, name)
+    return request.redirect(request.url("readers", name), Text("Requests cancelled: {count}.", count=count))
+
+
+def _selection(request: ConsoleRequest) -> Sequence[OffsetSelection] | TimeSelection:
+    offsets, since, until = (request.query.get(name, "") for name in ("offsets", "since", "until"))
+    partition = request.whole_number("partition") if request.query.get("partition") else None
+    if offsets and partition is not None and not (since or until):
+        return [parse_offsets(partition, offsets)]
+    if since and not offsets:
+        until_ms = parse_time(until, wall_ms(), UTC) if until else None
+        return TimeSelection(parse_time(since, wall_ms(), UTC), until_ms, partition)
+    raise ReadRefused(Text("Enter either a partition and offsets, or a time."))
+
+
+def _decode(text: str) -> list[OffsetSelection]:
+    """Parse ranges such as `0@17-20 1@5`."""
+    pairs = [word.partition("@")[::2] for word in text.split()]
+    if not all(number.isdecimal() and len(number) < 10 for number, _ in pairs):
+        raise HttpError(HTTPStatus.BAD_REQUEST)
+    return [parse_offsets(int(number), offsets) for number, offsets in pairs]
+
+
+PAGES: Final = [
+    Page("GET", "/readers/{reader}", show_reader),
+    Page("POST", "/skip", skip),
+    Page("POST", "/readers/{reader}/send-again", send_again),
+    Page("POST", "/readers/{reader}/cancel", cancel),
+]

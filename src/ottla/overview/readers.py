@@ -1,0 +1,194 @@
+"""Finds out where readers wait, and how far they are with the records that are sent again to them."""
+
+import asyncio
+from collections import defaultdict
+from datetime import UTC, datetime
+from typing import Final, Literal, NamedTuple
+
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.groups import GroupListing, GroupType
+from ottla.client.core.dead_letter import ReplayObstacle, reader_name
+from ottla.client.dead_letters.reader_entries import Registration, Resend, ResendEnd, WaitReport
+from ottla.client.dead_letters.states import SUFFIX, States
+from ottla.client.runtime.ports import wall_ms
+from ottla.overview.dead_letters import OBSTACLES
+from ottla.overview.findings import Finding, NotFound, Severity, Suggestion
+from ottla.overview.groups import GroupsState
+from ottla.overview.phrases import joined, listed
+from ottla.overview.text import Text
+from ottla.protocol.errors import KafkaError
+
+NEEDS_DEAD_LETTERS: Final = Text(
+    "Skip and send again need a reader that runs with Ottla and has a dead-letter topic: dead_letter_topic, "
+    "or errors.deadletterqueue.topic.name for a sink."
+)
+_RESEND_OBSTACLES: Final = OBSTACLES | {
+    ReplayObstacle.ORIGINAL_GONE: Text("The remaining messages were deleted before the reader got them.")
+}
+_SINK_GROUP_PREFIX: Final = "connect-"
+READING_S: Final = 2
+"""How long a status may wait for the state topics. The next call continues to read them."""
+
+
+class ResendStatus(NamedTuple):
+    """The progress of a request to send records again."""
+
+    request: Resend
+    state: Literal["requested", "started", "done", "cancelled", "refused"]
+    finished: int
+    """The number of finished offsets. Markers of transactions and compacted records have offsets too."""
+    obstacle: Text | None
+
+    @property
+    def is_open(self) -> bool:
+        return self.state in ("requested", "started")
+
+
+class Readers:
+    """The readers that have a dead-letter topic, as the state topics showed them at the last `refresh`."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self._topics: dict[str, States] = {}
+        self._refreshing = asyncio.Lock()
+        self.unread: dict[str, str] = {}
+        """The state topics that could not be read, each with the reason."""
+
+    async def refresh(self, timeout_s: float | None = None) -> None:
+        """Read what is new in all state topics. Raises KafkaError if the topics can't be listed."""
+        unread: dict[str, str] = {}
+
+        async def read(states: States) -> None:
+            try:
+                async with asyncio.timeout(timeout_s):
+                    await states.read_to_end()
+            except TimeoutError:
+                unread[states.topic] = Text("It is not read to its end yet.")
+            except KafkaError as error:
+                unread[states.topic] = str(error)
+
+        async with self._refreshing:
+            names = sorted((await self.cluster.refresh(None)).topics)
+            self._topics = {
+                name: self._topics.get(name) or States(self.cluster, name.removesuffix(SUFFIX))
+                for name in names
+                if name.endswith(SUFFIX)
+            }
+            await asyncio.gather(*map(read, self._topics.values()))
+            self.unread = unread
+
+    async def added_to(self, state: GroupsState) -> GroupsState:
+        """Refresh, and add to each group its name as a reader, and where it waits. Raises KafkaError."""
+        await self.refresh(READING_S)
+        waits = defaultdict[str, list[WaitReport]](list)
+        for report in self.waits():
+            waits[group_of(report.reader)].append(report)
+        names = {group_of(name): name for name in self.names()}
+        groups = [
+            group._replace(reader=names.get(group.listing.id), waits=tuple(waits[group.listing.id]))
+            for group in state.groups
+        ]
+        return state._replace(groups=groups)
+
+    def names(self) -> list[str]:
+        """Return the readers of topics that take requests. Source connectors read no topic."""
+        names = {name for states in self._topics.values() for name in states.entries.of(Registration)}
+        return sorted(name for name in names if not name.startswith(reader_name("source", "")))
+
+    def states_of(self, reader: str) -> States:
+        """Return the state topic that a reader has used last. Raises NotFound."""
+        if reader not in self.names():
+            raise self._not_found(reader)
+        known = (states for states in self._topics.values() if reader in states.entries.of(Registration))
+        return max(known, key=lambda states: states.entries.of(Registration)[reader].at_ms)
+
+    def _not_found(self, reader: str) -> NotFound:
+        texts = [Text("No reader {reader} takes requests.", reader=reader), NEEDS_DEAD_LETTERS]
+        if names := self.names():
+            texts.append(Text("These readers do: {readers}.", readers=listed(names)))
+        texts += [unread_text(topic, reason) for topic, reason in self.unread.items()]
+        return NotFound(joined(*texts))
+
+    def waits(self, reader: str | None = None) -> list[WaitReport]:
+        """Return the current reports of one reader or of all, by reader and partition."""
+        now_ms = wall_ms()
+        reports = {
+            report.key: report
+            for states in self._topics.values()
+            for report in states.entries.of(WaitReport).values()
+            if reader in (None, report.reader) and not report.has_expired(now_ms)
+        }
+        return sorted(reports.values(), key=lambda report: (report.reader, report.record))
+
+    def resends(self, reader: str | None = None) -> list[ResendStatus]:
+        """Return the open and the recent requests to one reader or to all, newest first."""
+        found = [
+            _status(states, resend)
+            for states in self._topics.values()
+            for resend in states.entries.of(Resend).values()
+            if reader in (None, resend.reader)
+        ]
+        return sorted(found, key=lambda status: (-status.request.at_ms, status.request.partition))
+
+
+def _status(states: States, resend: Resend) -> ResendStatus:
+    position, later = states.entries.progress(resend)
+    finished = position - resend.start + sum(offset > position for offset in later)
+    if (end := states.entries.of(ResendEnd).get(resend.id)) is None:
+        return ResendStatus(resend, "started" if finished else "requested", finished, None)
+    if end.obstacle:
+        return ResendStatus(resend, "refused", finished, _RESEND_OBSTACLES[end.obstacle])
+    if end.is_cancelled:
+        return ResendStatus(resend, "cancelled", finished, None)
+    return ResendStatus(resend, "done", resend.end - resend.start, None)
+
+
+def reader_of(group: GroupListing) -> str:
+    """Return the name under which a group writes dead letters and takes requests."""
+    if group.type is GroupType.STREAMS:
+        return reader_name("streams", group.id)
+    if group.type is GroupType.SHARE:
+        return reader_name("share-group", group.id)
+    if group.id.startswith(_SINK_GROUP_PREFIX):
+        return reader_name("sink", group.id.removeprefix(_SINK_GROUP_PREFIX))
+    return reader_name("group", group.id)
+
+
+def group_of(reader: str) -> str:
+    """Return the id of a reader's group."""
+    kind, _, name = reader.partition(":")
+    return _SINK_GROUP_PREFIX + name if kind == "sink" else name
+
+
+def unread_text(topic: str, reason: str) -> Text:
+    return Text("{topic} can't be read, so readers may be missing: {reason}", topic=topic, reason=reason)
+
+
+def wait_text(report: WaitReport) -> Text:
+    """Say at which offset a reader waits, since when, and after which class of error."""
+    record = report.record
+    place = Text(
+        "{reader} waits at offset {offset} of {partition} since {since}.",
+        reader=report.reader,
+        offset=str(record.offset),
+        partition=str(record.partition),
+        since=f"{datetime.fromtimestamp(record.since_ms // 1000, UTC):%Y-%m-%d %H:%M:%S} UTC",
+    )
+    cause = Text("Its call has not ended.")
+    if record.error_class:
+        cause = Text("The last error is {error}.", error=record.error_class)
+    reach = Text("The partition is stalled.") if record.stalls_partition else Text("Other keys go on.")
+    return joined(place, cause, reach)
+
+
+def wait_finding(report: WaitReport, bootstrap: str) -> Finding:
+    """Describe a wait, with the command that skips its record."""
+    record = report.record
+    position = f"{record.partition}@{record.offset}"
+    skip = Suggestion(
+        Text("Correct the cause, and the reader goes on. To make the message a dead letter instead:"),
+        ("readers", "skip", report.reader, f"--at={position}", "--bootstrap-server", bootstrap),
+    )
+    if record.offset < 0:
+        skip = Suggestion(Text("A timer of the application waits, and can't be skipped. Correct the cause."))
+    return Finding(Severity.BAD if record.stalls_partition else Severity.RISKY, wait_text(report), skip)

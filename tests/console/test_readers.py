@@ -1,0 +1,115 @@
+"""The pages, the metric and the commands for a reader that waits."""
+
+import json
+import re
+import shlex
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, NamedTuple
+from uuid import uuid4
+
+import pytest
+
+from ottla.cli.main import run
+from ottla.client import ConsumerRecord
+from ottla.client.blocking import Consumer, Producer
+from ottla.testing import Kafka
+from tests.console.conftest import Audit
+from tests.support.console import Visitor, console
+from tests.support.waiting import wait_until
+
+pytestmark = pytest.mark.integration
+
+
+class Blocked(NamedTuple):
+    """A consumer that waits at offset 1 of 3. Its topic and its group have the same name."""
+
+    topic: str
+    reader: str
+    handled: list[int]
+
+
+@pytest.fixture
+def blocked(kafka: Kafka, visitor: Visitor) -> Iterator[Blocked]:
+    topic = uuid4().hex
+    handled: list[int] = []
+
+    def handle(record: ConsumerRecord[Any, Any]) -> None:
+        if record.offset == 1:
+            raise ConnectionError("Quixote")
+        handled.append(record.offset)
+
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        for _ in range(3):
+            producer.send(topic, b"Quixote", key=b"bed", partition=0)
+    with (
+        Consumer(
+            topic,
+            bootstrap_servers=kafka.bootstrap,
+            group_id=topic,
+            auto_offset_reset="earliest",
+            stall_timeout_ms=200,
+        ) as consumer,
+        ThreadPoolExecutor() as pool,
+    ):
+        serving = pool.submit(consumer.process, handle, dead_letter_topic=f"{topic}.failed")
+        try:
+            wait_until(lambda: f'"{topic}",partition="0",offset="1"' in visitor.get("/metrics").html)
+            yield Blocked(topic, f"group:{topic}", handled)
+        finally:
+            consumer.stop()
+            serving.result()
+
+
+def test_pages_and_commands_name_the_offset_and_the_class_of_the_error(
+    blocked: Blocked, visitor: Visitor, kafka: Kafka, capsys: pytest.CaptureFixture[str]
+) -> None:
+    paths = ("/", f"/groups/{blocked.topic}", f"/readers/{blocked.reader}")
+    texts = [visitor.get(path).text for path in paths]
+    for words in (["readers"], ["groups"], ["explain", "group", blocked.topic]):
+        run([*words, kafka.bootstrap])
+        texts.append(capsys.readouterr().out)
+    for text in texts:
+        assert (f"{blocked.topic}-0@1" in text, "ConnectionError" in text, "Quixote" in text) == (
+            True,
+            True,
+            False,
+        )
+
+
+def test_the_suggested_command_skips_the_record(
+    blocked: Blocked, kafka: Kafka, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(["readers", blocked.reader, kafka.bootstrap]) == 3
+    [command] = re.findall(r"ottla (readers skip .*)", capsys.readouterr().out)
+    assert run([*shlex.split(command), "--yes", "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["id"] == "0@0"
+    wait_until(lambda: blocked.handled, equals=[0, 2])
+
+
+def test_the_command_says_whether_the_reader_has_finished_the_records_that_it_sends_again(
+    blocked: Blocked, kafka: Kafka, capsys: pytest.CaptureFixture[str]
+) -> None:
+    send = ["readers", "send-again", blocked.reader, kafka.bootstrap, "--topic", blocked.topic, "--yes"]
+    assert run([*send, "--partition=0", "--offsets=1", "--timeout=0.5"]) == 3
+    assert "has finished no message yet" in capsys.readouterr().out
+    assert run(["readers", "cancel", blocked.reader, kafka.bootstrap]) == 0
+    assert capsys.readouterr().out == "Requests cancelled: 1.\n"
+
+
+def test_both_requests_are_in_the_audit_trail(blocked: Blocked, visitor: Visitor, audit: Audit) -> None:
+    topic, reader, handled = blocked
+    assert visitor.post("/skip", reader=reader, topic=topic, partition="0", offset="1").status == 303
+    wait_until(lambda: handled, equals=[0, 2])
+    assert visitor.post(f"/readers/{reader}/send-again", topic=topic, ranges="0@0").status == 303
+    wait_until(lambda: handled, equals=[0, 2, 0])
+    skipped, sent = (entry for entry in audit() if entry["action"].startswith("reader."))
+    assert (skipped["origin"], sent["ranges"]) == (f"{topic}-0@1", ["0@0"])
+
+
+def test_a_read_only_console_refuses_both_requests(blocked: Blocked, kafka: Kafka) -> None:
+    topic, reader, _ = blocked
+    with console(kafka.bootstrap, {"read.only": "true"}) as visitor:
+        assert "Skip the message" not in visitor.get(f"/readers/{reader}").html
+        assert visitor.post("/skip", reader=reader, topic=topic, partition="0", offset="1").status == 403
+        assert visitor.post(f"/readers/{reader}/send-again", topic=topic, ranges="0@0").status == 403
