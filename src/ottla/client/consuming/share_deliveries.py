@@ -459,7 +459,9 @@ class ShareDeliveries:
         earlier = delivered.get(delivery.record.offset)
         if earlier is not None and earlier.has_handler and earlier.place == delivery.place:
             delivered[delivery.record.offset] = earlier._replace(session=delivery.session, lock=delivery.lock)
-        else:
+        # After a lost session, a record can arrive again just after the application has acknowledged it. The
+        # broker would refuse a second acknowledgement, and with it those of the other records in the request.
+        elif not delivery.session.will_finish(*delivery.place):
             self._arrived.append(delivery)
 
     def _deliver(self) -> RawRecord:

@@ -74,6 +74,10 @@ class ShareSession:
         """
         return _renews(self._acknowledgements)
 
+    def will_finish(self, partition: TopicIdPartition, offset: int) -> bool:
+        """Return whether an unsent acknowledgement ends the delivery of this record."""
+        return self._acknowledgements.get(partition, {}).get(offset) not in (None, Acknowledgement.RENEW)
+
     def acknowledge(self, partition: TopicIdPartition, offset: int, kind: Acknowledgement) -> None:
         """Add an acknowledgement to the next request."""
         self._acknowledgements.setdefault(partition, {})[offset] = kind
