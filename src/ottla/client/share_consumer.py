@@ -286,8 +286,14 @@ class ShareConsumer(Generic[Key, Value]):
                 acknowledging.start(self._deliveries.acknowledge_regularly(processor.pending_records))
                 try:
                     await processor.run()
+                except Exception:
+                    self._deliveries.acknowledge_all(Acknowledgement.RELEASE)
+                    raise
                 finally:
                     self._replays.processor = None
+                    # A release would end the request for a replay. After a stop, the next member gets it.
+                    replays = filter(self._deliveries.is_replay, processor.pending_records())
+                    self._deliveries.put_back(list(replays))
                     self._deliveries.acknowledge_all(Acknowledgement.RELEASE)
                     await acknowledging.stop()
 
