@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
 from threading import Thread, current_thread
 from typing import Any, Generic, Self
 
@@ -10,6 +10,7 @@ from ottla.client.configuring.arguments import checked
 from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.dead_letters import dead_letters_to
+from ottla.client.consuming.last_deliveries import LastDeliveries
 from ottla.client.consuming.processing_state import HANDLED_RECORD, ProcessingState
 from ottla.client.consuming.record_processor import (
     Handler,
@@ -279,13 +280,15 @@ class ShareConsumer(Generic[Key, Value]):
                     policy=policy,
                     dead_letters=dead_letters,
                     is_replay=self._deliveries.is_replay,
-                    is_last_delivery=self._replays.is_last_delivery,
                 )
                 self._replays.processor = processor
                 acknowledging = Background(self._deliveries.fail)
                 acknowledging.start(self._deliveries.acknowledge_regularly(processor.pending_records))
+                is_last = self._replays.is_last_delivery
+                saving = dead_letters and LastDeliveries(self._deliveries, dead_letters, is_last)
                 try:
-                    await processor.run()
+                    async with saving or nullcontext():
+                        await processor.run()
                 except Exception:
                     self._deliveries.acknowledge_all(Acknowledgement.RELEASE)
                     raise

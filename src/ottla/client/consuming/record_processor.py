@@ -22,7 +22,6 @@ from ottla.client.core.failure_policy import (
     Action,
     Decision,
     FailurePolicy,
-    LastDelivery,
     SkippedByOperator,
     wait_for_outage,
 )
@@ -86,7 +85,6 @@ class RecordProcessor(Generic[Key, Value]):
         replays: GroupReplays | None = None,
         earlier_letters: EarlierLetters | None = None,
         is_replay: Callable[[RawRecord], bool] = lambda record: record.delivery_count is not None,
-        is_last_delivery: Callable[[RawRecord], bool] = lambda record: False,
     ) -> None:
         """Without `dead_letters`, a record that can't be processed ends the processing."""
         check_handler(handler)
@@ -100,7 +98,6 @@ class RecordProcessor(Generic[Key, Value]):
         self._replays = replays
         self._earlier_letters = earlier_letters
         self._is_replay = is_replay
-        self._is_last_delivery = is_last_delivery
         self._replayed: dict[int, Replay] = {}
         """The replays in the backlog, by the `id()` of their records. The source does not know them."""
         self._replay_has_ended = asyncio.Event()
@@ -268,11 +265,7 @@ class RecordProcessor(Generic[Key, Value]):
             return False
         if letters is None or letters.reader is None or self._is_replay(record):
             return True
-        if self._is_last_delivery(record):
-            pending.final_error = LastDelivery(
-                "Restarts have used up its deliveries. It returns as a replay."
-            )
-        elif self._earlier_letters is not None:
+        if self._earlier_letters is not None:
             cluster = cluster_of(letters.producer)
             pending.is_handled = await self._earlier_letters.cover(
                 record, cluster, letters.topic, letters.reader
@@ -304,9 +297,7 @@ class RecordProcessor(Generic[Key, Value]):
             raise pending.final_error
         try:
             if letters and pending.final_error is not None:
-                letter = await letters.send(record, pending.final_error, pending.decision.attempts)
-                if isinstance(pending.final_error, LastDelivery):
-                    await letters.request_replay(letter, partition_of(record))
+                await letters.send(record, pending.final_error, pending.decision.attempts)
             if letters and (replay := self._replayed.get(id(record))):
                 await replay.receipt.send(letters.producer)
             else:

@@ -17,7 +17,6 @@ from ottla.client.core.call import Node, RetriableError, error_code
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement, ShareSession
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
-from ottla.client.core.failure_policy import LastDelivery
 from ottla.client.runtime.background import Background
 from ottla.client.topic import UndecodableRecord
 from ottla.net.channel import Disconnected
@@ -78,6 +77,8 @@ class ShareDeliveries:
         """Records that the application gets again when the broker has renewed their locks."""
         self.on_acknowledged: Callable[[Sequence[AcknowledgedOffsets]], None] | None = None
         """Called after a broker has accepted or refused acknowledgements."""
+        self.intercept: Callable[[RawRecord], bool] | None = None
+        """Called with each record that arrives. If it returns True, the record is delivered to it alone."""
         self._pending: Exception | None = None
         cluster.on_refused_credentials = self.raise_once
         self.failure: Exception | None = RuntimeError(
@@ -188,8 +189,8 @@ class ShareDeliveries:
     def finish(self, record: RawRecord, error: Exception | None = None) -> None:
         """Accept a record, or reject it because of `error`."""
         if self.owns(record):  # not if the handler has done so
-            # A rejection could give these records a second dead letter, in the queue of the brokers.
-            is_accepted = error is None or isinstance(error, LastDelivery) or self.is_replay(record)
+            # A rejection could give a replay a second dead letter, in the queue of the brokers.
+            is_accepted = error is None or self.is_replay(record)
             self.acknowledge(record, Acknowledgement.ACCEPT if is_accepted else Acknowledgement.REJECT)
 
     async def acknowledge_regularly(self, pending_records: Callable[[], list[RawRecord]]) -> None:
@@ -443,7 +444,7 @@ class ShareDeliveries:
                 if error is ErrorCode.NONE:
                     records = session.acquired(TopicPartition(name, data.partition_index), id_, data)
                     for record in records:
-                        self._receive(Delivery(record, session, id_, lock))
+                        self._receive(session, Delivery(record, session, id_, lock))
                 elif error.retriable:
                     is_stale = True
                 else:
@@ -453,15 +454,20 @@ class ShareDeliveries:
         if is_stale:
             await self._membership.refresh()
 
-    def _receive(self, delivery: Delivery) -> None:
+    def _receive(self, session: ShareSession, delivery: Delivery) -> None:
         """Queue a delivery. A record that `process` still has gets the new lock and keeps its attempts."""
         delivered = self._delivered.get(partition_of(delivery.record), {})
         earlier = delivered.get(delivery.record.offset)
         if earlier is not None and earlier.has_handler and earlier.place == delivery.place:
             delivered[delivery.record.offset] = earlier._replace(session=delivery.session, lock=delivery.lock)
-        # After a lost session, a record can arrive again just after the application has acknowledged it. The
-        # broker would refuse a second acknowledgement, and with it those of the other records in the request.
-        elif not delivery.session.will_finish(*delivery.place):
+        elif session.will_finish(*delivery.place):
+            # After a lost session, the application has acknowledged the record while it was fetched again.
+            # The broker would refuse a second acknowledgement, and with it all others of the partition.
+            return
+        elif self.intercept is not None and self.intercept(delivery.record):
+            self._arrived.appendleft(delivery._replace(has_handler=True))
+            self._deliver()
+        else:
             self._arrived.append(delivery)
 
     def _deliver(self) -> RawRecord:

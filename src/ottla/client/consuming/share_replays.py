@@ -88,8 +88,7 @@ class ShareReplays(ReplayTarget):
 
     def is_last_delivery(self, record: RawRecord) -> bool:
         """Return whether the brokers would drop `record` if this consumer released it, or was killed."""
-        is_last = (record.delivery_count or 0) >= self._delivery_count_limit
-        return is_last and not self._deliveries.is_replay(record)
+        return (record.delivery_count or 0) >= self._delivery_count_limit
 
     def waiting_records(self) -> Sequence[WaitingRecord]:
         return () if self.processor is None else self.processor.waiting_records()

@@ -1,0 +1,72 @@
+"""Saves the records that a share group delivers for the last time.
+
+The brokers count each delivery, also one that a restart has ended, and drop a record after the last one. So
+such a record becomes a dead letter before anything can make it wait, and returns as a replay.
+"""
+
+import asyncio
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Final, Self
+
+from ottla.client.consuming.dead_letters import DeadLetters
+from ottla.client.consuming.record_queue import partition_of
+from ottla.client.consuming.share_deliveries import ShareDeliveries
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.failure_policy import OUTAGE_BACKOFF, LastDelivery
+from ottla.client.core.outages import is_kafka_outage
+from ottla.client.runtime.background import Background
+from ottla.protocol.errors import KafkaError
+
+_CLOSING_S: Final = 5
+
+
+class LastDeliveries:
+    """Takes the last deliveries as they arrive, during an `async with` block."""
+
+    def __init__(
+        self, deliveries: ShareDeliveries, letters: DeadLetters, is_last: Callable[[RawRecord], bool]
+    ) -> None:
+        self._deliveries = deliveries
+        self._letters = letters
+        self._is_last = is_last
+        self._records = asyncio.Queue[RawRecord]()
+        self._background = Background(deliveries.fail)
+
+    async def __aenter__(self) -> Self:
+        self._deliveries.intercept = self._take
+        self._background.start(self._save_all())
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        try:
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self._records.join(), _CLOSING_S)
+        finally:
+            self._deliveries.intercept = None
+            await self._background.stop()
+
+    def _take(self, record: RawRecord) -> bool:
+        if is_last := self._is_last(record):
+            self._records.put_nowait(record)
+        return is_last
+
+    async def _save_all(self) -> None:
+        while True:
+            record = await self._records.get()
+            await self._save(record)
+            self._records.task_done()
+
+    async def _save(self, record: RawRecord) -> None:
+        reason = LastDelivery("Restarts have used up its deliveries. It returns as a replay.")
+        while True:
+            try:
+                letter = await self._letters.send(record, reason, 0)
+                await self._letters.request_replay(letter, partition_of(record))
+            except KafkaError as error:
+                if not is_kafka_outage(error):
+                    raise
+                await asyncio.sleep(OUTAGE_BACKOFF.max_ms / 1000)
+            else:
+                # A rejection could give the record a second dead letter, in the queue of the brokers.
+                return self._deliveries.finish(record)
