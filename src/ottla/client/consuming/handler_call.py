@@ -46,8 +46,6 @@ class HandlerCall(Executor):
             self._task.cancel()
             await asyncio.wait([self._task], timeout=_CANCELLING_S)
             raise
-        finally:
-            self.writes.is_open = False
         if error is not None:
             raise error
 
@@ -78,6 +76,8 @@ class HandlerCall(Executor):
             self._settle(error)
         else:
             self._settle(None)
+        finally:
+            self.writes.is_open = False
 
     def _settle(self, error: BaseException | None) -> None:
         if not self._outcome.done():
