@@ -244,9 +244,10 @@ def test_slow_sinks_that_push_each_other_out_of_the_group_still_finish() -> None
     async def check(_: SimMachine) -> None:
         await produce(*range(9))
         first, second, worker = Slow(), Slow(), {"consumer.max.poll.interval.ms": "7000"}
-        async with running(runner(SERVERS, first, SINK, worker)) as one:
+        keys = SINK | {"handler.timeout.ms": "30000"}
+        async with running(runner(SERVERS, first, keys, worker)) as one:
             await asyncio.sleep(3)
-            async with running(runner(SERVERS, second, SINK, worker)) as other:
+            async with running(runner(SERVERS, second, keys, worker)) as other:
                 await asyncio.sleep(150)
                 assert (one.progress.lag, other.progress.lag) == (0, 0)
         assert {int(str(each)) for each in first.flushed + second.flushed} == set(range(9))

@@ -208,7 +208,8 @@ async def test_a_write_that_outlasts_the_poll_interval_is_committed_and_not_repe
         Slow(),
         {**QUICK, "consumer.max.poll.interval.ms": "250", "consumer.group.protocol": protocol},
     )
-    async with running(runner(kafka.bootstrap, sink, keys_of(kafka_topic), worker)) as task:
+    keys = keys_of(kafka_topic) | {"handler.timeout.ms": "60000"}
+    async with running(runner(kafka.bootstrap, sink, keys, worker)) as task:
         await until(lambda: task.progress.lag == 1)
         await until(lambda: task.progress.lag == 0)
     assert (sink.flushed, await committed(kafka, kafka_topic), caplog.messages) == (["a"], 1, [])

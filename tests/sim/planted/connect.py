@@ -6,7 +6,7 @@ from collections.abc import Hashable
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.submitted_records import SubmittedRecords
 from ottla.connect.storage.offset_store import OffsetStore
-from ottla.connect.tasks.sink_runner import SinkRunner
+from ottla.connect.tasks.sink_partitions import SinkPartitions
 from ottla.sim.connect import scenario
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import CONNECT
@@ -29,14 +29,14 @@ def _offsets_are_stored_before_kafka_has_their_records() -> Plant:
 
 
 def _a_sink_commits_what_it_has_not_flushed() -> Plant:
-    commit = SinkRunner._commit
+    commit = SinkPartitions.commit
 
-    async def skip_the_last_flush(self: SinkRunner) -> None:
+    async def skip_the_last_flush(self: SinkPartitions) -> None:
         if self._ended.is_set():
-            self._offsets.mark_flushed()
+            self.offsets.mark_flushed()
         await commit(self)
 
-    return instead(SinkRunner, "_commit", skip_the_last_flush)
+    return instead(SinkPartitions, "commit", skip_the_last_flush)
 
 
 def _a_source_starts_at_offsets_from_before_its_last_transaction() -> Plant:

@@ -1,8 +1,12 @@
 """`GET /metrics` of a worker."""
 
+import json
 from pathlib import Path
+from unittest.mock import ANY
+from urllib.request import urlopen
 
 from ottla.testing import Kafka
+from tests.connect.connectors.http.peers import Reply, WebServer
 from tests.support.scraping import Scrape
 from tests.system.connect.worker_process import WorkerProcess
 
@@ -48,3 +52,25 @@ def test_a_task_still_counts_as_failed_after_its_automatic_restart(tmp_path: Pat
             lambda: Scrape(worker.url).total("kafka_connect_connector_task_status", status="running")
         )
         assert Scrape(worker.url).total("kafka_connect_worker_connector_failed_task_count") == 1
+
+
+def test_a_stalled_sink_says_where_it_waits(tmp_path: Path, kafka: Kafka) -> None:
+    topic = kafka.topic()
+    kafka.produce(topic, b"a")
+    keys = {"offset.storage.file.filename": "o", "task.stuck.timeout.ms": "500"}
+    with (
+        WebServer(lambda _: Reply(502)) as server,
+        WorkerProcess(tmp_path, kafka.bootstrap, keys).start() as worker,
+    ):
+        settings = {"topics": topic, "http_api_url": server.url, "retry_backoff_ms": 1}
+        worker.put("out", "HttpSinkConnector", value_converter="StringConverter", **settings)
+        stall = f"The task is stalled: {topic}-0 waits at offset 0 since "
+        worker.expect(lambda: any(stall in task.get("trace", "") for task in worker.tasks("out")))
+        scrape = Scrape(worker.url)
+        with urlopen(f"{worker.url}/ottla/overview") as response:
+            [task] = json.load(response)["connectors"][0]["tasks"]
+    place = {"topic": topic, "partition": 0, "offset": 0, "error_class": "Retry"}
+    since_s = scrape("ottla_connect_task_waiting_since_seconds", connector="out", task=0, **place)
+    assert task["waiting_records"] == [{**place, "since_ms": ANY, "stalls_partition": True}]
+    assert (task["is_stalled"], task["waiting_records"][0]["since_ms"] // 1000) == (True, since_s)
+    assert scrape("ottla_connect_task_stalled", connector="out", task=0) == 1

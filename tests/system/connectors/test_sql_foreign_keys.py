@@ -1,15 +1,17 @@
 """The SQL sink with foreign keys and unique columns in its target."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 import pytest
 
+from ottla.client import TopicPartition
 from ottla.connect import ConnectError, DataError
 from ottla.connect.connectors.sql.sink import SqlSink
-from ottla.connect.tasks import postponed_records
+from ottla.connect.core import sink_backlog
 from ottla.connect.tasks.runner import Runner
+from ottla.connect.tasks.sink_runner import SinkRunner
 from ottla.testing import Kafka
 from ottla.testing.brokers import broker
 from tests.connect.connectors.sql.test_sink import BY_KEY, event
@@ -22,7 +24,6 @@ pytestmark = pytest.mark.needs("postgres", "mariadb-install-db")
 USERS = "create table test (id int primary key, email varchar(9) unique, n int)"
 STAFF = "create table test (id int primary key, boss int, foreign key (boss) references test (id))"
 UPSERT = {"insert.mode": "upsert", "pk.mode": "record_value", "pk.fields": "id"}
-IMPATIENT = {"errors.tolerance": "all", "errors.retry.timeout": "100"}
 
 
 @pytest.fixture(scope="module")
@@ -41,7 +42,20 @@ def task_of(kafka: Kafka, target: Any, topics: str, more: dict[str, str]) -> Run
     keys = SqlSink.with_defaults(
         keys | {"value.converter.schemas.enable": "false"} | target.jdbc_keys() | more
     )
-    return runner(kafka.bootstrap, SqlSink.configured(keys), keys)
+    return runner(kafka.bootstrap, SqlSink.configured(keys), keys, {"task.stuck.timeout.ms": "100"})
+
+
+def with_dead_letters(kafka: Kafka) -> dict[str, str]:
+    return {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": kafka.topic()}
+
+
+async def skip_orphans(task: Runner, topic: str, offsets: Iterable[int]) -> None:
+    """Skip each of these records as soon as the task shows that it waits."""
+    assert isinstance(task, SinkRunner)
+    for offset in offsets:
+        place = TopicPartition(topic, 0), offset
+        await until(lambda: place in [record[:2] for record in task.progress.waiting_records])  # noqa: B023
+        task.replays.skip(*place)
 
 
 def produce(kafka: Kafka, topic: str, *rows: object) -> None:
@@ -79,12 +93,13 @@ async def test_a_row_finds_its_parent_beyond_its_batch(kafka: Kafka, database: D
 
 
 @in_loop
-async def test_an_orphan_is_invalid_after_the_timeout(kafka: Kafka, target: Any) -> None:
+async def test_an_orphan_waits_until_it_is_skipped(kafka: Kafka, target: Any) -> None:
     target.execute(STAFF)
     topic = kafka.topic()
     produce(kafka, topic, {"id": 1, "boss": 9}, {"id": 2}, {"id": 3, "boss": 8}, {"id": 4})
-    more = {"table.name.format": "test"} | IMPATIENT
+    more = {"table.name.format": "test"} | with_dead_letters(kafka)
     async with running(task_of(kafka, target, topic, more)) as task:
+        await skip_orphans(task, topic, (0, 2))
         await until(lambda: (task.progress.records, task.progress.failed_records) == (2, 2))
     assert target.execute("select id from test order by id") == [(2,), (4,)]
 
@@ -105,12 +120,13 @@ def add_topics(kafka: Kafka, database: Database) -> tuple[str, str]:
 async def test_a_child_outwaits_the_orphans_before_its_parent(
     kafka: Kafka, database: Database, monkeypatch: pytest.MonkeyPatch, more: dict[str, str]
 ) -> None:
-    monkeypatch.setattr(postponed_records, "_BYTES_MAX", 1)  # each queue is full
+    monkeypatch.setattr(sink_backlog, "_BYTES_MAX", 1)  # each queue is full
     patient, visit = add_topics(kafka, database)
     produce(kafka, patient, *({"id": at, "up": 9 if at < 4 else None} for at in range(5)))
     produce(kafka, visit, {"id": 1, "up": 4})
-    more = more | IMPATIENT | {"consumer.override.max.poll.records": "1"}
+    more = more | with_dead_letters(kafka) | {"consumer.override.max.poll.records": "1"}
     async with running(task_of(kafka, database, f"{patient},{visit}", more)) as task:
+        await skip_orphans(task, patient, range(4))
         await until(lambda: task.progress.records + task.progress.failed_records == 6)
     assert database.execute(f'select * from "{visit}"') == [(1, 4)]
 
@@ -120,7 +136,8 @@ async def test_a_child_outwaits_an_invalid_row_before_its_parent(kafka: Kafka, d
     patient, visit = add_topics(kafka, database)
     produce(kafka, patient, *({"id": at, "up": 9} for at in range(3)), {"id": "x"}, {"id": 4})
     produce(kafka, visit, {"id": 1, "up": 4})
-    async with running(task_of(kafka, database, f"{patient},{visit}", IMPATIENT)) as task:
+    async with running(task_of(kafka, database, f"{patient},{visit}", with_dead_letters(kafka))) as task:
+        await skip_orphans(task, patient, range(3))
         await until(lambda: task.progress.records + task.progress.failed_records == 6)
     assert database.execute(f'select * from "{visit}"') == [(1, 4)]
 
@@ -246,15 +263,12 @@ def test_a_row_that_cascades_to_itself_is_deleted(target: Any, value: object) ->
 
 
 @pytest.mark.parametrize("on_delete", ["cascade", "restrict"])
-def test_a_late_truncate_event_fails_with_the_remedy(target: Any, on_delete: str) -> None:
+@in_loop
+async def test_a_late_truncate_event_waits_with_the_remedy(kafka: Kafka, target: Any, on_delete: str) -> None:
     add_family(target, on_delete)
-    with (
-        sink_of(target, **BY_KEY, errors_retry_timeout=0) as sink,
-        pytest.raises(DataError, match="drop the"),
-    ):
-        sink.write(event("t", None))
+    topic = kafka.topic()
+    produce(kafka, topic, event("t", None))
+    more = {"table.name.format": "test", "pk.mode": "record_key", "delete.enabled": "true"}
+    async with running(task_of(kafka, target, topic, more)) as task:
+        await until(lambda: "drop the" in str(task.progress.last_error))
     assert target.execute("select * from child") == [(1,)]
-
-
-def test_no_wait_is_endless_by_default() -> None:
-    assert int(SqlSink.with_defaults({})["errors.retry.timeout"]) > 0

@@ -13,9 +13,9 @@ class TransactionSizes:
     eleven records then get a transaction each, so the next refusal discards nothing.
     """
 
-    def __init__(self, records_max: int) -> None:
+    def __init__(self, records_max: int, first_size: int = 1) -> None:
         self._records_max = records_max
-        self._size = 1
+        self._size = first_size
         self._aborted_up_to: dict[tuple[str, int], int] = {}
         """By topic and partition, the last offset that needs a transaction of its own."""
 

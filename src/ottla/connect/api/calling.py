@@ -42,6 +42,10 @@ class Caller:
             raise ConnectError(explain(error)) from error
         return final
 
+    async def until_idle(self) -> None:
+        """Wait until no plain method runs any more."""
+        await asyncio.get_running_loop().run_in_executor(self._thread, lambda: None)
+
     def close(self) -> None:
         self._thread.shutdown(wait=False, cancel_futures=True)
 

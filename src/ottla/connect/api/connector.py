@@ -165,6 +165,11 @@ class Sink(Connector):
 
     A stop or a crash then repeats at most the `write` that is under way. See also `batches`.
     """
+    keeps_partition_order: ClassVar[bool] = False
+    """Whether a record that waits for a retry holds its whole partition, and not only its key.
+
+    A sink that overrides `flush` or `stored_offsets` always keeps this order.
+    """
 
     @property
     def task(self) -> SinkTask:
@@ -200,8 +205,8 @@ class Sink(Connector):
     def write(self, records: Sequence[SinkRecord]) -> MaybeAsync[None]:
         """Write records to the target, or to a buffer that `flush` writes.
 
-        Raise Retry if the target is unavailable. After a DataError, the task passes the records again one by
-        one, to find the invalid records.
+        Raise Retry if the target is unavailable. After any error, the task passes the records again one by
+        one, to find the record that causes it.
         """
 
     def batches(self, records: Sequence[SinkRecord]) -> MaybeAsync[Sequence[Sequence[SinkRecord]]]:
@@ -240,3 +245,8 @@ class Sink(Connector):
         The task calls `flush` first. If `flush` raises Retry, the next owner gets these records again.
         """
         return None
+
+
+def has_state(sink: Sink) -> bool:
+    """Return whether a sink buffers records, or stores offsets."""
+    return type(sink).flush is not Sink.flush or type(sink).stored_offsets is not Sink.stored_offsets

@@ -62,6 +62,13 @@ class RefusedByReceiver(DataError):
         self.attempts = attempts
 
 
+class WriteRefused(ConnectError):
+    """The target refuses a write, because of the settings or because of the record, as with HTTP 403.
+
+    The record is never given up by itself. With a dead-letter topic it waits, and otherwise the task fails.
+    """
+
+
 class Retry(ConnectError):
     """The external system is unavailable or busy. The call is retried, and no dead letter is written.
 

@@ -111,8 +111,8 @@ class SinkTask(ConnectorTask, Protocol):
         """Report during `write` that a record was not written, because it needs another record first.
 
         Also postpone the later records of its partition, with None as their `reason`. A later `write` gets
-        them again, and other partitions go on meanwhile. A record that still has a reason after
-        `errors.retry.timeout` is rejected. You may write later records instead, but they can repeat.
+        them again, and other partitions go on meanwhile. The record waits until it is written, or an operator
+        skips it. You may write later records instead, but they can repeat.
         """
 
     def partition_count(self, topic: str) -> int:

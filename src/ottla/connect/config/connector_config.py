@@ -37,14 +37,14 @@ class ConnectorConfig(Configurable):
     config_action_reload: Literal["none", "restart"] = "restart"
     """Whether the tasks restart when a variable such as `${file:PATH:KEY}` gets a new value."""
     errors_retry_timeout: int = 0
-    """How long to retry a record after `RetriableDataError` or `postpone`, in milliseconds. -1: forever.
+    """How long to retry a record after `RetriableDataError`, in milliseconds. -1: forever.
 
     An outage (`Retry`) is waited for without limit, and does not count.
     """
     errors_retry_delay_max_ms: int = 60_000
     """The maximum back-off between two retries."""
     errors_tolerance: Literal["none", "all"] = "none"
-    """`none`: an invalid record makes the task fail.
+    """`none`: an invalid record makes the task fail. In a sink with a dead letter topic, it waits instead.
 
     `all`: the record is skipped, or becomes a dead letter.
     """
@@ -85,6 +85,11 @@ class SinkConfig(ConnectorConfig):
     """The topics to read."""
     topics_regex: str = ""
     """A regular expression for the topics to read, instead of `topics`."""
+    handler_timeout_ms: int | None = setting(default=None, at_least=1)
+    """How long one `write` of the sink may take. Default: the consumer's `max.poll.interval.ms`.
+
+    An overdue call is cancelled, and counts as a failed attempt. If it can't be cancelled, the task fails.
+    """
 
 
 class Configured(NamedTuple):

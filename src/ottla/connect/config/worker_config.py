@@ -71,7 +71,7 @@ class WorkerConfig(ServiceConfig):
     task_restart_backoff_max_ms: int = setting(default=60_000, at_least=-1)
     """The longest pause before a failed task starts again. The first pause is a second. -1: never restart."""
     task_stuck_timeout_ms: int = setting(default=60_000, at_least=1)
-    """If a task waits this long for one operation, its status reports that the task is stuck."""
+    """If a task waits this long for one operation or one record, its status reports that it is stalled."""
     task_memory_max_bytes: int = setting(default=1_073_741_824, at_least=1)
     """The memory limit of a task's process. The task fails if it exceeds the limit."""
     override_policy: Literal["All", "None", "Principal", "Allowlist"] = setting(

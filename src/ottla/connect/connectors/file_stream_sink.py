@@ -10,7 +10,7 @@ from pathlib import Path
 from ottla import KAFKA_VERSION
 from ottla.config.settings import setting
 from ottla.connect.api.connector import Sink
-from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.errors import ConnectError, as_connect_error
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.converters.string_converter import StringConverter
 
@@ -68,5 +68,6 @@ class FileStreamSink(Sink):
         return b"null" if line is None else line
 
     def _append(self, data: bytes) -> None:
-        while data:
-            data = data[os.write(self._descriptor, data) :]
+        with as_connect_error():  # only `open` repairs a line that a full disk has cut
+            while data:
+                data = data[os.write(self._descriptor, data) :]

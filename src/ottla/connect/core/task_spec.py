@@ -4,6 +4,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from ottla.client.core.health import WaitingRecord
+
 
 class TaskId(NamedTuple):
     """A task of a connector."""
@@ -24,6 +26,8 @@ class TaskSpec(NamedTuple):
     """The settings of the connector and of this task, with config provider variables unresolved."""
     revision: int = 0
     """The offset of the record that has committed these properties."""
+    follows_failure: bool = False
+    """Whether the task is started because it has failed."""
 
 
 @dataclass(slots=True)
@@ -49,6 +53,16 @@ class TaskProgress:
     step_since_s: float = 0.0
     """When `step` began, on the clock of the task's event loop. Retries do not reset this time."""
     outage: str | None = None
-    """The step that is repeated because another system is unavailable, or None."""
+    """The step that is repeated after an error that suggests an outage, or None."""
+    waiting_records: tuple[WaitingRecord, ...] = ()
+    """The records of a sink that have waited for `task.stuck.timeout.ms`."""
     topics: set[str] = field(default_factory=set)
     """The topics that the task has read or written."""
+
+    def set_waiting_records(self, records: tuple[WaitingRecord, ...]) -> None:
+        """Keep the times of known records. Otherwise rounding would change the status again and again."""
+        known = {(record.partition, record.offset): record.since_ms for record in self.waiting_records}
+        self.waiting_records = tuple(
+            record._replace(since_ms=known.get((record.partition, record.offset), record.since_ms))
+            for record in records
+        )

@@ -5,6 +5,7 @@ import logging
 from collections.abc import Callable, Mapping
 from functools import partial
 
+from ottla.client.core.health import Health, WaitingRecord
 from ottla.client.runtime.background import Background
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.core.config_state import TargetState
@@ -49,6 +50,25 @@ class SupervisedTask:
     def is_failing(self) -> bool:
         """Whether the task has failed, and has not run for long since its automatic restart."""
         return self._has_failed and not (self.is_running and self._has_run_long)
+
+    @property
+    def waiting_records(self) -> tuple[WaitingRecord, ...]:
+        return self.progress.waiting_records if self.is_running else ()
+
+    @property
+    def stall(self) -> str | None:
+        """Where the task has made no progress for `task.stuck.timeout.ms`, or None."""
+        if not self.is_running:
+            return None
+        timeout_ms = self._worker.config.task_stuck_timeout_ms
+        stuck = f"The task is stuck for more than {timeout_ms / 1000:g} s"
+        if now_ms() - self._reported_ms > timeout_ms + _CHECK_S * 1000:
+            return (
+                f"{stuck}: its event loop is blocked. Call blocking code in a plain method, without `async`."
+            )
+        if not (health := Health.of_reader(self.waiting_records)):
+            return f"The task is stalled: {health.reason}"
+        return f"{stuck}: it waits for {self.progress.step}." if self._step_s * 1000 > timeout_ms else None
 
     @property
     def _has_run_long(self) -> bool:
@@ -112,7 +132,9 @@ class SupervisedTask:
 
         while not is_outdated():
             self._started_ms = now_ms()
-            if (failure := await self._run_once(spec, is_outdated)) is None:
+            if (
+                failure := await self._run_once(spec._replace(follows_failure=failures > 0), is_outdated)
+            ) is None:
                 return
             self._has_failed = True
             failures = 1 if self._has_run_long else failures + 1
@@ -169,20 +191,15 @@ class SupervisedTask:
     def _update_status(self) -> None:
         """Update the status.
 
-        A stuck task stays RUNNING, with the reason in its trace, because Kafka's tools know no other state.
+        A stalled task stays RUNNING, with the reason in its trace, because Kafka's tools know no other state.
         """
-        timeout_ms = self._worker.config.task_stuck_timeout_ms
-        if now_ms() - self._reported_ms > timeout_ms + _CHECK_S * 1000:
-            stuck = "its event loop is blocked. Call blocking code in a plain method, without `async`"
-        elif self._step_s * 1000 > timeout_ms:
-            stuck = f"it waits for {self.progress.step}"
-        else:
-            stuck = None
-        trace = stuck and f"The task is stuck for more than {timeout_ms / 1000:g} s: {stuck}."
+        trace = self.stall
         if trace and (self.status is None or self.status.trace != trace):
             _log.warning("Task %s: %s", self._id, trace)
+        if trace is None and self.waiting_records:
+            trace = f"Other keys go on, but {self.waiting_records[0]}"
         if trace is None and self.progress.is_started and self.progress.outage:
-            trace = f"The task waits for {self.progress.outage}, because another system is unavailable."
+            trace = f"The task waits for {self.progress.outage}, which is tried again."
         if trace or self.progress.is_started:
             self._set(State.RUNNING, trace)
         elif now_ms() - self._started_ms > _START_MS:

@@ -94,6 +94,8 @@ def _tasks(context: Context) -> Iterator[Family]:
     states: list[_Sample] = []
     skipped: list[_Sample] = []
     outages: list[_Sample] = []
+    stalls: list[_Sample] = []
+    waits: list[_Sample] = []
     lags: list[_Sample] = []
     records: dict[str, list[_Sample]] = {"source": [], "sink": [], "unknown": []}
     for task, supervised in context.herder.supervisor.tasks.items():
@@ -102,6 +104,10 @@ def _tasks(context: Context) -> Iterator[Family]:
         records[context.type_of(task.connector)].append((labels, supervised.progress.records))
         skipped.append((labels, supervised.progress.failed_records))
         outages.append((labels, int(supervised.progress.outage is not None)))
+        stalls.append((labels, int(supervised.stall is not None)))
+        for (topic, partition), offset, since_ms, error_class, _ in supervised.waiting_records:
+            place: Labels = {"topic": topic, "partition": partition, "offset": offset}
+            waits.append(({**labels, **place, "error_class": error_class}, since_ms // 1000))
         if supervised.progress.lag is not None:
             lags.append((labels, supervised.progress.lag))
     yield gauge("kafka_connect_worker_task_count", "Tasks of this worker.", len(states))
@@ -123,5 +129,7 @@ def _tasks(context: Context) -> Iterator[Family]:
     yield gauge(
         "kafka_connect_task_error_total_record_failures", "Failed records that were tolerated.", skipped
     )
-    yield gauge("ottla_connect_task_outage", "1 while the task waits for an unavailable system.", outages)
+    yield gauge("ottla_connect_task_outage", "1 while the task repeats a call after Retry.", outages)
+    yield gauge("ottla_connect_task_stalled", "1 while the task has work, and makes no progress.", stalls)
+    yield gauge("ottla_connect_task_waiting_since_seconds", "When a waiting record was first tried.", waits)
     yield gauge("ottla_connect_sink_task_lag", "Records that wait for a sink.", lags)

@@ -12,7 +12,9 @@ from ottla.web.http_client import PeerUnreachable
 from ottla.web.messages import Request, Response, json_response
 
 _ASK_S: Final = 3
-_UNKNOWN: Final = dict.fromkeys(("records", "failed_records", "lag", "last_error"))
+_UNKNOWN: Final = dict.fromkeys(
+    ("records", "failed_records", "lag", "last_error", "is_stalled", "waiting_records")
+)
 _Progress = dict[str, dict[str, Any]]
 """The progress of each task, keyed by a task name such as `lines-0`."""
 
@@ -90,4 +92,8 @@ def _task_progress(context: Context, task: TaskId) -> dict[str, Any]:
         "failed_records": progress.failed_records,
         "lag": progress.lag,
         "last_error": error and context.without_secrets(task.connector, error),
+        "is_stalled": supervised.stall is not None,
+        "waiting_records": [
+            record._asdict() | record.partition._asdict() for record in supervised.waiting_records
+        ],
     }

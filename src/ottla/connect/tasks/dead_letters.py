@@ -51,7 +51,7 @@ class DeadLetters:
         self._has_context = config.errors_deadletterqueue_context_headers_enable
         self.reader = reader_name("sink" if isinstance(config, SinkConfig) else "source", spec.id.connector)
         self.has_replays = bool(self.topic) and self._has_context and config.errors_tolerance == "all"
-        """Whether the task takes replays. Without tolerance, a replay that fails would stop the task."""
+        """Whether a source takes replays. Without tolerance, a replay that fails would stop the task."""
         self._internal_topics = worker.internal_topics
         self._task = spec.id
         self._pipeline = pipeline

@@ -44,8 +44,15 @@ class FailedRecords:
             return behavior != "fail"
         return error.is_invalid_record and self._config.errors_tolerance == "all"
 
-    def tolerate(self, location: str, error: StageError, record: SourceRecord | None = None) -> None:
-        """Count and log a failed record. Raises ConnectError if the failure is not tolerated."""
+    def tolerate(
+        self,
+        location: str,
+        error: StageError,
+        record: SourceRecord | None = None,
+        *,
+        is_requested: bool = False,
+    ) -> None:
+        """Count and log a failed record. Raises ConnectError unless it is tolerated, or `is_requested`."""
         config = self._config
         text = f"{location} has failed in {sentence(str(error))}"
         if error.is_invalid_record and (fix := _FIXES.get(type(error.cause)) or _FIXES.get(error.stage)):
@@ -55,7 +62,7 @@ class FailedRecords:
             _log.error("Task %s: %s Key: %r. Value: %r", self._task, text, record.key, record.value)
         elif is_logged:
             _log.error("Task %s: %s", self._task, text)
-        if not self.is_tolerated(error):
+        if not (is_requested or self.is_tolerated(error)):
             advice = "To continue, set behavior.on.error=log." if self._behavior(error) else _TO_GO_ON
             raise ConnectError(f"{text} {advice}" if error.is_invalid_record else text) from error
         if not self._progress.failed_records and not is_logged:

@@ -74,6 +74,8 @@ class StageError(ConnectError):
         """Whether the record caused the error, rather than an external system or the installation."""
         if isinstance(self.cause, DataError) or self.stage is Stage.KAFKA_PRODUCE:
             return True
+        if self.stage is Stage.TASK_PUT:
+            return not isinstance(self.cause, ConnectError)
         return isinstance(self.cause, Exception) and not isinstance(self.cause, _NOT_OF_THE_RECORD)
 
 

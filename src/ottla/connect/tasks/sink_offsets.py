@@ -1,7 +1,7 @@
 """The offsets of a sink between its `write` and their commit."""
 
 import asyncio
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
 from operator import attrgetter, itemgetter
 from typing import Any, Final, NamedTuple
@@ -43,6 +43,7 @@ class SinkOffsets:
         self._steps = steps
         self._timeout_ms = timeout_ms
         self._written: dict[TopicPartition, _Next] = {}
+        self._unflushed_from: dict[TopicPartition, int] = {}
         self._written_bytes = 0
         self._flushed: dict[TopicPartition, _Next] = {}
         """Flushed but uncommitted offsets. Includes revoked partitions, which may be assigned again."""
@@ -59,25 +60,27 @@ class SinkOffsets:
     def needs_flush(self) -> bool:
         return bool(self._written)
 
-    def mark_written(self, records: Sequence[RawRecord]) -> None:
+    def mark_written(self, records: Sequence[RawRecord], positions: Mapping[TopicPartition, int]) -> None:
         """Called when the sink has these records, or they are dropped on purpose."""
-        if records and records[0].delivery_count is not None:
-            return  # the offset of a replayed dead letter would move the position back
         contents = filter(None, chain(map(_KEY, records), map(_VALUE, records)))
         self._written_bytes += sum(map(len, contents)) + len(records) * _RECORD_BYTES
-        last = dict(zip(map(_PARTITION, records), map(_OFFSET, records), strict=True))
-        for (topic, partition), offset in last.items():
-            self._written[TopicPartition(topic, partition)] = _Next(offset + 1, self._topic_id(topic))
-            self._steps.progress.topics.add(topic)
+        first = dict(zip(map(_PARTITION, reversed(records)), map(_OFFSET, reversed(records)), strict=True))
+        for partition, offset in positions.items():
+            start = min(first[partition], offset)
+            self._unflushed_from[partition] = min(start, self._unflushed_from.get(partition, start))
+            self._written[partition] = _Next(offset, self._topic_id(partition.topic))
+            self._steps.progress.topics.add(partition.topic)
 
     def mark_flushed(self) -> None:
         self._flushed |= self._written
         self._written.clear()
+        self._unflushed_from.clear()
         self._written_bytes = 0
 
-    def forget_written(self, partitions: Iterable[TopicPartition]) -> None:
-        for partition in partitions:
-            self._written.pop(partition, None)
+    def forget_written(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
+        """Forget the records that are not flushed, and return the offset of the first in each partition."""
+        forgotten = [partition for partition in partitions if self._written.pop(partition, None)]
+        return {partition: self._unflushed_from.pop(partition) for partition in forgotten}
 
     def continue_at(self, partitions: Iterable[TopicPartition], stored: Mapping[TopicPartition, int]) -> None:
         """Seek newly assigned partitions past the records that the target is known to have."""
@@ -92,11 +95,10 @@ class SinkOffsets:
                 self._consumer.seek(partition, flushed.offset)
                 self._flushed[partition] = flushed
 
-    async def commit_before(self, batch: Sequence[RawRecord], partitions: Container[TopicPartition]) -> None:
-        """Commit the start of a batch, for partitions of which the sink has not received a record yet."""
-        for record in reversed(batch):
-            if (partition := TopicPartition(record.topic, record.partition)) in partitions:
-                self._flushed[partition] = _Next(record.offset, self._topic_id(record.topic))
+    async def commit_at(self, offsets: Mapping[TopicPartition, int]) -> None:
+        """Commit positions in partitions of which the sink has not received a record yet."""
+        for partition, offset in offsets.items():
+            self._flushed[partition] = _Next(offset, self._topic_id(partition.topic))
         await self.commit()
 
     async def commit(self) -> None:

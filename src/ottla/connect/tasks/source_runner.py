@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import AbstractAsyncContextManager, suppress
 from functools import partial
+from pathlib import Path
 from typing import Any, Final
 
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
@@ -44,6 +45,8 @@ class SourceRunner(BaseRunner, ReplayTarget):
     ) -> None:
         super().__init__(spec, configured, worker)
         assert isinstance(configured.connector, Source), "the caller has checked it"
+        self.connector, self.id = spec.id
+        self.count = spec.count_of_tasks
         self._source = configured.connector
         self._storage = storage
         self._is_pushed = type(self._source).run is not Source.run
@@ -74,6 +77,9 @@ class SourceRunner(BaseRunner, ReplayTarget):
         self._unstored: dict[Hashable, SourceOffset] = {}
 
     # --- for the source --------------------------------------------------------------------------
+
+    def allows(self, path: Path) -> bool:
+        return self._worker.allows(path)
 
     def offset(self, partition: Position) -> Position | None:
         return self._writer.submitted.offset(partition)
@@ -149,13 +155,16 @@ class SourceRunner(BaseRunner, ReplayTarget):
         self._confirming = self._spawn(self._writer.confirm())
         self._spawn(self._writer.watch())
         self._storing = self._spawn(self._store_regularly())
-        if self.id == 0:  # a replay does not involve the source, so one task takes them all
+        # A replay does not involve the source, so one task takes them all.
+        if self.id == 0 and self._dead_letters.has_replays:
             self._follow_replays(producer, self)
 
     async def _poll(self) -> None:
-        poll: Callable[[], MaybeAsync[list[SourceRecord]]] = partial(poll_source, self._source, self._caller)
+        poll: Callable[[], MaybeAsync[list[SourceRecord]]] = partial(
+            poll_source, self._source, self._calls.caller
+        )
         while not self._ended.is_set():
-            records: list[SourceRecord] = await self._call("poll", poll)
+            records: list[SourceRecord] = await self._calls.call("poll", poll)
             self._check_running()
             if records:
                 self._writer.accept(records)
@@ -169,12 +178,12 @@ class SourceRunner(BaseRunner, ReplayTarget):
 
         If `run` returns, the source has no more records.
         """
-        run: Callable[[], MaybeAsync[None]] = partial(run_source, self._source, self._caller)
+        run: Callable[[], MaybeAsync[None]] = partial(run_source, self._source, self._calls.caller)
         failures = 0
         while True:
             written = self.progress.records
             try:
-                await self._attempt("run", run)
+                await self._calls.attempt("run", run)
             except Retry as error:
                 failures = 1 if self.progress.records > written else failures + 1
                 await self._steps.back_off("the source's run", error, failures)
@@ -252,7 +261,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
     async def _finish_writing(self) -> None:
         if self._needs_drain and self._is_open:
             drain: Callable[[], MaybeAsync[None]] = self._source.drain
-            await self._attempt("drain", drain)
+            await self._calls.attempt("drain", drain)
         self._needs_drain = False
         async with self._replaying:  # without their receipts, replayed records would repeat
             await self._writer.finish()

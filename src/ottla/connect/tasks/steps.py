@@ -18,7 +18,7 @@ from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ConnectionFailed
 
 Result = TypeVar("Result")
-_FIRST_DELAY_MS: Final = 300
+FIRST_DELAY_MS: Final = 300
 _KAFKA_UNAVAILABLE: Final = (ConnectionFailed, Disconnected, TimeoutError)
 _KAFKA_BACKOFF: Final = Backoff(100, 1_000)
 _log = logging.getLogger("ottla.connect")
@@ -35,7 +35,7 @@ class Steps:
         self.task = task
         self.progress = progress
         self._timeout_ms = config.errors_retry_timeout
-        self._backoff = Backoff(_FIRST_DELAY_MS, max(config.errors_retry_delay_max_ms, 1))
+        self._backoff = Backoff(FIRST_DELAY_MS, max(config.errors_retry_delay_max_ms, 1))
         self._running: dict[object, tuple[str, float]] = {}
         self.interrupt = asyncio.Event()
         """While it is set, an attempt that fails raises Interrupted instead of being repeated."""
@@ -69,10 +69,8 @@ class Steps:
         with self.step(name):
             return await self._repeat(name, attempt, _KAFKA_UNAVAILABLE, _KAFKA_BACKOFF)
 
-    async def retry_record(
-        self, error: StageError, location: str, attempt: Callable[[], Awaitable[Result]]
-    ) -> Result:
-        """Apply the failure policy to a record, and return the result of the first successful attempt.
+    async def retry_stage(self, error: StageError, location: str, convert: Callable[[], Result]) -> Result:
+        """Apply the failure policy to a source's record, and return the result of its conversion.
 
         An outage is waited for without limit. RetriableDataError is retried until its back-offs add up to
         `errors.retry.timeout`. Raises the last StageError if the record is given up, and Interrupted.
@@ -92,19 +90,11 @@ class Steps:
                     left_s -= delay_s
                     attempts += 1
                 try:
-                    return await attempt()
+                    return convert()
                 except StageError as again:
                     error = again
         error.attempts = attempts
         raise error
-
-    async def retry_stage(self, error: StageError, location: str, convert: Callable[[], Result]) -> Result:
-        """Like `retry_record`, for converters and transformations, which are plain functions."""
-
-        async def attempt() -> Result:
-            return convert()
-
-        return await self.retry_record(error, location, attempt)
 
     async def back_off(self, name: str, error: BaseException, failures: int) -> None:
         """Report that a method of the connector has raised Retry, and pause."""

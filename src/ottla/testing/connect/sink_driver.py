@@ -78,10 +78,8 @@ class SinkDriver(Driver):
         self._rejected.append((record.offset, DataError(reason)))
 
     def postpone(self, record: SinkRecord, reason: str | None) -> None:
-        if reason and self._configured.config.errors_retry_timeout == 0:
-            self.reject(record, reason)
-        else:
-            self._postponed.append(record)
+        del reason
+        self._postponed.append(record)
 
     def partition_count(self, topic: str) -> int:
         del topic

@@ -14,7 +14,7 @@ from ottla.client.producer import Producer
 from ottla.connect import SourceRecord
 from ottla.connect.connectors.postgres.source import PostgresSource
 from ottla.connect.connectors.sql.sink import SqlSink
-from ottla.connect.tasks import postponed_records, sink_runner
+from ottla.connect.tasks import sink_runner
 from ottla.testing import Kafka, SourceDriver
 from ottla.testing.brokers import broker
 from tests.connect.tasks.running import runner
@@ -27,7 +27,6 @@ SINK = {
     "insert.mode": "upsert",
     "pk.mode": "record_key",
     "delete.enabled": "true",
-    "errors.retry.timeout": "50",  # far less than a backlog takes
     "consumer.override.max.poll.records": "20",
     "topics": ",".join(TABLES),
 }
@@ -103,7 +102,6 @@ def judge(kafka: Kafka, route: Route, mode: str, seed: object, changes: int) -> 
 @pytest.fixture(autouse=True)
 def _with_small_limits(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sink_runner, "_TICK_S", 0.05)
-    monkeypatch.setattr(postponed_records, "_DELAY_MIN_S", 0.005)
 
 
 @pytest.mark.parametrize(("target", "mode"), [("postgres", "tolerant"), ("mariadb", "strict")])

@@ -1,5 +1,6 @@
 """The connector `FhirSink`."""
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Final, Literal
 
@@ -43,6 +44,7 @@ class FhirSink(Sink, ServerConfig):
     plugin_version = __version__
     needs_exact_numbers = True
     commits_each_write = True
+    keeps_partition_order = True
     ignored_keys = JAVA_TLS_KEYS
 
     identifier_systems: list[str] = setting(default=[], importance="HIGH")
@@ -76,19 +78,20 @@ class FhirSink(Sink, ServerConfig):
     async def open(self) -> None:
         self._server = Server(self, self.task.count)
         self._target = FhirServer(self._server)
-        self._conflicts = 0
+        self._conflicts = Counter[tuple[str, int, int]]()
 
     async def write(self, records: Sequence[SinkRecord]) -> None:
         [record] = records
+        place = record.original_topic, record.original_partition, record.offset
         try:
             await self._write(record)
         except RefusedByReceiver as refusal:
-            if refusal.code == "409" and self._conflicts < _CONFLICTS_MAX:
-                self._conflicts += 1
+            if refusal.code == "409" and self._conflicts[place] < _CONFLICTS_MAX:
+                self._conflicts[place] += 1
                 raise Retry(str(refusal)) from None
-            self._conflicts = 0
+            del self._conflicts[place]
             raise
-        self._conflicts = 0
+        del self._conflicts[place]
 
     async def close(self) -> None:
         await self._server.aclose()

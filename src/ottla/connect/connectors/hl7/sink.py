@@ -40,6 +40,7 @@ class MllpSink(Sink, TlsClientConfig):
     plugin_version = __version__
     needs_exact_numbers = True
     commits_each_write = True
+    keeps_partition_order = True
     ignored_keys = JAVA_TLS_KEYS
 
     host: str = setting(check=not_empty, importance="HIGH")
@@ -119,7 +120,7 @@ class MllpSink(Sink, TlsClientConfig):
 
     def _retry_or_refusal(self, record: SinkRecord, ack: Acknowledgement) -> Retry | DataError:
         """Count a failed attempt. A replay has failed before, so its failure is no sign of an outage."""
-        self._attempts = self._attempts + 1 if record is self._record else 1
+        self._attempts = self._attempts + 1 if record == self._record else 1
         self._record = record
         if not record.is_replay and self._given_up + 1 >= self.retry_outage_messages:
             return Retry(

@@ -10,7 +10,7 @@ from typing import Final, NoReturn
 from urllib.parse import quote_plus, urlencode
 
 from ottla.client.runtime.ports import wall_ms
-from ottla.connect.api.errors import ConnectError, DataError, Retry
+from ottla.connect.api.errors import ConnectError, DataError, Retry, WriteRefused
 from ottla.connect.connectors.http.bodies import field_of, parse_json
 from ottla.connect.connectors.http.client_config import ClientConfig, status_codes
 from ottla.connect.connectors.http.urls import Url, escaped, parse_url
@@ -20,6 +20,8 @@ from ottla.web.users import Credentials
 
 _RESPONSE_BYTES_MAX: Final = 2**26
 _RETRY_AFTER_S_MAX: Final = 3_600
+_SLEEP_S_MAX: Final = 10
+"""The task waits for longer back-offs itself, so that they do not make a call overdue."""
 _RENEWAL_SHARE: Final = 0.8
 """The fraction of a token's lifetime after which it is renewed."""
 _NO_ACCESS: Final = (401, 403, 407)
@@ -51,6 +53,7 @@ class Client:
             task_count / config.max_requests_per_second if config.max_requests_per_second else 0
         )
         self._next_s = 0.0
+        self._retry_s = 0.0
         self._failures = Counter[str]()
         """Failures in a row by method, so that a read before each attempt does not hide a failing write."""
         self._method = ""
@@ -84,9 +87,9 @@ class Client:
         if response.status in self._retried:
             self._fail(summary, response)
         if response.status in _NO_ACCESS:
-            raise ConnectError(f"{summary} Check auth.type, the credentials and their permissions.")
+            raise WriteRefused(f"{summary} Check auth.type, the credentials and their permissions.")
         if HTTPStatus.MULTIPLE_CHOICES <= response.status < HTTPStatus.BAD_REQUEST:
-            raise ConnectError(f"{summary} Redirects are not followed, so configure the final address.")
+            raise WriteRefused(f"{summary} Redirects are not followed, so configure the final address.")
         self._failures[method] = 0
         return response
 
@@ -94,7 +97,9 @@ class Client:
         await self._peers.aclose()
 
     async def _attempt(self, method: str, target: str, headers: Mapping[str, str], body: bytes) -> Response:
-        if (pause_s := self._next_s - _now_s()) > 0:
+        if (pause_s := self._retry_s - _now_s()) > _SLEEP_S_MAX:
+            raise Retry(f"The next request to {self.origin} is due in {pause_s:.0f} s.")
+        if (pause_s := max(self._next_s, self._retry_s) - _now_s()) > 0:
             await asyncio.sleep(pause_s)
         all_headers = {**headers, **self._headers}
         if authorization := (await self._credentials()).authorization:
@@ -123,7 +128,7 @@ class Client:
                 f"{text} The request was repeated max.retries={self._config.max_retries} times."
             )
         pause_s = max(self._config.retry_backoff_ms / 1000, _retry_after_s(response) if response else 0)
-        self._next_s = max(self._next_s, _now_s() + pause_s)
+        self._retry_s = _now_s() + pause_s
         raise Retry(text) from None
 
     async def _credentials(self) -> Credentials:

@@ -10,7 +10,7 @@ from typing import Final, Literal
 from ottla import __version__
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Secret, setting
-from ottla.connect.api.errors import ConnectError, DataError, RefusedByReceiver
+from ottla.connect.api.errors import DataError, RefusedByReceiver, WriteRefused
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.api.reporting_sink import ReportingSink
 from ottla.connect.connectors.http import foreign_settings
@@ -126,7 +126,7 @@ class HttpSink(ReportingSink, ClientConfig):
             return
         summary = f"{self._url.origin} returned {status}."
         if status in _OF_SETTINGS or (status in _GONE and not self._url.has_variables):
-            raise ConnectError(f"{summary} Check http.api.url, request.method and headers.")
+            raise WriteRefused(f"{summary} Check http.api.url, request.method and headers.")
         raise RefusedByReceiver(summary, code=str(status), response=response.body)
 
     def _body(self, values: list[bytes]) -> bytes:

@@ -31,6 +31,7 @@ class MqttSinkConnector(MqttConfig, Sink):
     class_name = "io.confluent.connect.mqtt.MqttSinkConnector"
     plugin_version = __version__
     needs_exact_numbers = True
+    keeps_partition_order = True
     ignored_keys = JAVA_TLS_KEYS
     refused_keys = REFUSED_KEYS
 

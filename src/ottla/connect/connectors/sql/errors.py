@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from sqlalchemy import exc
 
-from ottla.connect.api.errors import ConnectError, DataError, Retry
+from ottla.connect.api.errors import ConnectError, DataError, Retry, WriteRefused
 from ottla.connect.connectors.sql.libpq import is_retriable
 
 _INVALID_DATA_STATES: Final = ("22", "23", "44", "54000", "54001", "54011", "42804", "42883", "P0")
@@ -51,7 +51,7 @@ def translated(error: exc.SQLAlchemyError, dialect: str) -> ConnectError:
         return DataError(f"The database refuses the row: {reason}.")
     if error.connection_invalidated or (is_unavailable and not isinstance(error, exc.ProgrammingError)):
         return Retry(f"The database is not available: {reason}.")
-    return ConnectError(f"The database refuses a statement: {reason}.")
+    return WriteRefused(f"The database refuses a statement: {reason}.")
 
 
 def _of_postgres(cause: Any) -> tuple[str, bool, bool]:

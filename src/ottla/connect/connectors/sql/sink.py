@@ -29,7 +29,6 @@ from ottla.connect.connectors.sql.statements import Statement, Write, execute
 from ottla.connect.connectors.sql.tables import Columns, TableName, Tables, find_column, reflect
 from ottla.protocol.ids import TopicPartition
 
-_WAIT_TIMEOUT_MS: Final = 600_000
 _BINDINGS_MAX: Final = 10_000
 Result = TypeVar("Result")
 
@@ -89,11 +88,6 @@ class SqlSink(Sink, DatabaseConfig):
         default=debezium.PLACEHOLDER, check=not_empty, importance="LOW"
     )
     """The placeholder that change capture sends for an unchanged large value. The column is not updated."""
-
-    @classmethod
-    def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
-        """Let a row wait for another row. After the timeout, the row is skipped or the task fails."""
-        return {"errors.retry.timeout": str(_WAIT_TIMEOUT_MS)} | properties
 
     def __post_init__(self) -> None:
         self.address()

@@ -9,7 +9,7 @@ import sqlalchemy as sa
 from sqlalchemy import exc
 from sqlalchemy.dialects import mysql, postgresql
 
-from ottla.connect.api.errors import ConnectError, DataError, Retry
+from ottla.connect.api.errors import ConnectError, DataError, Retry, WriteRefused
 from ottla.connect.connectors.sql import mysql_session
 from ottla.connect.connectors.sql.changes import RowChange
 from ottla.connect.connectors.sql.database import Database
@@ -142,7 +142,7 @@ class Tables:
         if self._database.dialect == "mysql" and not any(
             map(set(key).issuperset, self._unique_indexes[table])
         ):
-            raise ConnectError(
+            raise WriteRefused(
                 f"An upsert needs a primary key or a unique index on ({', '.join(key)}) in the table "
                 f"{table}. Add one, or change pk.fields."
             )
@@ -157,11 +157,11 @@ class Tables:
             return columns
         columns = self._read(table)
         if self._database.dialect == "postgresql" and len(table.name.encode()) > _NAME_BYTES_MAX:
-            raise ConnectError(
+            raise WriteRefused(
                 f"The name of the table {table} exceeds {_NAME_BYTES_MAX} bytes. Change table.name.format."
             )
         if columns is None and not self._creates:
-            raise ConnectError(f"The table {table} does not exist. Create it, or set auto.create=true.")
+            raise WriteRefused(f"The table {table} does not exist. Create it, or set auto.create=true.")
         if columns is None and change.action in ("delete", "truncate"):
             return None
         if columns is None or self._missing(change, columns):

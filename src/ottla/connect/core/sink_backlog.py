@@ -1,0 +1,302 @@
+"""Decides which records a sink gets next, while other records wait.
+
+1. A failed record holds its key, or its partition if the sink keeps that order.
+2. After a batch has failed, each of its records gets a `write` of its own. That finds the record that causes
+   the error, and a record that the target has taken already is repeated only once.
+3. An outage slows all records down. After a failure, the next try goes to another key or partition.
+4. A postponed record holds its partition until the next retry. The sink then gets all records of these
+   partitions in one batch, because a record may need a later one.
+5. The position of a partition is the offset of its first unfinished record.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from itertools import chain, groupby, islice
+from math import inf
+from operator import attrgetter, itemgetter
+from typing import Final, NamedTuple
+
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.failure_policy import OUTAGE_BACKOFF, Action, Decision
+from ottla.client.core.progress_watch import ProgressWatch
+from ottla.client.core.shared_backoff import SharedBackoff
+from ottla.client.core.transaction_sizes import TransactionSizes
+from ottla.protocol.ids import TopicPartition
+
+_POSTPONED_MIN: Final = 250
+_QUEUE_MAX: Final = 16_000
+_BYTES_MAX: Final = 32 * 2**20
+
+
+class BacklogSettings(NamedTuple):
+    """The order that a sink keeps, and the limits of its task."""
+
+    keeps_partition_order: bool
+    first_batch_size: int
+    batch_size_max: int
+    delay_ms_max: int
+    stall_timeout_ms: int
+
+
+class Failure(NamedTuple):
+    """The last failure of a record that will be tried again."""
+
+    error: Exception
+    decision: Decision
+    due_s: float
+    successes: int
+    """The number of the backlog's successes at that time."""
+
+
+@dataclass(slots=True)
+class _Queue:
+    """The unfinished records of one partition. All collections are by offset."""
+
+    records: dict[int, RawRecord] = field(default_factory=dict)
+    end: int = 0
+    """The offset after the last record that was added."""
+    begun: set[int] = field(default_factory=set)
+    """The records that the progress watch knows."""
+    failures: dict[int, Failure] = field(default_factory=dict)
+    skipped: set[int] = field(default_factory=set)
+    is_postponed: bool = False
+    postponed_max: int = _POSTPONED_MIN
+    """How far to read ahead while the queue is postponed. It doubles with each retry that does not help."""
+
+
+class SinkBacklog:
+    """The records that a sink's task has fetched and not finished. All times are monotonic seconds."""
+
+    def __init__(self, settings: BacklogSettings) -> None:
+        self._settings = settings
+        self._queues: dict[TopicPartition, _Queue] = {}
+        self.watch = ProgressWatch(settings.stall_timeout_ms)
+        self._sizes = TransactionSizes(settings.batch_size_max, settings.first_batch_size)
+        self._backoff = SharedBackoff()
+        self._failed_s = 0.0
+        self._successes = 0
+        self._batch_size = 0
+        self._taken_s = 0.0
+        self.has_failed = False
+        """Whether a record of the last batch must be tried again."""
+        self._is_batch_postponed = False
+        self._postponed_retries = 0
+        """The number of retries of postponed records since one of them was finished."""
+        self._postponed_due_s = 0.0
+
+    def __len__(self) -> int:
+        return sum(len(queue.records) for queue in self._queues.values())
+
+    @property
+    def is_backing_off(self) -> bool:
+        return self._backoff.is_active
+
+    @property
+    def next_due_s(self) -> float:
+        """When `take` returns a batch, unless records are added or skipped before."""
+        times = [due_s for due_s, _ in self._retries()]
+        if any(queue.is_postponed for queue in self._queues.values()):
+            times.append(self._postponed_due_s)
+        if next(self._untried(), None) is not None:
+            times.append(0)
+        return max(min(times, default=inf), self._next_try_s)
+
+    def first_offsets(self) -> dict[TopicPartition, int]:
+        """Return the position of each partition that has unfinished records."""
+        return {name: next(iter(queue.records)) for name, queue in self._queues.items() if queue.records}
+
+    def full_partitions(self) -> set[TopicPartition]:
+        """Return the partitions of which no more records should be fetched."""
+        queues = {partition: queue for partition, queue in self._queues.items() if queue.records}
+        records = chain.from_iterable(queue.records.values() for queue in queues.values())
+        if sum(len(record.key or b"") + len(record.value or b"") for record in records) >= _BYTES_MAX:
+            return set(queues)
+        return {
+            partition
+            for partition, queue in queues.items()
+            if len(queue.records) >= min(queue.postponed_max if queue.is_postponed else inf, _QUEUE_MAX)
+        }
+
+    def failure_of(self, record: RawRecord) -> Failure | None:
+        return self._queues[partition_of(record)].failures.get(record.offset)
+
+    def is_skipped(self, record: RawRecord) -> bool:
+        return record.offset in self._queues[partition_of(record)].skipped
+
+    # --- events ----------------------------------------------------------------------------------
+
+    def add(self, fetched: Sequence[RawRecord]) -> None:
+        for partition, records in _by_partition(fetched):
+            if partition in self._queues and records[0].offset < self._queues[partition].end:
+                self.forget(partition)  # its log was truncated, or its topic was created again
+            queue = self._queues.setdefault(partition, _Queue())
+            queue.records.update(zip(map(attrgetter("offset"), records), records, strict=True))
+            queue.end = records[-1].offset + 1
+
+    def take(self, now_s: float) -> list[RawRecord]:
+        """Return the next batch, if one is due. A record stays in the backlog until `finish`."""
+        if not self.has_failed:
+            self._sizes.grow(self._batch_size)
+        self._is_batch_postponed = False
+        batch = self._choose(now_s)
+        self._batch_size = len(batch)
+        if batch:
+            self._taken_s = now_s
+            self.has_failed = False
+        return batch
+
+    def begin(self, records: Sequence[RawRecord], now_s: float) -> None:
+        """Called before an attempt. The first record of each partition stands for the others."""
+        for partition, (first, *_) in _by_partition(records):
+            assert first.offset in self._queues[partition].records, "a finished record is not tried again"
+            self._queues[partition].begun.add(first.offset)
+            self.watch.begin(partition, first.offset, int(now_s * 1000))
+
+    def finish(self, finished: Sequence[RawRecord], now_s: float) -> dict[TopicPartition, int]:
+        """Remove records that are written, dropped or dead letters. Returns the new positions."""
+        positions = {}
+        for partition, records in _by_partition(finished):
+            queue = self._queues[partition]
+            self.begin(records, now_s)  # so that a record that has overtaken another one counts as progress
+            for record in records:
+                del queue.records[record.offset]
+            for offset in queue.begun.intersection(map(attrgetter("offset"), records)):
+                self.watch.finish(partition, offset, int(now_s * 1000))
+                queue.begun.remove(offset)
+                queue.skipped.discard(offset)
+                queue.failures.pop(offset, None)
+            positions[partition] = next(iter(queue.records), queue.end)
+            self._successes += 1
+            self._backoff.end()
+            if self._is_batch_postponed or queue.is_postponed:
+                self._postponed_retries = 0
+                self._postponed_due_s = now_s
+        return positions
+
+    def delay(self, record: RawRecord, error: Exception, decision: Decision, now_s: float) -> None:
+        """Let a record wait that has failed by itself."""
+        assert decision.action is not Action.GIVE_UP, "a record that is given up is finished"
+        previous = self.failure_of(record)
+        due_s = now_s + min(decision.delay_ms, self._settings.delay_ms_max) / 1000
+        self._queues[partition_of(record)].failures[record.offset] = Failure(
+            error, decision, due_s, self._successes
+        )
+        self._fail([record], error, now_s)
+        # If other records have succeeded since its last failure, the outage concerns only this record.
+        if decision.action is Action.WAIT and (previous is None or previous.successes == self._successes):
+            self._sizes.shrink()
+            self._back_off(now_s)
+
+    def split(self, records: Sequence[RawRecord], error: Exception, now_s: float, *, is_outage: bool) -> None:
+        """Called when a `write` of several records has failed. None of them uses up an attempt."""
+        self._sizes.shrink(records)
+        self._fail(records, error, now_s)
+        if is_outage:
+            self._back_off(now_s)
+
+    def postpone(self, postponed: Sequence[RawRecord], error: Exception, now_s: float) -> None:
+        """Let records wait for other records. Their retries take at most half of the time."""
+        self._fail(postponed, error, now_s)
+        for partition, records in _by_partition(postponed):
+            queue = self._queues[partition]
+            queue.is_postponed = True
+            queue.postponed_max = max(2 * len(queue.records), _POSTPONED_MIN)
+            queue.failures.pop(records[0].offset, None)
+        if self._is_batch_postponed:
+            self._postponed_due_s = max(self._postponed_due_s, now_s + (now_s - self._taken_s))
+
+    def skip(self, partition: TopicPartition, offset: int) -> None:
+        """Let `take` return a waiting record at once, and alone. Other offsets have no effect."""
+        if self.watch.is_unfinished(partition, offset):
+            self._queues[partition].skipped.add(offset)
+
+    def rewind(self, partition: TopicPartition, offset: int) -> None:
+        """Called when a partition will be fetched again from `offset` on. Its failures still count."""
+        old = self._queues.get(partition, _Queue())
+        begun = {waiting for waiting in old.begun if waiting >= offset}
+        failures = {failed: failure for failed, failure in old.failures.items() if failed in begun}
+        self._queues[partition] = _Queue(begun=begun, failures=failures, skipped=old.skipped & begun)
+        self.watch.keep_only(lambda watched, waiting: watched != partition or waiting in begun)
+
+    def forget(self, partition: TopicPartition) -> None:
+        self._queues.pop(partition, None)
+        self.watch.keep_only(lambda watched, _: watched != partition)
+
+    # --- the choice ------------------------------------------------------------------------------
+
+    def _choose(self, now_s: float) -> list[RawRecord]:
+        for queue in self._queues.values():
+            if skipped := queue.skipped & queue.records.keys():
+                return [queue.records[min(skipped)]]
+        if now_s < self._next_try_s:
+            return []
+        untried = self._sizes.take(list(islice(self._untried(), self._settings.batch_size_max)))
+        if untried and self.has_failed:
+            return untried
+        due_s, record = min(self._retries(), key=itemgetter(0), default=(inf, None))
+        if record is not None and due_s <= now_s:
+            return [record]
+        return self._take_postponed(now_s) or untried
+
+    def _take_postponed(self, now_s: float) -> list[RawRecord]:
+        queues = [queue for queue in self._queues.values() if queue.is_postponed]
+        if not queues or now_s < self._postponed_due_s:
+            return []
+        self._postponed_retries += 1
+        delay_ms = min(OUTAGE_BACKOFF.without_jitter_ms(self._postponed_retries), self._settings.delay_ms_max)
+        self._postponed_due_s = now_s + delay_ms / 1000
+        self._is_batch_postponed = True
+        for queue in queues:
+            queue.is_postponed = False
+        return [record for queue in queues for record in self._not_held(queue)]
+
+    def _untried(self) -> Iterator[RawRecord]:
+        """Return the records that have not failed by themselves, and that no other record holds."""
+        queues = (queue for queue in self._queues.values() if not queue.is_postponed)
+        return chain.from_iterable(map(self._not_held, queues))
+
+    def _not_held(self, queue: _Queue) -> Iterator[RawRecord]:
+        held_keys = set()
+        for offset, record in queue.records.items():
+            if offset in queue.failures:
+                if self._settings.keeps_partition_order:
+                    return
+                held_keys.add(record.key)
+            elif record.key not in held_keys:
+                yield record
+
+    def _retries(self) -> Iterator[tuple[float, RawRecord]]:
+        """Yield the failed records that no earlier record holds, each with the time of its next attempt."""
+        for queue in filter(attrgetter("failures"), self._queues.values()):
+            last = max(queue.failures)
+            earlier_keys = set()
+            for offset, record in queue.records.items():
+                if offset in queue.failures and record.key not in earlier_keys:
+                    yield queue.failures[offset].due_s, record
+                if offset >= last or self._settings.keeps_partition_order:
+                    break
+                earlier_keys.add(record.key)
+
+    @property
+    def _next_try_s(self) -> float:
+        return min(self._backoff.next_try_s, self._failed_s + self._settings.delay_ms_max / 1000)
+
+    def _back_off(self, now_s: float) -> None:
+        self._failed_s = now_s
+        self._backoff.fail(self._backoff.start(now_s), now_s)
+
+    def _fail(self, failed: Sequence[RawRecord], error: Exception, now_s: float) -> None:
+        self.has_failed = True
+        self.begin(failed, now_s)
+        for partition, (first, *_) in _by_partition(failed):
+            self.watch.fail(partition, first.offset, error)
+            self._queues[partition] = self._queues.pop(partition)  # the other partitions come first now
+
+
+def partition_of(record: RawRecord) -> TopicPartition:
+    return TopicPartition(record.topic, record.partition)
+
+
+def _by_partition(records: Iterable[RawRecord]) -> Iterator[tuple[TopicPartition, list[RawRecord]]]:
+    for place, run in groupby(records, itemgetter(0, 1)):
+        yield TopicPartition(*place), list(run)

@@ -1,0 +1,55 @@
+"""Calls the methods of a task's connector, and gives their errors one form."""
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any, TypeVar
+
+from ottla.connect.api.calling import Caller
+from ottla.connect.api.connector import MaybeAsync
+from ottla.connect.api.errors import ConnectError, Retry, TaskStopped, explain
+from ottla.connect.tasks.steps import Steps
+
+Result = TypeVar("Result")
+
+
+class CallFailed(ConnectError):
+    """A method of the connector has raised `cause`."""
+
+    def __init__(self, method: str, cause: Exception) -> None:
+        advice = ""
+        if isinstance(cause, ConnectionError | TimeoutError):
+            advice = " (a connector can raise Retry to wait for its system)"
+        super().__init__(f"The {method} has failed: {explain(cause)}{advice}")
+        self.cause = cause
+
+
+class ConnectorCalls:
+    """The calls of one task. `kind` is "source" or "sink"."""
+
+    def __init__(self, kind: str, steps: Steps) -> None:
+        self.kind = kind
+        self.steps = steps
+        self.caller = Caller()
+
+    async def call(self, name: str, method: Callable[..., MaybeAsync[Result]], *arguments: Any) -> Result:
+        """Call a method, and repeat it after Retry. Raises CallFailed and Interrupted."""
+        attempt = partial(self.attempt, name, method, *arguments)
+        return await self.steps.of_connector(f"the {self.kind}'s {name}", attempt)
+
+    async def attempt(self, name: str, method: Callable[..., MaybeAsync[Result]], *arguments: Any) -> Result:
+        """Call a method once. Raises Retry, TaskStopped and CallFailed."""
+        try:
+            return await self.caller.call(method, *arguments)
+        except (Retry, TaskStopped):
+            raise
+        except Exception as error:
+            if isinstance(error, ExceptionGroup) and error.split(TaskStopped)[1] is None:
+                raise TaskStopped from error
+            if isinstance(error, ExceptionGroup) and error.split((Retry, TaskStopped))[1] is None:
+                raise Retry(explain(_first(error))) from error
+            raise CallFailed(f"{self.kind}'s {name}", _first(error)) from error
+
+
+def _first(error: Exception) -> Exception:
+    """Return the first error of a TaskGroup, or else the error itself."""
+    return _first(error.exceptions[0]) if isinstance(error, ExceptionGroup) else error

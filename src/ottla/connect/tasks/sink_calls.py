@@ -1,0 +1,150 @@
+"""The calls of a sink's `write`, and the `SinkTask` through which the sink reports on single records."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from pathlib import Path
+from typing import Any, Final
+
+from ottla.client.connecting.cluster import cluster_of
+from ottla.client.consumer import Consumer
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.failure_policy import CallOverdue, SkippedByOperator
+from ottla.connect.api.connector import Sink
+from ottla.connect.api.errors import ConnectError, DataError
+from ottla.connect.api.records import SinkRecord
+from ottla.connect.config.worker_config import WorkerConfig
+from ottla.connect.core.task_spec import TaskSpec
+from ottla.connect.tasks.connector_calls import ConnectorCalls
+from ottla.protocol.ids import TopicPartition
+
+_CANCELLING_S: Final = 1
+"""How long a cancelled call may take to end, before it counts as hung."""
+_ONLY_IN_WRITE: Final = "`reject` and `postpone` work only during the `write` that got the record."
+
+
+@dataclass
+class Write:
+    """The records of one `write`, and what the sink has reported about them."""
+
+    records: list[SinkRecord]
+    originals: list[RawRecord]
+    """The consumed record for each of `records`."""
+    rejected: dict[int, DataError] = field(default_factory=dict)
+    postponed: dict[int, str | None] = field(default_factory=dict)
+    """The reasons. Like `rejected`, by the index of the record."""
+
+    def index_of(self, record: SinkRecord) -> int:
+        index = self._indexes.get((record.original_topic, record.original_partition, record.offset))
+        if index is None:
+            raise ConnectError(_ONLY_IN_WRITE)
+        return index
+
+    def part(self, records: Sequence[SinkRecord]) -> "Write":
+        return Write(list(records), [self.originals[self.index_of(record)] for record in records])
+
+    @cached_property
+    def _indexes(self) -> dict[tuple[str, int, int], int]:
+        return {record[:3]: index for index, record in enumerate(self.originals)}
+
+
+class SinkCalls:
+    """Runs one `write` at a time, with a timeout. It is also the sink's `SinkTask`."""
+
+    def __init__(
+        self,
+        sink: Sink,
+        calls: ConnectorCalls,
+        *,
+        spec: TaskSpec,
+        worker: WorkerConfig,
+        consumer: Consumer[Any, Any],
+        timeout_ms: int,
+    ) -> None:
+        self.connector, self.id = spec.id
+        self.count = spec.count_of_tasks
+        self._worker = worker
+        self._sink = sink
+        self._calls = calls
+        self._consumer = consumer
+        self._timeout_ms = timeout_ms
+        self._write: Write | None = None
+        self._skipped = asyncio.Event()
+        self.is_hung = False
+        """Whether a call goes on although it was cancelled. The sink must get no further call then."""
+        self.late_rejections: asyncio.Queue[tuple[RawRecord, DataError]] = asyncio.Queue()
+        self.may_reject_late = False
+
+    # --- for the sink ----------------------------------------------------------------------------
+
+    @property
+    def cluster_id(self) -> str:
+        return self._consumer.cluster_id
+
+    def allows(self, path: Path) -> bool:
+        return self._worker.allows(path)
+
+    def reject(self, record: SinkRecord, reason: str) -> None:
+        self._current.rejected[self._current.index_of(record)] = DataError(reason)
+
+    def postpone(self, record: SinkRecord, reason: str | None) -> None:
+        self._current.postponed[self._current.index_of(record)] = reason
+
+    def partition_count(self, topic: str) -> int:
+        return len(cluster_of(self._consumer).view.partitions_of(topic))
+
+    def late_rejection(self, record: SinkRecord) -> Callable[[DataError], None]:
+        original = self._current.originals[self._current.index_of(record)]
+        self.may_reject_late = True
+        return lambda error: self.late_rejections.put_nowait((original, error))
+
+    @property
+    def _current(self) -> Write:
+        if self._write is None:
+            raise ConnectError(_ONLY_IN_WRITE)
+        return self._write
+
+    # --- for the task ----------------------------------------------------------------------------
+
+    async def write(self, write: Write) -> None:
+        """Call `write`. Raises CallOverdue, SkippedByOperator, and the errors of `ConnectorCalls.attempt`."""
+        assert self._write is None, "a sink has one call at a time"
+        assert not self.is_hung, "a hung call ends the task"
+        self._write = write
+        self._skipped.clear()
+        records = list(write.records)  # the sink may change the list
+        call = asyncio.create_task(self._calls.attempt("write", self._sink.write, records))
+        skip = asyncio.create_task(self._skipped.wait())
+        try:
+            await asyncio.wait([call, skip], timeout=self._timeout_ms / 1000, return_when="FIRST_COMPLETED")
+            if call.done():
+                return call.result()
+            call.cancel()
+            self.is_hung = not await _ends_soon(self._wait_for_end(call))
+        finally:
+            self._write = None
+            call.cancel()
+            skip.cancel()
+        if self._skipped.is_set():
+            raise SkippedByOperator("An operator has skipped a record of the call.")
+        raise CallOverdue(f"The call has taken longer than handler.timeout.ms={self._timeout_ms}.")
+
+    def skip(self, partition: TopicPartition, offset: int) -> None:
+        """Cancel the current call if it has this record."""
+        if self._write and any(record[:3] == (*partition, offset) for record in self._write.originals):
+            self._skipped.set()
+
+    async def _wait_for_end(self, call: "asyncio.Task[None]") -> None:
+        await asyncio.wait([call])
+        if not call.cancelled():
+            call.exception()  # it has been given up, so its error no longer matters
+        await self._calls.caller.until_idle()
+
+
+async def _ends_soon(work: Awaitable[None]) -> bool:
+    try:
+        await asyncio.wait_for(work, _CANCELLING_S)
+    except TimeoutError:
+        return False
+    return True

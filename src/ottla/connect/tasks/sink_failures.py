@@ -1,0 +1,128 @@
+"""Decides what happens to a sink's failed records, and writes their dead letters."""
+
+import asyncio
+from collections.abc import Sequence
+from functools import partial
+from typing import Final
+
+from ottla.client.connecting.cluster import cluster_of
+from ottla.client.consuming.earlier_letters import EarlierLetters
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.failure_policy import (
+    Action,
+    Decision,
+    FailurePolicy,
+    SkippedByOperator,
+    wait_for_outage,
+)
+from ottla.client.producer import Producer
+from ottla.config.config_exception import ConfigException
+from ottla.connect.api.errors import ConnectError, DataError, RetriableDataError, Retry, WriteRefused, explain
+from ottla.connect.config.connector_config import ConnectorConfig
+from ottla.connect.tasks.dead_letters import DeadLetters
+from ottla.connect.tasks.failed_records import FailedRecords, location_in_kafka
+from ottla.connect.tasks.pipeline import Encoded, Stage, StageError
+from ottla.connect.tasks.steps import FIRST_DELAY_MS, Steps
+from ottla.net.backoff import Backoff
+from ottla.protocol.errors import ApiError, RecordTooLarge
+
+_POLICY: Final = FailurePolicy(outage_errors=[Retry], permanent_errors=[DataError, WriteRefused])
+_OF_THE_TASK: Final = (ConnectError, ConfigException, ImportError)
+
+
+class SinkFailures:
+    """The failure policy of one sink's task.
+
+    If a record is given up and `errors.tolerance` does not allow that, the task fails. But with a dead-letter
+    topic the record waits instead, so that an operator can skip it.
+    """
+
+    def __init__(
+        self, config: ConnectorConfig, failed_records: FailedRecords, dead_letters: DeadLetters, steps: Steps
+    ) -> None:
+        self._timeout_ms = config.errors_retry_timeout
+        self._backoff = Backoff(FIRST_DELAY_MS, max(config.errors_retry_delay_max_ms, 1))
+        self._failed_records = failed_records
+        self._dead_letters = dead_letters
+        self._steps = steps
+        self.earlier_letters = EarlierLetters()
+        self.producer: Producer | None = None
+        """Writes the dead letters. None without a dead-letter topic."""
+
+    def ends_task(self, cause: Exception) -> bool:
+        """Return whether an error of the sink's `write` ends the task, whichever record has caused it."""
+        if isinstance(cause, Retry | DataError):
+            return False
+        if isinstance(cause, _OF_THE_TASK) and not isinstance(cause, WriteRefused):
+            return True
+        return self.producer is None and not _POLICY.is_outage(cause)
+
+    def decide(self, record: RawRecord, error: StageError, previous: Decision) -> Decision:
+        """Return the next step for a record that has failed by itself."""
+        cause = error.cause
+        if error.is_outage or not isinstance(cause, Exception):
+            return wait_for_outage(previous) if error.is_outage else Decision(Action.GIVE_UP, 0, 1)
+        attempts = previous.attempts + 1
+        retry = Decision(Action.RETRY, self._backoff.without_jitter_ms(attempts), attempts)
+        if isinstance(cause, RetriableDataError):
+            if self._timeout_ms < 0:
+                return retry
+            if (left_ms := self._timeout_ms - self._waited_ms(attempts)) > 0:
+                return retry._replace(delay_ms=min(retry.delay_ms, left_ms))
+        decision = _POLICY.decide(cause, previous, is_permanent=error.stage is not Stage.TASK_PUT)
+        is_of_record = error.is_invalid_record or isinstance(cause, WriteRefused)
+        may_wait = self.producer is not None and is_of_record and not self.is_tolerated(record, error)
+        return retry if decision.action is Action.GIVE_UP and may_wait else decision
+
+    async def give_up(self, failures: Sequence[tuple[RawRecord, StageError]]) -> None:
+        """Count records, and write durable dead letters. Raises ConnectError unless they are tolerated."""
+        for record, error in failures:
+            is_tolerated = self.is_tolerated(record, error)
+            self._failed_records.tolerate(location_in_kafka(record), error, is_requested=is_tolerated)
+        if failures and self.producer is not None:
+            with self._steps.step("Kafka's acknowledgement of dead letters"):
+                writes = [self._write_dead_letter(record, error) for record, error in failures]
+                for result in await asyncio.gather(*writes, return_exceptions=True):
+                    if result is not None:
+                        raise result
+
+    def is_tolerated(self, record: RawRecord, error: StageError) -> bool:
+        """Return whether the task goes on after it has given a record up.
+
+        The dead letter of a replay only replaces an earlier one, so it needs no tolerance.
+        """
+        is_failed_replay = record.delivery_count is not None and error.is_invalid_record
+        is_skipped = isinstance(error.cause, SkippedByOperator)
+        return is_skipped or is_failed_replay or self._failed_records.is_tolerated(error)
+
+    async def has_dead_letter(self, record: RawRecord) -> bool:
+        """Return whether an earlier task has written a dead letter for a record after the stored offset."""
+        if self.producer is None or record.delivery_count is not None:
+            return False
+        letters = self._dead_letters
+        cover = partial(
+            self.earlier_letters.cover, record, cluster_of(self.producer), letters.topic, letters.reader
+        )
+        return await self._steps.of_kafka("the earlier dead letters", cover)
+
+    def _waited_ms(self, attempts: int) -> int:
+        return sum(map(self._backoff.without_jitter_ms, range(1, attempts)))
+
+    async def _write_dead_letter(self, record: RawRecord, error: StageError) -> None:
+        topic = self._dead_letters.topic
+        location = location_in_kafka(record)
+        try:
+            try:
+                await self._send(self._dead_letters.of_sink(record, error))
+            except RecordTooLarge:
+                self._steps.survive(f"{location} is too large for {topic}. Its dead letter has no content.")
+                await self._send(self._dead_letters.of_sink(record, error, has_content=False))
+        except ApiError as cause:
+            raise ConnectError(
+                f"{location} is invalid, and {topic} refuses its dead letter: {explain(cause)}"
+            ) from cause
+
+    async def _send(self, letter: Encoded) -> None:
+        assert self.producer is not None, "the connector has dead letters"
+        topic, value, key, headers, _, timestamp_ms = letter
+        await self.producer.send(topic, value, key=key, headers=headers, timestamp_ms=timestamp_ms)

@@ -1,0 +1,187 @@
+"""The partitions of a sink's task: where they begin, when they are committed, and how they are given away."""
+
+import asyncio
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
+from typing import Any
+
+from ottla.client.consumer import Consumer
+from ottla.client.consuming.earlier_letters import EarlierLetters
+from ottla.client.consuming.rebalance_listener import RebalanceListener
+from ottla.client.consuming.restored_offsets import StoredOffset, stored_offsets_of
+from ottla.connect.api.connector import Sink, has_state
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.records import SinkRecord
+from ottla.connect.core.sink_backlog import SinkBacklog
+from ottla.connect.tasks.connector_calls import ConnectorCalls
+from ottla.connect.tasks.restore_check import RestoreCheck
+from ottla.connect.tasks.sink_offsets import SinkOffsets
+from ottla.connect.tasks.steps import Interrupted
+from ottla.protocol.ids import TopicPartition
+
+
+class SinkPartitions(RebalanceListener):
+    """The consumer's rebalance listener. Each call of the sink needs `lock`."""
+
+    def __init__(
+        self,
+        sink: Sink,
+        calls: ConnectorCalls,
+        *,
+        consumer: Consumer[Any, Any],
+        backlog: SinkBacklog,
+        earlier_letters: EarlierLetters,
+        ended: asyncio.Event,
+        commit_timeout_ms: int,
+    ) -> None:
+        self._sink = sink
+        self._calls = calls
+        self._consumer = consumer
+        self._backlog = backlog
+        self._earlier_letters = earlier_letters
+        self._ended = ended
+        self._restore_check = RestoreCheck(consumer)
+        self.offsets = SinkOffsets(consumer, calls.steps, self._restore_check, commit_timeout_ms)
+        self.lock = asyncio.Lock()
+        self.open: set[TopicPartition] = set()
+        """The assigned partitions for which the sink is ready."""
+        self.at_stored_offset: set[TopicPartition] = set()
+        """The partitions of which the sink has written no record since it has returned a stored offset."""
+        self.may_have_lost_records = False
+        """True after a call that has failed or was cancelled: the sink may have dropped its buffer."""
+        self.is_closed = False
+        self._has_buffer = type(sink).flush is not Sink.flush
+        self._paused: set[TopicPartition] = set()
+        self._interrupters = 0
+
+    @property
+    def can_write(self) -> bool:
+        return not (self.may_have_lost_records or self._ended.is_set())
+
+    def limit_fetching(self) -> None:
+        """Pause the partitions whose backlog is full, and resume the others."""
+        if (full := self._backlog.full_partitions()) != self._paused:
+            assigned = set(self._consumer.assignment)
+            self._consumer.pause(full & assigned)
+            self._consumer.resume((self._paused - full) & assigned)
+            self._paused = full
+
+    async def check_keys(self, records: list[SinkRecord]) -> None:
+        """After a restore, check the target, and commit the note of that check before it gets new offsets."""
+        if unchecked := self._restore_check.unchecked(records):
+            ends = await self._calls.call("offsets_in_keys", self._sink.offsets_in_keys, unchecked)
+            checked = await self._restore_check.check_keys(unchecked, ends)
+            first_offsets = self._backlog.first_offsets()
+            await self.offsets.commit_at({partition: first_offsets[partition] for partition in checked})
+
+    async def commit(self) -> None:
+        assert self.lock.locked(), "no record is written between a flush and the commit of its offsets"
+        if self.offsets.needs_flush and not (self._has_buffer and self.may_have_lost_records):
+            with suppress(Interrupted):
+                await self.flush()
+        await self.offsets.commit()
+
+    async def flush(self) -> None:
+        try:
+            await self._calls.call("flush", self._sink.flush)
+        except Interrupted:
+            raise
+        except BaseException:
+            self.may_have_lost_records = True
+            raise
+        self.offsets.mark_flushed()
+
+    async def reopen(self) -> None:
+        """Bring the sink into a known state after a `write` that has ended at an unknown point.
+
+        Its buffer may lack earlier records, or have a part of the last ones. And its target may have stored
+        new offsets. So the sink releases its partitions, and gets all records since the last flush again.
+        """
+        if not has_state(self._sink):
+            self.may_have_lost_records = False
+            return
+        if not self._has_buffer:
+            self.offsets.mark_flushed()
+        partitions = sorted(self.open)
+        starts = self._backlog.first_offsets() | self.offsets.forget_written(partitions)
+        try:
+            await self._calls.call("release", self._sink.release, partitions)
+            self._seek(starts)
+            starts |= await self._open(partitions)
+        except Interrupted:
+            raise ConnectError("The sink has not recovered from a failed write before a rebalance.") from None
+        for partition, offset in starts.items():
+            self._backlog.rewind(partition, offset)
+        self.may_have_lost_records = False
+
+    # --- rebalances ------------------------------------------------------------------------------
+
+    async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
+        if not partitions or self._ended.is_set():
+            return
+        async with self.interrupting():
+            pass  # a flush that retries for other partitions gives up, and is repeated later
+        # Only a shutdown interrupts this call: without the stored offsets, the sink could get records twice.
+        async with self.lock:
+            with suppress(Interrupted):
+                await self._open(partitions)
+
+    async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
+        if self.is_closed:
+            return
+        async with self.interrupting():
+            self.open.difference_update(partitions)
+            try:
+                await self.commit()
+            finally:
+                self.offsets.forget_written(partitions)
+                first_offsets = self._backlog.first_offsets()
+                self._seek({name: first_offsets[name] for name in partitions if name in first_offsets})
+                for partition in partitions:
+                    self._backlog.forget(partition)
+                self.limit_fetching()
+            with suppress(Interrupted):
+                await self._calls.call("release", self._sink.release, partitions)
+
+    async def on_partitions_lost(self, partitions: Sequence[TopicPartition]) -> None:
+        await self.on_partitions_revoked(partitions)
+
+    @asynccontextmanager
+    async def interrupting(self) -> AsyncIterator[None]:
+        """Get exclusive use of the sink after its current call. Retries are interrupted meanwhile."""
+        self._interrupters += 1
+        self._calls.steps.interrupt.set()
+        try:
+            async with self.lock:
+                yield
+        finally:
+            self._interrupters -= 1
+            if not self._interrupters and not self._ended.is_set():
+                self._calls.steps.interrupt.clear()
+
+    async def _open(self, partitions: Sequence[TopicPartition]) -> dict[TopicPartition, int]:
+        """Continue at the offsets that the target has stored, and return them."""
+        stored = _checked(await self._calls.call("stored_offsets", self._sink.stored_offsets, partitions))
+        await self._restore_check.check_stored(partitions, stored)
+        offsets = {partition: offset for partition, (offset, _) in stored.items() if partition in partitions}
+        self.offsets.continue_at(sorted({*partitions} & {*self._consumer.assignment}), offsets)
+        self._earlier_letters.start_at(offsets)
+        self.at_stored_offset.update(offsets)
+        self.open.update(partitions)
+        return offsets
+
+    def _seek(self, offsets: Mapping[TopicPartition, int]) -> None:
+        for partition in sorted(offsets.keys() & set(self._consumer.assignment)):
+            self._consumer.seek(partition, offsets[partition])
+
+
+def _checked(stored: object) -> dict[TopicPartition, StoredOffset]:
+    with suppress(TypeError):
+        if isinstance(stored, Mapping):
+            offsets = stored_offsets_of(stored)
+            if all(offset >= 0 for offset, _ in offsets.values()):
+                return offsets
+    raise ConnectError(
+        "The sink's stored_offsets must map each TopicPartition to an offset from 0 on, or to (offset, "
+        "cluster id)."
+    )

@@ -1,0 +1,239 @@
+"""Makes one attempt for the next batch of a backlog: decodes it, writes it, and settles each record."""
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Final, NamedTuple
+
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.failure_policy import NOT_FAILED, Action, CallOverdue, Decision, SkippedByOperator
+from ottla.connect.api.connector import Sink
+from ottla.connect.api.errors import ConnectError, DataError, RefusedByReceiver, Retry, WriteRefused, explain
+from ottla.connect.core.sink_backlog import SinkBacklog, partition_of
+from ottla.connect.tasks.connector_calls import CallFailed, ConnectorCalls
+from ottla.connect.tasks.failed_records import location_in_kafka
+from ottla.connect.tasks.pipeline import Pipeline, Stage, StageError
+from ottla.connect.tasks.reporter import Reporter
+from ottla.connect.tasks.sink_calls import SinkCalls, Write
+from ottla.connect.tasks.sink_failures import SinkFailures
+from ottla.connect.tasks.sink_partitions import SinkPartitions
+from ottla.connect.tasks.steps import Interrupted
+
+_STEP: Final = "the sink's write"
+_DECLARED: Final = (Retry, DataError, WriteRefused)
+"""The errors that a sink raises on purpose. After any other error, its state is unknown."""
+
+
+class Postponed(DataError):
+    """A record needs another record first."""
+
+
+class SinkParts(NamedTuple):
+    """The components of a task that its writers use."""
+
+    sink: Sink
+    calls: ConnectorCalls
+    task: SinkCalls
+    pipeline: Pipeline
+    partitions: SinkPartitions
+    failures: SinkFailures
+    reporter: Reporter | None
+
+
+class SinkWriter:
+    """Writes the records of one backlog: the fetched records, or a replay."""
+
+    def __init__(self, parts: SinkParts, backlog: SinkBacklog) -> None:
+        self._sink, self._calls, self._task, self._pipeline, self._partitions, self._failures, _ = parts
+        self._reporter = parts.reporter
+        self._steps = parts.calls.steps
+        self._backlog = backlog
+
+    async def write_next(self) -> bool:
+        """Return whether a batch was due, and none of its records has to wait. Raises ConnectError."""
+        assert self._partitions.lock.locked(), "no rebalance changes the backlog during an attempt"
+        if not self._partitions.can_write or not (batch := self._backlog.take(_now_s())):
+            return False
+        with suppress(Interrupted):
+            if self._backlog.is_skipped(batch[0]):
+                await self._skip(batch[0])
+            else:
+                await self._write_batch(await self._without_dead_letters(batch))
+        if self._backlog.is_backing_off:
+            self._steps.progress.outage = _STEP
+        elif self._steps.progress.outage == _STEP:
+            self._steps.progress.outage = None
+        return not self._backlog.has_failed
+
+    async def _without_dead_letters(self, batch: list[RawRecord]) -> list[RawRecord]:
+        """Finish the records that are dead letters already. A target stores no offset for such a record."""
+        if not (unsure := self._partitions.at_stored_offset):
+            return batch
+        rest = []
+        for record in batch:
+            if partition_of(record) in unsure and await self._failures.has_dead_letter(record):
+                self._finish([record])
+            else:
+                rest.append(record)
+        return rest
+
+    async def _write_batch(self, batch: list[RawRecord]) -> None:
+        whole, dropped, invalid = self._decode(batch)
+        await self._partitions.check_keys(whole.records)
+        self._finish(dropped)
+        await self._settle(invalid)  # before the sink can store offsets beyond these records
+        if not whole.records:
+            return
+        if not self._sink.commits_each_write:
+            await self._write(whole)
+            return
+        parts = list(map(whole.part, await self._calls.call("batches", self._sink.batches, whole.records)))
+        wanted = {record[:3] for part in parts for record in part.originals}
+        self._finish([record for record in whole.originals if record[:3] not in wanted])
+        for part in parts:
+            if not self._partitions.can_write or self._steps.interrupt.is_set():
+                return
+            if not await self._write(part) or self._backlog.has_failed:
+                return
+            await self._partitions.commit()
+
+    def _decode(
+        self, batch: list[RawRecord]
+    ) -> tuple[Write, list[RawRecord], list[tuple[RawRecord, StageError]]]:
+        """Return the records for the sink, those that a transformation has dropped, and the failed ones.
+
+        Decoding ends at a record that can't be given up now. The next batch begins with that record.
+        """
+        decode = self._pipeline.decode
+        whole = Write([], [])
+        dropped = []
+        invalid = []
+        for original in batch:
+            try:
+                record = decode(original)
+            except StageError as error:
+                is_given_up = self._decide(original, error).action is Action.GIVE_UP
+                is_passed = is_given_up and self._failures.is_tolerated(original, error)
+                if whole.records and (self._sink.commits_each_write or not is_passed):
+                    break
+                invalid.append((original, error))
+                if not is_passed:
+                    break
+            else:
+                if record is None:
+                    dropped.append(original)
+                else:
+                    whole.records.append(record)
+                    whole.originals.append(original)
+        return whole, dropped, invalid
+
+    async def _write(self, write: Write) -> bool:
+        """Call the sink's `write`, and return whether it has returned."""
+        failure = self._backlog.failure_of(write.originals[0])
+        if failure is not None and not isinstance(failure.error, _DECLARED):
+            await self._partitions.commit()  # so that the same error does not repeat the earlier records
+        self._backlog.begin(write.originals, _now_s())
+        try:
+            with self._steps.step(_STEP):
+                await self._task.write(write)
+        except (Retry, CallFailed, CallOverdue, SkippedByOperator) as error:
+            await self._recover(write, error)
+            return False
+        except BaseException:
+            self._partitions.may_have_lost_records = True
+            raise
+        await self._complete(write)
+        return True
+
+    async def _complete(self, write: Write) -> None:
+        originals = write.originals
+        if self._reporter is not None:
+            await self._reporter.report_result(originals)
+        if originals[0].delivery_count is not None and write.postponed:  # no later record can help a replay
+            write.rejected[0] = Postponed(write.postponed.pop(0) or "The record needs another record first.")
+        unwritten = write.rejected.keys() | write.postponed.keys()
+        written = [record for index, record in enumerate(originals) if index not in unwritten]
+        self._steps.progress.records += len(written)
+        if self._partitions.at_stored_offset and originals[0].delivery_count is None:
+            self._partitions.at_stored_offset.difference_update(map(partition_of, written))
+        self._finish(written)
+        rejected = sorted(write.rejected.items())
+        await self._settle([(originals[index], self._of_write(error)) for index, error in rejected])
+        if waiting := sorted(write.postponed.keys() - write.rejected.keys()):
+            self._backlog.postpone([originals[index] for index in waiting], Postponed(), _now_s())
+        if (first := next(filter(write.postponed.get, waiting), None)) is not None:
+            text = f"{location_in_kafka(originals[first])} waits for another one. {write.postponed[first]}"
+            if text != self._steps.progress.last_error:
+                self._steps.survive(text)
+
+    async def _recover(self, write: Write, raised: Exception) -> None:
+        """Apply the failure policy after a `write` that has raised an error, or was cancelled."""
+        cause = raised.cause if isinstance(raised, CallFailed) else raised
+        error = self._of_write(cause)
+        is_declared = isinstance(cause, _DECLARED)
+        self._partitions.may_have_lost_records = not is_declared
+        if isinstance(raised, CallFailed) and self._failures.ends_task(cause):
+            raise raised
+        was_flushed = not self._partitions.offsets.needs_flush
+        skipped = list(filter(self._backlog.is_skipped, write.originals))
+        if len(write.originals) > 1:
+            self._backlog.split(write.originals, cause, _now_s(), is_outage=error.is_outage)
+            if not isinstance(cause, DataError):
+                self._steps.survive(f"The records of a write are tried again one by one after {error}")
+        elif not skipped:
+            await self._settle([(write.originals[0], error)])
+        if skipped and self._task.is_hung:  # otherwise it is the next batch
+            await self._skip(skipped[0])
+        if was_flushed and not is_declared:  # a dead letter needs no flush, and must not be repeated
+            self._partitions.offsets.mark_flushed()
+        if self._task.is_hung:
+            raise ConnectError(
+                f"{location_in_kafka(write.originals[0])} is in a write that hangs and can't be cancelled. "
+                "Give the calls of the sink a timeout, or skip the record."
+            )
+        if not is_declared:
+            await self._partitions.reopen()
+
+    async def _skip(self, record: RawRecord) -> None:
+        failure = self._backlog.failure_of(record)
+        last_error = "" if failure is None else f" Its last error was: {explain(failure.error)}"
+        error = self._of_write(SkippedByOperator(f"An operator has skipped the record.{last_error}"))
+        error.attempts = 1 if failure is None else max(failure.decision.attempts, 1)
+        await self._give_up([(record, error)])
+        await self._partitions.commit()
+
+    async def _settle(self, failed: Sequence[tuple[RawRecord, StageError]]) -> None:
+        """Give up each of these records, or let it wait. Raises ConnectError if it is not tolerated."""
+        given_up = []
+        for record, error in failed:
+            decision = self._decide(record, error)
+            if self._reporter and isinstance(error.cause, RefusedByReceiver) and decision.attempts == 1:
+                await self._reporter.report_error(record, error.cause)
+            if decision.action is Action.GIVE_UP:
+                error.attempts += decision.attempts - 1
+                given_up.append((record, error))
+            else:
+                assert isinstance(error.cause, Exception), "other errors end the task"
+                self._backlog.delay(record, error.cause, decision, _now_s())
+                self._steps.survive(f"{location_in_kafka(record)} is tried again after {error}")
+        await self._give_up(given_up)
+
+    async def _give_up(self, failed: Sequence[tuple[RawRecord, StageError]]) -> None:
+        await self._failures.give_up(failed)
+        self._finish([record for record, _ in failed])
+
+    def _decide(self, record: RawRecord, error: StageError) -> Decision:
+        failure = self._backlog.failure_of(record)
+        return self._failures.decide(record, error, NOT_FAILED if failure is None else failure.decision)
+
+    def _finish(self, records: list[RawRecord]) -> None:
+        positions = self._backlog.finish(records, _now_s())
+        if records and records[0].delivery_count is None:  # a replay would move the position back
+            self._partitions.offsets.mark_written(records, positions)
+
+    def _of_write(self, cause: Exception) -> StageError:
+        return StageError(Stage.TASK_PUT, self._sink.class_name, cause)
+
+
+def _now_s() -> float:
+    return asyncio.get_running_loop().time()
