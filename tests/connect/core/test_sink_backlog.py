@@ -41,7 +41,7 @@ def test_all_records_are_written_in_order_except_those_that_one_record_holds(
     backlog = backlog_of(keys, keeps_order=keeps_order, partitions=2)
     written: list[RawRecord] = []
     attempts = Counter[tuple[str, int, int]]()
-    positions = {}
+    positions: dict[TopicPartition, int] = {}
     now_s = 0.0
     while (now_s := max(now_s, backlog.next_due_s)) < 600:
         batch = backlog.take(now_s)

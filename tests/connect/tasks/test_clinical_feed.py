@@ -79,11 +79,17 @@ class Unreliable:
 
 
 async def receive(
-    kafka: Kafka, topic: str, data: bytes, count: int, storage: Storage, worker: dict[str, str] | None = None
+    kafka: Kafka,
+    topic: str,
+    data: bytes,
+    count: int,
+    storage: Storage,
+    worker: dict[str, str] | None = None,
+    more: dict[str, str] | None = None,
 ) -> TaskProgress:
     """Send bytes to a source without reading. Stop the source when it has handled `count` messages."""
     (port,) = free_ports(1)
-    keys = MllpSource.with_defaults({"topic": topic, "value.converter": "Hl7Converter"})
+    keys = MllpSource.with_defaults({"topic": topic, "value.converter": "Hl7Converter", **(more or {})})
     source = MllpSource(topic=topic, host="127.0.0.1", port=port)
     async with running(runner(kafka.bootstrap, source, keys, worker, storage)) as task:
         await until(lambda: task.progress.is_started)
@@ -141,7 +147,11 @@ async def test_each_message_is_delivered_once_and_in_order_or_is_a_dead_letter(
     with receiver(lab.mllp) as port, WebServer(portal.http) as server:
         await asyncio.gather(
             check_delivery(
-                kafka, topic, ids, MllpSink(host="127.0.0.1", port=port, ack_timeout_ms=1000), lab
+                kafka,
+                topic,
+                ids,
+                MllpSink(host="127.0.0.1", port=port, ack_timeout_ms=1000, retry_attempts=5),
+                lab,
             ),
             check_delivery(kafka, topic, ids, HttpSink(http_api_url=server.url, retry_backoff_ms=1), portal),
         )

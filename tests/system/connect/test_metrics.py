@@ -1,6 +1,7 @@
 """`GET /metrics` of a worker."""
 
 import json
+import re
 from pathlib import Path
 from unittest.mock import ANY
 from urllib.request import urlopen
@@ -57,15 +58,15 @@ def test_a_task_still_counts_as_failed_after_its_automatic_restart(tmp_path: Pat
 def test_a_stalled_sink_says_where_it_waits(tmp_path: Path, kafka: Kafka) -> None:
     topic = kafka.topic()
     kafka.produce(topic, b"a")
-    keys = {"offset.storage.file.filename": "o", "task.stuck.timeout.ms": "500"}
+    keys = {"offset.storage.file.filename": "o", "task.stuck.timeout.ms": "5000"}
     with (
         WebServer(lambda _: Reply(502)) as server,
         WorkerProcess(tmp_path, kafka.bootstrap, keys).start() as worker,
     ):
         settings = {"topics": topic, "http_api_url": server.url, "retry_backoff_ms": 1}
         worker.put("out", "HttpSinkConnector", value_converter="StringConverter", **settings)
-        stall = f"The task is stalled: {topic}-0 waits at offset 0 since "
-        worker.expect(lambda: any(stall in task.get("trace", "") for task in worker.tasks("out")))
+        stall = re.compile(f"The task is stalled: {topic}-0 waits at offset 0 since .* UTC, after Retry.")
+        worker.expect(lambda: any(stall.match(task.get("trace", "")) for task in worker.tasks("out")))
         scrape = Scrape(worker.url)
         with urlopen(f"{worker.url}/ottla/overview") as response:
             [task] = json.load(response)["connectors"][0]["tasks"]

@@ -43,9 +43,9 @@ class BlockingTask:
         """Write a record, and return when it is durable."""
         self._call(self._task.send, record)
 
-    def offer(self, record: SourceRecord) -> None:
-        """Like `send`, but raise DataError if the record is invalid."""
-        self._call(self._task.offer, record)
+    def offer(self, record: SourceRecord) -> bool:
+        """Like `send`, but raise DataError if the record is invalid. Returns whether it was written."""
+        return self._call(self._task.offer, record)
 
     def advance(self, partition: Position, offset: Position | None) -> None:
         """Set the offset of a source partition without writing a record.

@@ -38,7 +38,7 @@ class GuardedTask:
         self._check_thread()
         return self._task.send(record)
 
-    def offer(self, record: SourceRecord) -> Coroutine[Any, Any, None]:
+    def offer(self, record: SourceRecord) -> Coroutine[Any, Any, bool]:
         self._check_thread()
         return self._task.offer(record)
 

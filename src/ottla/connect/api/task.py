@@ -66,12 +66,15 @@ class SourceTask(ConnectorTask, Protocol):
     async def send(self, record: SourceRecord) -> None:
         """Write a record, and return when it is durable. Concurrent calls share requests."""
 
-    async def offer(self, record: SourceRecord) -> None:
+    async def offer(self, record: SourceRecord) -> bool:
         """Like `send`, but raise DataError if the record is invalid, so that you can notify its sender.
 
-        The task does not store the offset of an invalid record. It applies `errors.tolerance` and writes a
-        dead letter only if the record has `original`.
+        Returns False if a transformation has dropped the record. The task stores the offset only of a written
+        record. It applies `errors.tolerance` and writes a dead letter only if the record has `original`.
         """
+
+    def count_duplicate(self) -> None:
+        """Show in the task's status and metrics that the source has dropped a duplicate."""
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         """Set the offset of a source partition without writing a record.

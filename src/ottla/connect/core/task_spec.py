@@ -44,6 +44,8 @@ class TaskProgress:
     """The number of records that Kafka has acknowledged to a source, or that a sink has written."""
     failed_records: int = 0
     """The number of records that were skipped, or became dead letters."""
+    duplicates: int = 0
+    """The number of duplicates that a source has dropped."""
     lag: int | None = None
     """The number of records that a sink has not processed yet, or None if unknown."""
     last_error: str | None = None

@@ -96,6 +96,7 @@ def _tasks(context: Context) -> Iterator[Family]:
     outages: list[_Sample] = []
     stalls: list[_Sample] = []
     waits: list[_Sample] = []
+    duplicates: list[_Sample] = []
     lags: list[_Sample] = []
     records: dict[str, list[_Sample]] = {"source": [], "sink": [], "unknown": []}
     for task, supervised in context.herder.supervisor.tasks.items():
@@ -104,6 +105,8 @@ def _tasks(context: Context) -> Iterator[Family]:
         records[context.type_of(task.connector)].append((labels, supervised.progress.records))
         skipped.append((labels, supervised.progress.failed_records))
         outages.append((labels, int(supervised.progress.outage is not None)))
+        if context.type_of(task.connector) == "source":
+            duplicates.append((labels, supervised.progress.duplicates))
         stalls.append((labels, int(supervised.stall is not None)))
         for (topic, partition), offset, since_ms, error_class, _ in supervised.waiting_records:
             place: Labels = {"topic": topic, "partition": partition, "offset": offset}
@@ -129,6 +132,7 @@ def _tasks(context: Context) -> Iterator[Family]:
     yield gauge(
         "kafka_connect_task_error_total_record_failures", "Failed records that were tolerated.", skipped
     )
+    yield counter("ottla_connect_source_task_duplicates_total", "Duplicates that were dropped.", duplicates)
     yield gauge("ottla_connect_task_outage", "1 while the task repeats a call after Retry.", outages)
     yield gauge("ottla_connect_task_stalled", "1 while the task has work, and makes no progress.", stalls)
     yield gauge("ottla_connect_task_waiting_since_seconds", "When a waiting record was first tried.", waits)

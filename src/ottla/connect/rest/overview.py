@@ -13,7 +13,7 @@ from ottla.web.messages import Request, Response, json_response
 
 _ASK_S: Final = 3
 _UNKNOWN: Final = dict.fromkeys(
-    ("records", "failed_records", "lag", "last_error", "is_stalled", "waiting_records")
+    ("records", "failed_records", "duplicates", "lag", "last_error", "is_stalled", "waiting_records")
 )
 _Progress = dict[str, dict[str, Any]]
 """The progress of each task, keyed by a task name such as `lines-0`."""
@@ -90,6 +90,7 @@ def _task_progress(context: Context, task: TaskId) -> dict[str, Any]:
     return {
         "records": progress.records,
         "failed_records": progress.failed_records,
+        "duplicates": progress.duplicates,
         "lag": progress.lag,
         "last_error": error and context.without_secrets(task.connector, error),
         "is_stalled": supervised.stall is not None,

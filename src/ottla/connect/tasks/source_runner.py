@@ -98,14 +98,20 @@ class SourceRunner(BaseRunner, ReplayTarget):
         self._check_running()
         await self._writer.enqueue(record, on_durable)
 
-    async def offer(self, record: SourceRecord) -> None:
-        await self.send(record, is_offered=True)
+    async def offer(self, record: SourceRecord) -> bool:
+        return await self._send(record, is_offered=True)
 
-    async def send(self, record: SourceRecord, *, is_offered: bool = False) -> None:
+    async def send(self, record: SourceRecord) -> None:
+        await self._send(record, is_offered=False)
+
+    def count_duplicate(self) -> None:
+        self.progress.duplicates += 1
+
+    async def _send(self, record: SourceRecord, *, is_offered: bool) -> bool:
         self._check_running()
         if self._writer.is_in_block:
             raise ConnectError("`send` would wait forever inside `transaction`. Use `enqueue` there.")
-        await self._writer.send(record, is_offered=is_offered)
+        return await self._writer.send(record, is_offered=is_offered)
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         self._check_running()

@@ -72,6 +72,7 @@ class Outgoing(Submitted):
     """The sequence number, in the order of the source."""
     is_offered: bool = False
     """Whether the record came from `offer`, which returns errors to the source."""
+    is_dropped: bool = False
     is_topic_from_sender: bool = False
     earlier_attempts: int = 0
     """How often a replayed record has failed before."""
@@ -140,7 +141,8 @@ class SourceWriter:
         self.accept((record,), on_durable)
         await self._make_room(_size(record))
 
-    async def send(self, record: SourceRecord, *, is_offered: bool = False) -> None:
+    async def send(self, record: SourceRecord, *, is_offered: bool) -> bool:
+        """Return when the record is durable or dropped, and whether it was written."""
         self._check_not_overrun()
         durable: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self.accept((record,), partial(_complete, durable))
@@ -153,6 +155,7 @@ class SourceWriter:
             del self._sends[durable]
         if is_offered and outgoing.error is not None:
             raise DataError(f"The record has failed in {outgoing.error}")
+        return not outgoing.is_dropped
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         self._check_not_overrun()
@@ -464,6 +467,8 @@ class SourceWriter:
 
     def _drop(self, outgoing: Outgoing) -> None:
         """Complete a record without writing it."""
+        outgoing.is_dropped = True
+        outgoing.has_offset &= not outgoing.is_offered
         outgoing.is_acknowledged = True
         outgoing.encoded = None
         self._has_acknowledgements.set()

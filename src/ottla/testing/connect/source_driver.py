@@ -56,6 +56,8 @@ class SourceDriver(Driver):
     ) -> None:
         self.failed_records: list[SourceRecord] = []
         """The records that `errors.tolerance=all` has skipped."""
+        self.duplicates = 0
+        """The number of duplicates that the source has dropped."""
         self._stored: dict[bytes, SourceOffset] = {}
         super().__init__(source, config, plugins, timeout_ms / 1000)
 
@@ -93,15 +95,20 @@ class SourceDriver(Driver):
         self._accept(record, durable.set)
         await durable.wait()
 
-    async def offer(self, record: SourceRecord) -> None:
+    async def offer(self, record: SourceRecord) -> bool:
         try:
-            self._pipeline.encode(record)
+            if self._pipeline.encode(record) is None:
+                return False
         except StageError as error:
             if error.is_invalid_record:
                 if record.original is not None:
                     self.failed_records.append(record)
                 raise DataError(f"The record has failed in {error}") from None
         await self.send(record)
+        return True
+
+    def count_duplicate(self) -> None:
+        self.duplicates += 1
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         self._buffer.append(_Buffered(None, self._note(SourceOffset(partition, offset))))

@@ -107,15 +107,16 @@ def test_a_number_keeps_its_digits_and_has_no_exponent(number: bytes, text: byte
     assert (received.rpartition(b"NTE|")[2], wrong) == (text + b"\r", [0])
 
 
-def test_a_plain_rejection_has_a_bounded_number_of_attempts() -> None:
-    received, wrong = deliver(list(map(admission, "12")), lambda message: ack(control_id(message), "AR"))
+def test_a_setting_limits_the_attempts_after_a_plain_rejection() -> None:
+    messages = list(map(admission, "12"))
+    received, wrong = deliver(messages, lambda message: ack(control_id(message), "AR"), retry_attempts=5)
     assert ("".join(map(control_id, received)), wrong) == ("1111122222", [0, 1])
 
 
-def test_several_rejected_messages_in_a_row_are_an_outage() -> None:
+def test_by_default_no_number_of_rejections_gives_a_message_up() -> None:
     codes = iter(["AR"] * 30)
     messages = list(map(admission, "1234"))
-    assert deliver(messages, lambda message: ack(control_id(message), next(codes, "AA")))[1] == [0, 1]
+    assert deliver(messages, lambda message: ack(control_id(message), next(codes, "AA")))[1] == []
 
 
 @pytest.mark.parametrize(("mode", "response"), [("none", b""), ("any", ack(""))])

@@ -1,7 +1,9 @@
 """The connector `MllpSink`."""
 
 import asyncio
+import re
 import ssl
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final, Literal
@@ -15,6 +17,7 @@ from ottla.connect.api.records import SinkRecord
 from ottla.connect.connectors.hl7.acknowledgements import Acknowledgement, codes_for
 from ottla.connect.connectors.hl7.connection import Connection
 from ottla.connect.connectors.hl7.data_errors import as_data_error
+from ottla.connect.connectors.hl7.dead_letters import with_dead_letters
 from ottla.connect.connectors.hl7.frames import FrameDecoder, framed
 from ottla.connect.connectors.hl7.session import Outbound, Session
 from ottla.connect.connectors.tls_config import JAVA_TLS_KEYS, TlsClientConfig
@@ -30,10 +33,15 @@ def _check_codes(codes: list[str]) -> None:
         raise ValueError("The codes are AE, AR, CE and CR")
 
 
+class MessageNotAccepted(Retry):
+    """The receiver has responded with one of `retry.codes`."""
+
+
 class MllpSink(Sink, TlsClientConfig):
     """Sends HL7 v2 messages over MLLP, one at a time, and waits for each acknowledgement.
 
     A value is the JSON of a message, its text or its bytes. Null values are left out.
+    A refused message becomes a dead letter, by default in the topic `CONNECTOR.failed`.
     """
 
     class_name = "ottla.connect.MllpSink"
@@ -70,15 +78,19 @@ class MllpSink(Sink, TlsClientConfig):
 
     After any other negative code, the record is invalid.
     """
-    retry_attempts: int = setting(default=5, at_least=1, type="INT")
-    """How often a message may get one of `retry.codes`. Then the record is invalid."""
-    retry_outage_messages: int = setting(default=3, at_least=1, type="INT")
-    """If this many messages in a row get only `retry.codes`, the receiver has an outage.
+    retry_attempts: int | None = setting(default=None, at_least=1, type="INT")
+    """How often a message may get one of `retry.codes`, before it becomes a dead letter.
 
-    The sink then repeats the last of these messages without limit. With 1, it never gives up a message.
+    Default: the message waits until the receiver takes it, or an operator skips it.
     """
     segment_end: Literal["cr", "unchanged"] = "cr"
     """`cr` ends each segment with a carriage return, also if it came with a line feed."""
+
+    @classmethod
+    def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
+        name = re.sub(r"[^A-Za-z0-9._-]", "_", properties.get("name", "").strip())
+        reason = "MllpSink needs dead letters, because a receiver can refuse a message after it has taken it"
+        return with_dead_letters(properties, f"{name}.failed", reason)
 
     def __post_init__(self) -> None:
         if not self.ssl_enabled and (self.ssl_truststore_location or self.ssl_keystore_location):
@@ -87,11 +99,8 @@ class MllpSink(Sink, TlsClientConfig):
     async def open(self) -> None:
         self._tls = self.tls_context() if self.ssl_enabled else None
         self._session: Session | None = None
-        self._record: SinkRecord | None = None
-        self._attempts = 0
-        """How often `_record` has got one of `retry.codes`."""
-        self._given_up = 0
-        """How many messages in a row have used up their attempts."""
+        self._attempts = Counter[tuple[str, int, int]]()
+        """How often each waiting message has got one of `retry.codes`, by topic, partition and offset."""
 
     async def write(self, records: Sequence[SinkRecord]) -> None:
         [record] = records
@@ -105,9 +114,13 @@ class MllpSink(Sink, TlsClientConfig):
         if ack is None:
             await self._disconnect()  # the receiver reads the message before its offset is committed
             return
+        place = record.original_topic, record.original_partition, record.offset
+        attempts = self._attempts.pop(place, 0) + 1
         if ack.code in self.retry_codes and ack.fault is None:
-            raise self._retry_or_refusal(record, ack)
-        self._given_up = 0
+            if self.retry_attempts is not None and attempts >= self.retry_attempts:
+                raise ack.refusal(f" in all of retry.attempts={self.retry_attempts}", attempts=attempts)
+            self._attempts[place] = attempts
+            raise MessageNotAccepted(f"The receiver returned {ack.code} in attempt {attempts}.")
         if not ack.is_positive:
             raise ack.refusal()
 
@@ -117,23 +130,6 @@ class MllpSink(Sink, TlsClientConfig):
     async def close(self) -> None:
         if self._session is not None:
             self._session.close()
-
-    def _retry_or_refusal(self, record: SinkRecord, ack: Acknowledgement) -> Retry | DataError:
-        """Count a failed attempt. A replay has failed before, so its failure is no sign of an outage."""
-        self._attempts = self._attempts + 1 if record == self._record else 1
-        self._record = record
-        if not record.is_replay and self._given_up + 1 >= self.retry_outage_messages:
-            return Retry(
-                f"The receiver returned {ack.code} for retry.outage.messages={self.retry_outage_messages} "
-                "messages in a row. If these messages are invalid, raise that setting or change retry.codes."
-            )
-        if self._attempts < self.retry_attempts:
-            return Retry(
-                f"The receiver returned {ack.code} in attempt {self._attempts} of {self.retry_attempts}."
-            )
-        if not record.is_replay:
-            self._given_up += 1
-        return ack.refusal(f" in all of retry.attempts={self.retry_attempts}", attempts=self._attempts)
 
     def _prepare(self, message: Message) -> Message:
         if self.segment_end == "cr" and (

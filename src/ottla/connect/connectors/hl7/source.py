@@ -13,13 +13,13 @@ from typing import Final
 from ottla import __version__
 from ottla.client.runtime.background import Background
 from ottla.client.runtime.ports import wall_ms
-from ottla.config.config_exception import ConfigException
 from ottla.config.key_rules import refused
 from ottla.config.settings import not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError, DataError, TaskStopped
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.connectors.hl7.acknowledgements import Mode, acknowledge, codes_for, header_of
+from ottla.connect.connectors.hl7.dead_letters import with_dead_letters
 from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
 from ottla.connect.connectors.hl7.inbound import Inbound, inbound_protocol
 from ottla.connect.connectors.hl7.patient_key import PatientKey
@@ -78,7 +78,10 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     that they ask for. `original`: always exactly one, as if these fields were empty.
     """
     duplicates_window_ms: int = setting(default=3_600_000, at_least=0)
-    """An identical message within this time is acknowledged but not written. 0 disables deduplication."""
+    """A message that equals one stored within this time is acknowledged and counted, but not written.
+
+    0 disables deduplication.
+    """
     message_max_bytes: int = setting(default=1_048_576, at_least=1024, at_most=2**28)
     """The maximum size of a message. A message is also rejected if its record is too large for Kafka."""
     message_max_parts: int = setting(default=50_000, at_least=100)
@@ -99,12 +102,8 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     @classmethod
     def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
         topic = properties.get("topic", "").strip()
-        defaults = {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": f"{topic}.failed"}
-        for key in defaults.keys() & properties.keys():
-            if properties[key].strip().lower() in ("", "none"):
-                reason = "MllpSource needs dead letters, because many senders never repeat a refused message"
-                raise ConfigException(f"{reason}. Remove {key}.", key=key)
-        return defaults | properties
+        reason = "MllpSource needs dead letters, because many senders never repeat a refused message"
+        return with_dead_letters(properties, f"{topic}.failed", reason)
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
         if not is_offset(offset):
@@ -301,14 +300,15 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         while digest in self._writing:  # the sender has timed out, and has connected again
             await self._writing[digest].wait()
         if self._repeats.is_repeat(digest, now_ms := wall_ms()):
+            self.task.count_duplicate()
             return
         if self.duplicates_window_ms:
             partition, offset = position_of(digest, now_ms)
             record = record.replace(source_partition=partition, source_offset=offset)
         self._writing[digest] = asyncio.Event()
         try:
-            await self.task.offer(record)
-            self._repeats.add(digest, wall_ms())
+            if await self.task.offer(record):
+                self._repeats.add(digest, wall_ms())
         finally:
             self._writing.pop(digest).set()
 

@@ -111,7 +111,7 @@ class ListeningSource(Source, TlsServerConfig):
         return bool(self.connection_password or self.bearer_token or self.ssl_client_auth == "required")
 
     async def open(self) -> None:
-        self._writes: set[asyncio.Future[list[BaseException | None]]] = set()
+        self._writes: set[asyncio.Future[list[BaseException | bool]]] = set()
         self._waiting_bytes = self._logged_ms = self._refused_count = 0
         self._serving = AsyncExitStack()
         await self._serving.enter_async_context(serving(self._service(), self.routes()))
@@ -156,7 +156,8 @@ class ListeningSource(Source, TlsServerConfig):
             records, response = self.receive(request)
         except DataError as error:
             raise self._refusal(HTTPStatus.BAD_REQUEST, str(error)) from None
-        errors = [outcome for outcome in await self._write(records, len(request.body)) if outcome is not None]
+        outcomes = await self._write(records, len(request.body))
+        errors = [outcome for outcome in outcomes if isinstance(outcome, BaseException)]
         for failure in errors:
             if isinstance(failure, TaskStopped | asyncio.CancelledError):
                 raise unavailable("The connector is stopping.")
@@ -167,8 +168,8 @@ class ListeningSource(Source, TlsServerConfig):
             raise self._refusal(HTTPStatus.UNPROCESSABLE_ENTITY, f"{share * (len(records) > 1)}{errors[0]}")
         return response
 
-    async def _write(self, records: list[SourceRecord], body_bytes: int) -> list[BaseException | None]:
-        """Write records, and return the error of each record.
+    async def _write(self, records: list[SourceRecord], body_bytes: int) -> list[BaseException | bool]:
+        """Write records, and return the result or the error of each `offer`.
 
         The records count as pending even if the sender disconnects.
         """
