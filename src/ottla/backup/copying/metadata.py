@@ -1,6 +1,6 @@
 """Reads what a cluster has besides its logs: features, configurations, ACLs, quotas and users."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence, Set
 from contextlib import contextmanager, suppress
 from hashlib import sha256
 from typing import Final
@@ -11,13 +11,13 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.acls import describe_acls
 from ottla.client.core.admin.configs import ConfigEntry, ConfigSource, describe_configs, list_config_resources
 from ottla.client.core.admin.features import describe_features
-from ottla.client.core.admin.permissions import permissions_by_topic, topic_permissions
+from ottla.client.core.admin.permissions import hidden_topics, permissions_by_topic
 from ottla.client.core.admin.quotas import describe_quotas
 from ottla.client.core.admin.scram import describe_credentials
-from ottla.protocol.acls import AclFilter
-from ottla.protocol.authorization import Operation
+from ottla.protocol.acls import Acl, AclFilter, PatternType
+from ottla.protocol.authorization import Operation, ResourceType
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
-from ottla.protocol.errors import ApiError, ErrorCode, KafkaError, UnknownTopicOrPartition
+from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.topics import TRANSACTION_STATE_TOPIC
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.access_control_entry_record import AccessControlEntryRecord
@@ -51,15 +51,15 @@ class ClusterMetadata:
         self.delete_retention_ms: dict[str, int] = {}
         """How long tombstones stay, for each topic that the backup may read."""
 
-    async def read(self, topics: Sequence[str], credentials: Credentials) -> None:
-        """Read everything that the backup is allowed to read. Raises KafkaError."""
+    async def read(self, visible: Collection[str], excluded: Set[str], credentials: Credentials) -> None:
+        """Read everything that the backup is allowed to read, and name the rest. Raises KafkaError."""
+        topics = sorted(set(visible) - excluded)
         features = (await self._cluster.call(describe_features())).finalized
         if metadata_version.FEATURE not in features:
             raise BackupError("The cluster has no metadata.version. A backup needs a cluster with KRaft.")
         self.records += feature_records(features[metadata_version.FEATURE], features)
-        with suppress(UnknownTopicOrPartition):  # the response to a client that may describe all topics
-            if not await self._cluster.call(topic_permissions(_ABSENT_TOPIC)):
-                self._omit("the topics that it can't see", "Describe on all topics")
+        if await self._cluster.call(hidden_topics([_ABSENT_TOPIC])):
+            self._omit("the topics that it can't see", "Describe on all topics")
         for start in range(0, len(topics), _TOPICS_PER_REQUEST):
             await self._read_topics(topics[start : start + _TOPICS_PER_REQUEST])
         with self._if_allowed("the cluster's configuration and quotas", "DescribeConfigs on the cluster"):
@@ -73,12 +73,24 @@ class ClusterMetadata:
                     names = await self._cluster.call(list_config_resources(kind))
                     await self._read_configs([ConfigResource(kind, name) for name in names])
         with self._if_allowed("the ACLs", "Describe on the cluster"):
-            for acl in await self._cluster.call(describe_acls(AclFilter())):
+            acls = await self._cluster.call(describe_acls(AclFilter()))
+            await self._name_hidden_topics(acls, excluded)
+            for acl in acls:
                 acl_id = sha256(repr(acl).encode()).digest()[:16]
                 self.records.append(AccessControlEntryRecord(id=acl_id, **acl._asdict()))
         with self._if_allowed("the users", "Describe on the cluster"):
             if await self._cluster.call(describe_credentials()):
                 await self._read_users(credentials)
+
+    async def _name_hidden_topics(self, acls: Sequence[Acl], excluded: Set[str]) -> None:
+        """Ask for the name in each ACL of a topic, because an ACL can hide its topics from the backup."""
+        of_topics = [acl for acl in acls if acl.resource_type == ResourceType.TOPIC]
+        prefixes = {acl.resource_name for acl in of_topics if acl.pattern_type == PatternType.PREFIXED}
+        names = sorted({acl.resource_name for acl in of_topics} - excluded - {"*"})
+        for start in range(0, len(names), _TOPICS_PER_REQUEST):
+            for name in await self._cluster.call(hidden_topics(names[start : start + _TOPICS_PER_REQUEST])):
+                subject = f"the topics that begin with {name}" if name in prefixes else f"the topic {name}"
+                self._omit(f"{subject}, which an ACL hides from it", "Read and DescribeConfigs there")
 
     async def _read_topics(self, topics: Sequence[str]) -> None:
         configured = []

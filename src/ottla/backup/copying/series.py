@@ -120,9 +120,7 @@ class Series:
         if topics != self._metadata_topics or loop.time() >= self._metadata_due_s:
             began_s = loop.time()
             metadata = ClusterMetadata(self._cluster)
-            await metadata.read(
-                sorted(topics.keys() - {STATUS_PARTITION.topic, *self._excluded}), self._credentials
-            )
+            await metadata.read(topics, self._excluded | {STATUS_PARTITION.topic}, self._credentials)
             self._metadata = metadata
             self._metadata_topics = topics
             self._metadata_due_s = began_s + min(

@@ -40,6 +40,19 @@ def permissions_by_topic(topics: Sequence[str]) -> Call[dict[str, frozenset[Oper
     return Call("describeTopics", ANYONE, request, read)
 
 
+def hidden_topics(names: Sequence[str]) -> Call[list[str]]:
+    """Return the names that this client may not describe. Brokers do not say whether such a topic exists."""
+
+    def read(response: MetadataResponse) -> list[str]:
+        refused = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+        return sorted(topic.name or "" for topic in response.topics if topic.error_code == refused)
+
+    topics = [MetadataRequestTopic(name=name) for name in names]
+    return Call(
+        "describeTopics", ANYONE, MetadataRequest(topics=topics, allow_auto_topic_creation=False), read
+    )
+
+
 def _permitted(response: MetadataResponse) -> frozenset[Operation]:
     (topic,) = response.topics
     if topic.error_code not in (ErrorCode.NONE, ErrorCode.TOPIC_AUTHORIZATION_FAILED):
