@@ -203,8 +203,8 @@ groups:
         annotations:
           summary: The latest restore point is overdue, incomplete or unknown.
           description: >-
-            A restore would lose data. Check that the backup runs. Its log says what it waits for, and what it may
-            not read.
+            A restore would lose data. Check that the backup runs. Its log says what it waits for, and what the
+            restore point lacks.
 
       - alert: OttlaReaderStalled
         expr: max without (instance) (ottla_reader_waiting_since_seconds)

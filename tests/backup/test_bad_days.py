@@ -7,7 +7,9 @@ from itertools import pairwise
 import pytest
 
 from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject, StoreError
+from ottla.backup.repository.expiry import expire
 from ottla.backup.repository.manifest import Gap
+from ottla.backup.repository.points import find_point
 from ottla.backup.repository.verification import verify
 from ottla.client import Producer
 from ottla.client.connecting.cluster import cluster_of
@@ -247,3 +249,13 @@ async def test_a_status_that_can_not_be_read_is_a_finding(site: Site) -> None:
         await producer.send("_backup-status", "no status")
     [finding] = findings(await fetch_cluster(cluster_of(site.admin)))
     assert finding.what.startswith("The age of the backup is unknown.")
+
+
+@on_site()
+async def test_the_last_series_before_a_pause_outlasts_its_age_with_a_warning(site: Site) -> None:
+    before_pause = await site.back_up()
+    await asyncio.sleep(101)
+    current = await site.back_up(keep_ms=100_000)
+    repository = await site.repository()
+    assert "will be deleted at" in (await expire(repository, current, 100_000, current.point_ms) or "")
+    assert await find_point(repository, before_pause.point_ms) == before_pause

@@ -7,11 +7,12 @@ from contextlib import aclosing, closing, suppress
 from dataclasses import dataclass
 from typing import Final
 
+from ottla.backup.copying.clocks import TOLERANCE_MS, Clocks
 from ottla.backup.copying.credentials import Credentials
 from ottla.backup.copying.series import Series
 from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject, StoreError, UnstableCluster
 from ottla.backup.progress import ProgressCallback, no_progress
-from ottla.backup.repository.expiry import expire
+from ottla.backup.repository.expiry import SERIES_PER_KEEP, expire
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import last_manifests
 from ottla.backup.repository.repository import Repository
@@ -19,12 +20,10 @@ from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.client.core.settings import ClientSettings
-from ottla.client.runtime.ports import wall_ms
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError
 
 _log = logging.getLogger("ottla.backup")
-_SERIES_PER_KEEP: Final = 4
 _SERIES_MS: Final = 30 * 86_400_000
 """The length of a series if nothing is deleted."""
 _WARN_AFTER_S: Final = 10.0
@@ -61,10 +60,12 @@ class Backup:
         self._options = options
         self._on_point = on_point
         self._credentials = Credentials(cluster, options.controller_settings or cluster.settings)
-        self._began_ms = wall_ms()
+        self._clocks = Clocks(cluster)
+        self._began_ms = 0
         self._current: Manifest | None = None
         """A manifest of the series that gets the restore points. Only earlier series can expire."""
         self._omissions: list[str] = []
+        self._expiry_warning: str | None = None
         self._problem = ""
         """The last logged reason for which no restore point can be made."""
 
@@ -83,6 +84,9 @@ class Backup:
         while True:
             try:
                 current, unfinished = await self._last_manifests()
+                self._clocks.last_point_ms = current.point_ms if current else 0
+                await self._clocks.refresh()
+                self._began_ms = self._began_ms or self._clocks.now_ms()
                 if conflict and any(
                     last and last.writer_began_ms < self._began_ms for last in (current, unfinished)
                 ):
@@ -130,7 +134,7 @@ class Backup:
                 while base is None or not base.done():
                     next_s = asyncio.get_running_loop().time() + self._options.interval_s
                     await self._add_point(series, no_progress if base else self._options.progress)
-                    if base is None and (unfinished or self._is_old(current)):
+                    if base is None and (unfinished or self._needs_successor(current)):
                         base = asyncio.create_task(self._copy_base(unfinished))
                     if not self._options.follows:
                         break
@@ -142,9 +146,9 @@ class Backup:
                     base.cancel()
 
     async def _copy_base(self, last: Manifest | None) -> None:
-        if last is None or self._is_old(last):
+        if last is None or self._needs_successor(last):
             number = max(await self._repository.series(), default=0) + 1
-            last = Manifest(number, series_began_ms=wall_ms(), writer_began_ms=self._began_ms)
+            last = Manifest(number, series_began_ms=self._clocks.now_ms(), writer_began_ms=self._began_ms)
             await self._repository.append(last, b"")
         with closing(self._open(last)) as series:
             await self._add_point(series, self._options.progress)
@@ -166,22 +170,36 @@ class Backup:
 
     async def _expire(self) -> None:
         keep_ms = self._options.keep_ms
-        if keep_ms and self._current and self._cluster.view.cluster_id == self._repository.cluster_id:
-            try:
-                await expire(self._repository, self._current, before_ms=wall_ms() - keep_ms)
-            except StoreError as error:
-                raise StoreError(f"Old copies can't be deleted. {error}") from None
+        is_same_cluster = self._cluster.view.cluster_id == self._repository.cluster_id
+        if not (keep_ms and self._current and is_same_cluster) or self._clocks.problem:
+            return
+        try:
+            warning = await expire(self._repository, self._current, keep_ms, self._clocks.now_ms())
+        except StoreError as error:
+            raise StoreError(f"Old copies can't be deleted. {error}") from None
+        if warning and warning != self._expiry_warning:
+            _log.warning("%s", warning)
+        self._expiry_warning = warning
 
-    def _is_old(self, last: Manifest) -> bool:
+    def _needs_successor(self, last: Manifest) -> bool:
+        """Return whether a new base must replace the series of `last`."""
         options = self._options
-        length_ms = _SERIES_MS if options.keep_ms is None else options.keep_ms // _SERIES_PER_KEEP
-        is_refused = options.needs_new_base and last.series_began_ms < self._began_ms
-        return is_refused or wall_ms() - last.series_began_ms >= length_ms
+        if options.needs_new_base and last.series_began_ms < self._began_ms:
+            return True
+        length_ms = _SERIES_MS if options.keep_ms is None else options.keep_ms // SERIES_PER_KEEP
+        now_ms = self._clocks.now_ms()
+        is_from_future = last.point_ms > now_ms + TOLERANCE_MS  # both clocks were wrong
+        return not self._clocks.problem and (is_from_future or now_ms - last.series_began_ms >= length_ms)
 
     def _open(self, last: Manifest) -> Series:
         last.writer_began_ms = self._began_ms
         return Series(
-            self._cluster, self._credentials, self._repository, last, excluded=self._options.excluded
+            self._cluster,
+            self._credentials,
+            self._clocks,
+            self._repository,
+            last,
+            excluded=self._options.excluded,
         )
 
     async def _add_point(self, series: Series, progress: ProgressCallback) -> None:

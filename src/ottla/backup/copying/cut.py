@@ -8,7 +8,6 @@ from typing import NamedTuple
 from ottla.backup.copying.leaders import Leaders
 from ottla.backup.copying.recovery_line import Offsets, Sample
 from ottla.backup.repository.manifest import POSITION_TOPICS
-from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import TRANSACTION_STATE_TOPIC
 
@@ -20,7 +19,6 @@ class Cut(NamedTuple):
     """The ends of the topics with the positions of groups. They come first, so no group is ahead of data."""
     samples: list[Sample]
     ends: Offsets
-    time_ms: int
 
 
 async def read_cut(
@@ -47,9 +45,7 @@ async def read_cut(
     ends = dict(state_ends)
     for _, stage in groupby(sorted(data, key=_stage), _stage):
         ends |= await leaders.offsets(stage)
-    time_ms = wall_ms()
-    await leaders.confirm()
-    return Cut(positions, samples, ends, time_ms)
+    return Cut(positions, samples, ends)
 
 
 async def _read_samples(

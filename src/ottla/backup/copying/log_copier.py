@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from itertools import islice
 from typing import Final
 
+from ottla.backup.copying.clocks import Clocks
 from ottla.backup.copying.leaders import Leaders, gather_all
 from ottla.backup.copying.recovery_line import Offsets
 from ottla.backup.copying.series_writer import SeriesWriter
@@ -16,7 +17,6 @@ from ottla.backup.repository.manifest import Gap, PartitionCopy, TopicCopy
 from ottla.client.core.admin.offsets import EARLIEST
 from ottla.client.core.call import error_code
 from ottla.client.core.consumer.protocol import by_topic
-from ottla.client.runtime.ports import wall_ms
 from ottla.overview.topic_names import is_repartition_topic
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
@@ -35,7 +35,8 @@ _GAPS_KEPT: Final = 100
 class LogCopier:
     """Extends the copies in a manifest. After Disconnected and UnstableCluster, it can be used again."""
 
-    def __init__(self, leaders: Leaders, writer: SeriesWriter) -> None:
+    def __init__(self, leaders: Leaders, writer: SeriesWriter, clocks: Clocks) -> None:
+        self._clocks = clocks
         self._leaders = leaders
         self._writer = writer
         self._manifest = writer.manifest
@@ -52,7 +53,7 @@ class LogCopier:
             for topic in delete_retention_ms
             for index in view.partitions_of(topic)
         ]
-        now_ms = wall_ms()
+        now_ms = self._clocks.now_ms()
         starts = await self._leaders.offsets(partitions, EARLIEST)
         ends = await self._leaders.offsets(partitions)
         known = {topic.id: topic for topic in self._manifest.topics.values()}
@@ -190,7 +191,8 @@ class LogCopier:
     def _may_miss_tombstones(self, partition: TopicPartition) -> bool:
         """Return whether compaction may have removed tombstones or markers for records in the copy."""
         copy = self._manifest.copy_of(partition)
-        is_late = wall_ms() - copy.caught_up_ms >= self._delete_retention_ms[partition.topic]
+        pause_ms = abs(self._clocks.now_ms() - copy.caught_up_ms)
+        is_late = pause_ms >= self._delete_retention_ms[partition.topic]
         return is_late and copy.id not in self._new_copies and copy.end_offset > copy.start_offset
 
     def _advance_start(self, partition: TopicPartition, start: int) -> None:
@@ -217,7 +219,10 @@ class LogCopier:
         self._manifest.copy_count += 1
         self._new_copies.add(self._manifest.copy_count)
         return PartitionCopy(
-            self._manifest.copy_count, start_offset=offset, end_offset=offset, caught_up_ms=wall_ms()
+            self._manifest.copy_count,
+            start_offset=offset,
+            end_offset=offset,
+            caught_up_ms=self._clocks.now_ms(),
         )
 
 

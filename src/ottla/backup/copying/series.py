@@ -4,6 +4,7 @@ import asyncio
 from math import inf
 from typing import Final
 
+from ottla.backup.copying.clocks import Clocks
 from ottla.backup.copying.credentials import Credentials
 from ottla.backup.copying.cut import read_cut
 from ottla.backup.copying.leaders import Leaders
@@ -38,6 +39,7 @@ class Series:
         self,
         cluster: Cluster,
         credentials: Credentials,
+        clocks: Clocks,
         repository: Repository,
         last: Manifest,
         *,
@@ -47,11 +49,12 @@ class Series:
         self._cluster = cluster
         self._cluster_id = repository.cluster_id
         self._credentials = credentials
+        self._clocks = clocks
         self._excluded = excluded
         # While a new base is copied, its large responses must not delay the previous series.
         self._leaders = Leaders(cluster, connection_name=f"series-{last.series % 2}")
         self._writer = SeriesWriter(repository, last)
-        self._copier = LogCopier(self._leaders, self._writer)
+        self._copier = LogCopier(self._leaders, self._writer, clocks)
         self._metadata = ClusterMetadata(cluster)
         self._metadata_topics: dict[str, bytes] = {}
         self._metadata_due_s = -inf
@@ -60,10 +63,13 @@ class Series:
 
     async def add_point(self, progress: ProgressCallback) -> None:
         """Try once to add a restore point. After UnstableCluster or a client's error, try again."""
+        await self._clocks.refresh()
         await self._catch_up(progress)
         copies = dict(self.manifest.copies())
         window = Window(self.manifest)
         cut = await read_cut(self._leaders, copies, self._busy, self._sampling_s)
+        time_ms = self._clocks.now_ms()
+        await self._leaders.confirm()
         await self._copier.copy(cut.ends, window)
         markers = markers_to_roll_back(window.markers, window.commits, cut.samples)
         busy = {marker.partition for marker in window.markers} | {
@@ -85,14 +91,15 @@ class Series:
                 )
             ),
             metadata=[encode_metadata_record(record, 0) for record in self._metadata.records],
-            omissions=self._metadata.omissions,
+            omissions=[*self._metadata.omissions, *filter(None, [self._clocks.problem])],
             position_ends={copies[partition].id: offset for partition, offset in cut.positions.items()},
             rolled_back={},
             excluded=sorted(self._excluded),
         )
         for partition, offset in sorted((marker.partition, marker.offset) for marker in markers):
             point.rolled_back.setdefault(copies[partition].id, []).append(offset)
-        await self._writer.write_point(point, cut.time_ms)
+        await self._writer.write_point(point, time_ms)
+        self._clocks.last_point_ms = self.manifest.point_ms
 
     def close(self) -> None:
         self._writer.close()

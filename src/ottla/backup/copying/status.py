@@ -3,13 +3,13 @@
 import asyncio
 import json
 import logging
+from math import inf
 from typing import Final
 
 from ottla.backup.repository.manifest import Manifest
 from ottla.client import Producer
 from ottla.client.administering.topics import create_topic
 from ottla.client.connecting.cluster import cluster_of
-from ottla.client.runtime.ports import wall_ms
 from ottla.overview.cluster.backup_status import STATUS_PARTITION, BackupStatus
 from ottla.protocol.errors import KafkaError
 
@@ -17,7 +17,7 @@ _log = logging.getLogger("ottla.backup")
 TIMEOUT_MS: Final = 4_000
 _FOLLOWING_AGE_MAX_MS: Final = 5 * 60_000
 _NIGHTLY_AGE_MAX_MS: Final = 26 * 3_600_000
-_HEALTHY_AGE_MAX_MS: Final = 60_000
+_HEALTHY_AGE_MAX_S: Final = 60
 _REPLICAS: Final = 3
 
 
@@ -29,17 +29,18 @@ class StatusReporter:
         self._producer = producer
         self._age_max_ms = _FOLLOWING_AGE_MAX_MS if follows else _NIGHTLY_AGE_MAX_MS
         self._is_failing = False
-        self._point_ms: int | None = None
+        self._reported_s = -inf
+        """The monotonic time of the last report."""
         self._omissions: list[str] = []
 
     async def problem(self) -> str | None:
         """Return why the backup's container is unhealthy, or None."""
-        if self._point_ms is None or wall_ms() - self._point_ms > _HEALTHY_AGE_MAX_MS:
+        if asyncio.get_running_loop().time() - self._reported_s > _HEALTHY_AGE_MAX_S:
             return "The backup has made no restore point in the last minute."
         return next(iter(self._omissions), None)
 
     async def report(self, manifest: Manifest) -> None:
-        self._point_ms = manifest.point_ms
+        self._reported_s = asyncio.get_running_loop().time()
         self._omissions = manifest.restore_point.omissions
         status = BackupStatus(manifest.point_ms, self._age_max_ms, len(manifest.restore_point.omissions))
         topic = STATUS_PARTITION.topic

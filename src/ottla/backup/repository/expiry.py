@@ -1,22 +1,41 @@
 """Deletes old series."""
 
 from contextlib import suppress
+from typing import Final
 
 from ottla.backup.errors import DamagedObject
 from ottla.backup.repository.manifest import Manifest
+from ottla.backup.repository.points import time_text
 from ottla.backup.repository.repository import Repository
 
+SERIES_PER_KEEP: Final = 4
 
-async def expire(repository: Repository, current: Manifest, before_ms: int) -> None:
-    """Delete the series that precede that of `current`, and began before `before_ms`.
 
-    A series has only records that the cluster still had when the series began, or got later.
+async def expire(repository: Repository, current: Manifest, keep_ms: int, now_ms: int) -> str | None:
+    """Delete the series that precede that of `current`, and began more than `keep_ms` ago.
+
+    A series has only records that the cluster still had when the series began, or got later. After a pause of
+    the backup, its successor is young. The series then stays until that one has a quarter of `keep_ms`.
+
+    Returns:
+        A warning if such a deletion is coming, and will leave less than half of `keep_ms`.
     """
     assert current.point_count, "the last restore point is never deleted"
-    began_ms = current.series_began_ms
+    warning = None
+    successor_ms = current.series_began_ms
     for series in await repository.series():
-        if series < current.series:
-            with suppress(DamagedObject):  # then the series expires with its successor
-                began_ms = (await repository.manifest(series, 0)).series_began_ms
-            if began_ms < before_ms:
-                await repository.delete(series)
+        if series >= current.series:
+            continue
+        began_ms = successor_ms
+        with suppress(DamagedObject):  # then the series expires with its successor
+            began_ms = min(began_ms, (await repository.manifest(series, 0)).series_began_ms)
+        expiry_ms = max(began_ms + keep_ms, successor_ms + keep_ms // SERIES_PER_KEEP)
+        if expiry_ms < now_ms:
+            await repository.delete(series)
+        elif expiry_ms - successor_ms < keep_ms // 2:
+            warning = (
+                f"The backup has paused. So the restore points before {time_text(successor_ms)} will be "
+                f"deleted at {time_text(expiry_ms)}. To keep them for longer, raise --keep."
+            )
+        successor_ms = began_ms
+    return warning

@@ -85,7 +85,7 @@ def run(
 ) -> int:
     """Copy the new records, and make a restore point.
 
-    The exit code is 3 if the backup was not allowed to read something.
+    The exit code is 3 if the restore point lacks something, or is in doubt.
     """
     key = _required_key(key_file, is_declined=options["no_encryption"])
     store = store_at(url)

@@ -57,7 +57,7 @@ def _backup(cluster: ClusterState) -> Iterator[Family]:
         return
     yield gauge("ottla_backup_age_seconds", "The age of the latest restore point.", status.age_ms / 1000)
     yield gauge("ottla_backup_age_max_seconds", "The age at which it is overdue.", status.age_max_ms / 1000)
-    yield gauge("ottla_backup_omissions", "Things that the backup may not read.", status.omissions)
+    yield gauge("ottla_backup_omissions", "What the restore point may lack.", status.omissions)
 
 
 def _waits(snapshot: Snapshot) -> Family:

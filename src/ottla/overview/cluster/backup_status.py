@@ -22,7 +22,7 @@ class BackupStatus(NamedTuple):
     age_max_ms: int
     """The age at which the next restore point is overdue."""
     omissions: int
-    """The number of things that the backup was not allowed to read."""
+    """The number of things that the restore point lacks, or that put it in doubt."""
 
     @property
     def age_ms(self) -> int:

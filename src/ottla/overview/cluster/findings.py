@@ -32,7 +32,7 @@ def _backup(state: ClusterState) -> Iterator[Finding]:
             Severity.UNTIDY, Text("The backup has made no restore point for {age}.", age=age), advice
         )
     if state.backup and state.backup.omissions:
-        yield Finding(Severity.UNTIDY, Text("The backup is not allowed to read everything."), advice)
+        yield Finding(Severity.UNTIDY, Text("The latest restore point is incomplete, or in doubt."), advice)
 
 
 def _nodes(state: ClusterState) -> Iterator[Finding]:
