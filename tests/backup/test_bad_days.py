@@ -259,3 +259,14 @@ async def test_the_last_series_before_a_pause_outlasts_its_age_with_a_warning(si
     repository = await site.repository()
     assert "will be deleted at" in (await expire(repository, current, 100_000, current.point_ms) or "")
     assert await find_point(repository, before_pause.point_ms) == before_pause
+
+
+@on_site()
+async def test_a_following_backup_replaces_a_series_with_a_damaged_object(site: Site) -> None:
+    await site.write("a")
+    backup = await follow(site, 7)
+    damage_last(site, "data")
+    await asyncio.sleep(15)
+    backup.cancel()
+    await site.lose_and_restore()
+    assert await site.values() == {0: "a"}

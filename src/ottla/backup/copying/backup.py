@@ -5,6 +5,7 @@ import logging
 from collections.abc import Awaitable, Callable
 from contextlib import aclosing, closing, suppress
 from dataclasses import dataclass
+from itertools import count
 from typing import Final
 
 from ottla.backup.copying.clocks import TOLERANCE_MS, Clocks
@@ -16,6 +17,7 @@ from ottla.backup.repository.expiry import SERIES_PER_KEEP, expire
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import last_manifests
 from ottla.backup.repository.repository import Repository
+from ottla.backup.repository.verification import verify_next
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.restored_cluster import ClusterRestored
@@ -26,6 +28,8 @@ from ottla.protocol.errors import ApiError
 _log = logging.getLogger("ottla.backup")
 _SERIES_MS: Final = 30 * 86_400_000
 """The length of a series if nothing is deleted."""
+_ROUNDS_PER_LISTING: Final = 120
+_STEPS_OF_SINGLE_RUN: Final = 32
 _WARN_AFTER_S: Final = 10.0
 _GIVE_UP_AFTER_S: Final = 60.0
 
@@ -115,7 +119,7 @@ class Backup:
         try:
             async with aclosing(last_manifests(self._repository)) as manifests:
                 async for last in manifests:
-                    await self._repository.manifest(last.series, 0)  # a cleanup by age deletes it first
+                    await self._repository.check_listing(last)
                     if last.point_count:
                         return last, unfinished
                     unfinished = unfinished or last
@@ -131,8 +135,11 @@ class Backup:
         base: asyncio.Task[None] | None = None
         with closing(self._open(current)) as series:
             try:
-                while base is None or not base.done():
+                for round_number in count(1):
+                    if base is not None and base.done():
+                        break
                     next_s = asyncio.get_running_loop().time() + self._options.interval_s
+                    await self._verify(current, has_listing=round_number % _ROUNDS_PER_LISTING == 0)
                     await self._add_point(series, no_progress if base else self._options.progress)
                     if base is None and (unfinished or self._needs_successor(current)):
                         base = asyncio.create_task(self._copy_base(unfinished))
@@ -144,6 +151,18 @@ class Backup:
             finally:
                 if base:
                     base.cancel()
+
+    async def _verify(self, last: Manifest, *, has_listing: bool) -> None:
+        """Check the next part of a series, at a bounded rate. Damage makes the series need a successor."""
+        if last.damage:
+            return
+        try:
+            if has_listing:
+                await self._repository.check_listing(last)
+            await verify_next(self._repository, last, 1 if self._options.follows else _STEPS_OF_SINGLE_RUN)
+        except DamagedObject as damage:
+            await self._repository.check_present(last.series)  # an unmounted store is not damaged
+            last.damage = f"{damage} Restore points may need it, until a new base is complete."
 
     async def _copy_base(self, last: Manifest | None) -> None:
         if last is None or self._needs_successor(last):
@@ -184,7 +203,7 @@ class Backup:
     def _needs_successor(self, last: Manifest) -> bool:
         """Return whether a new base must replace the series of `last`."""
         options = self._options
-        if options.needs_new_base and last.series_began_ms < self._began_ms:
+        if last.damage or (options.needs_new_base and last.series_began_ms < self._began_ms):
             return True
         length_ms = _SERIES_MS if options.keep_ms is None else options.keep_ms // SERIES_PER_KEEP
         now_ms = self._clocks.now_ms()

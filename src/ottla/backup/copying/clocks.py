@@ -8,7 +8,6 @@ from typing import Final
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.quorum import describe_quorum
 from ottla.client.runtime.ports import wall_ms
-from ottla.overview.phrases import duration_text
 from ottla.protocol.errors import KafkaError
 
 TOLERANCE_MS: Final = 5 * 60_000
@@ -47,8 +46,8 @@ class Clocks:
         if abs(ahead_ms := wall_ms() - cluster_ms) <= TOLERANCE_MS:
             return None
         return (
-            f"The clock of the backup is {duration_text(abs(ahead_ms))} {'ahead of' if ahead_ms > 0 else 'behind'} "
-            "that of the cluster. The backup deletes no old copies until you correct the wrong clock."
+            f"The clock of the backup is {'ahead of' if ahead_ms > 0 else 'behind'} that of the cluster. The "
+            "backup deletes no old copies until you correct the wrong clock."
         )
 
     def now_ms(self) -> int:

@@ -91,7 +91,10 @@ class Series:
                 )
             ),
             metadata=[encode_metadata_record(record, 0) for record in self._metadata.records],
-            omissions=[*self._metadata.omissions, *filter(None, [self._clocks.problem])],
+            omissions=[
+                *self._metadata.omissions,
+                *filter(None, [self._clocks.problem, self.manifest.damage]),
+            ],
             position_ends={copies[partition].id: offset for partition, offset in cut.positions.items()},
             rolled_back={},
             excluded=sorted(self._excluded),

@@ -95,6 +95,11 @@ class Manifest(Struct):
     """The size of all chunks of the series so far."""
     gaps: list[Gap] = field(default_factory=list)
     """The latest gaps of the series."""
+    data_object_count: int = 0
+    verified_count: int = 0
+    """The number of manifests that the current pass of the verification has read, with their data."""
+    damage: str = ""
+    """Describes a damaged object of the series, once one was found."""
     data_object: str = ""
     chunks: list[Chunk] = field(default_factory=list)
     point: RestorePoint | None = None

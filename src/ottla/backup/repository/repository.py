@@ -80,6 +80,14 @@ class Repository:
         names = await self._store.names(f"{series:06}/manifests")
         return max((int(name) + 1 for name in names if name.isdecimal()), default=0)
 
+    async def check_listing(self, last: Manifest) -> None:
+        """Raise DamagedObject if the store lists fewer objects than the series had up to `last`."""
+        for kind, count in (("manifests", last.number + 1), ("data", last.data_object_count)):
+            directory = f"{last.series:06}/{kind}"
+            prefixes = {name.partition("-")[0] for name in await self._store.names(directory)}
+            if sum(prefix.isdecimal() and int(prefix) <= last.number for prefix in prefixes) < count:
+                raise DamagedObject(f"An object in {directory} is missing.")
+
     async def manifest(self, series: int, number: int) -> Manifest:
         content = await self._read(_manifest_path(series, number))
         return msgspec.msgpack.decode(zlib.decompress(content), type=Manifest)
@@ -117,12 +125,13 @@ class Repository:
         # A killed or concurrent writer may have left a data object with the same number.
         data_path = f"{manifest.series:06}/data/{manifest.number:010}-{os.urandom(8).hex()}"
         manifest.data_object = data_path if data else ""
+        manifest.data_object_count += bool(data)
         path = _manifest_path(manifest.series, manifest.number)
         content = zlib.compress(msgspec.msgpack.encode(manifest), level=1)
         earlier = (0, manifest.number - 1) if manifest.number else ()
 
         async def write() -> None:
-            await self._check_present(manifest.series, earlier)
+            await self.check_present(manifest.series, earlier)
             if data:
                 await self._store.create(data_path, self._sealing.seal(data_path, data))
             if not await self._store.create(path, self._sealing.seal(path, content)):
@@ -132,14 +141,14 @@ class Repository:
 
     async def delete(self, series: int) -> None:
         """Delete a series. Its first manifest goes last, so that an interrupted deletion is continued."""
-        await self._check_present(series, numbers=())
+        await self.check_present(series)
         first = _manifest_path(series, 0)
         for directory in (f"{series:06}/manifests", f"{series:06}/data"):
             paths = [f"{directory}/{name}" for name in reversed(await self._store.names(directory))]
             await self._store.delete([path for path in paths if path != first])
         await self._store.delete([first])
 
-    async def _check_present(self, series: int, numbers: Iterable[int]) -> None:
+    async def check_present(self, series: int, numbers: Iterable[int] = ()) -> None:
         """Raise StoreError unless the store still has this backup's header, and these manifests.
 
         A store that was unmounted, emptied or rolled back accepts new objects, but they can't be restored.

@@ -1,10 +1,16 @@
-"""Reads a whole backup, and checks that it is what was written."""
+"""Reads a backup, and checks that it is what was written."""
 
+from contextlib import aclosing
 from dataclasses import dataclass, field
+from typing import Final
 
 from ottla.backup.errors import DamagedObject
 from ottla.backup.progress import ProgressCallback, no_progress
+from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.repository import Repository
+
+_BYTES_PER_STEP: Final = 8 * 1024 * 1024
+_MANIFESTS_PER_STEP: Final = 16
 
 
 @dataclass(slots=True)
@@ -37,3 +43,21 @@ async def verify(repository: Repository, progress: ProgressCallback = no_progres
         except DamagedObject as damage:
             result.damage = str(damage)
     return results
+
+
+async def verify_next(repository: Repository, last: Manifest, steps: int) -> None:
+    """Read the next objects of the series that ends with `last`, and advance its `verified_count`.
+
+    Each step reads about 8 MiB, or 16 manifests. After the last object, the first follows.
+
+    Raises:
+        DamagedObject: An object is missing or damaged.
+    """
+    size = 0
+    for _ in range(min(last.number + 1, steps * _MANIFESTS_PER_STEP)):
+        async with aclosing(repository.read(last.series, [last.verified_count])) as objects:
+            async for _, data in objects:
+                size += len(data)
+        last.verified_count = (last.verified_count + 1) % (last.number + 1)
+        if size >= steps * _BYTES_PER_STEP:
+            return
