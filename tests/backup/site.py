@@ -62,7 +62,7 @@ class Site:
 
     async def back_up(self, **options: Any) -> Manifest:
         async def on_point(manifest: Manifest) -> None:
-            self.point_times.append(manifest.point_ms)
+            self.point_times.append(max(manifest.point_ms, manifest.confirmed_ms))
 
         repository = await self.repository()
         async with Admin(**ADDRESS) as admin:

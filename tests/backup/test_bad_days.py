@@ -1,7 +1,7 @@
 """Earlier restore points stay valid, a gap is never silent, and a restore overwrites nothing."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from itertools import pairwise
 
 import pytest
@@ -11,10 +11,13 @@ from ottla.backup.repository.expiry import expire
 from ottla.backup.repository.manifest import Gap
 from ottla.backup.repository.points import find_point
 from ottla.backup.repository.verification import verify
+from ottla.backup.restoring.committed import CommittedRecords
+from ottla.backup.restoring.positions import find_positions
 from ottla.client import Producer
 from ottla.client.connecting.cluster import cluster_of
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.findings import findings
+from ottla.protocol.ids import TopicPartition
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.sim.backup.store import SimStore
 from ottla.sim.mount import Mount
@@ -270,3 +273,89 @@ async def test_a_following_backup_replaces_a_series_with_a_damaged_object(site: 
     backup.cancel()
     await site.lose_and_restore()
     assert await site.values() == {0: "a"}
+
+
+class CountingStore(SimStore):
+    """Counts the objects that are read."""
+
+    reads = 0
+
+    async def read(self, path: str) -> bytes | None:
+        self.reads += 1
+        return await super().read(path)
+
+
+@on_site()
+async def test_an_idle_cluster_costs_no_objects_and_its_status_stays_recent(site: Site) -> None:
+    await site.write("a")
+    await follow(site, 32)
+    assert len([path for path in site.store.objects if "manifests" in path]) <= 3
+    assert site.point_times[-1] - site.point_times[0] >= 29_000
+
+
+@on_site()
+async def test_a_restore_of_a_topic_reads_only_the_points_that_concern_it(site: Site) -> None:
+    site.store = store = CountingStore()
+    await site.admin.create_topic("empty")
+    for _ in range(5):
+        await site.write("a")
+        await site.admin.alter_group_offsets("ward", {VITALS: 1})
+        manifest = await site.back_up()
+    repository = await site.repository()
+    store.reads = 0
+    await find_positions(repository, manifest, "empty")
+    await CommittedRecords(repository, manifest, {"empty"}).find_aborted()
+    assert store.reads == 0
+
+
+async def lose_leader_of_scratch(site: Site, write: Callable[[], Awaitable[None]]) -> None:
+    """Back up the topic `scratch`, call `write`, and stop the only broker of that topic."""
+    await site.write("a")
+    await site.admin.alter_group_offsets("ward", {VITALS: 0})
+    async with Producer(transactional_id="t", **ADDRESS):  # creates its topic on the first node
+        broker = await site.add_broker()
+    await site.admin.create_topic("scratch", assignment={0: [broker.config.node_id]})
+    await asyncio.sleep(1)
+    await site.back_up()
+    await write()
+    await broker.stop()
+
+
+@on_site()
+async def test_a_point_names_a_partition_without_a_leader_and_no_group_is_ahead_of_it(site: Site) -> None:
+    async def write() -> None:
+        async with Producer(**ADDRESS) as producer:
+            await producer.send("scratch", "lost")
+        await site.admin.alter_group_offsets("ward", {TopicPartition("scratch", 0): 1})
+        await site.write("b")
+
+    await lose_leader_of_scratch(site, write)
+    [omission] = (await site.back_up()).restore_point.omissions
+    assert "the topic scratch" in omission
+    await site.lose_and_restore()
+    assert await site.values() == {0: "a", 1: "b"}
+    async with Producer(**ADDRESS) as producer:
+        assert (await producer.send("scratch", "new")).offset == 1
+
+
+@on_site()
+async def test_no_point_has_a_part_of_a_transaction_whose_partition_has_no_leader(site: Site) -> None:
+    async def write() -> None:
+        async with Producer(transactional_id="t", **ADDRESS) as producer, producer.transaction():
+            for topic in ("vitals", "scratch"):
+                await producer.send(topic, "both")
+
+    await lose_leader_of_scratch(site, write)
+    with pytest.raises(BackupError, match="scratch-0 has no leader"):
+        await site.back_up()
+
+
+@on_site()
+async def test_a_point_during_a_reassignment_has_the_intended_replicas(site: Site) -> None:
+    await site.write("a")
+    broker = await site.add_broker()
+    await broker.stop()
+    await site.admin.alter_reassignments({VITALS: [broker.config.node_id]})
+    await asyncio.sleep(1)
+    manifest = await site.back_up()
+    assert manifest.copy_of(VITALS).replicas == (broker.config.node_id,)

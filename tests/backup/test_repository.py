@@ -70,10 +70,10 @@ def test_a_directory_with_other_files_is_refused(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("damaged", [1, 3])
 def test_a_damaged_manifest_hides_no_other_series_from_the_list(damaged: int, tmp_path: Path) -> None:
-    point = RestorePoint(brokers=[], metadata=[], omissions=[], position_ends={}, rolled_back={})
     for series in (1, 2):
         writer = SeriesWriter(write(tmp_path, None, series), Manifest(series, series_began_ms=0))
-        for _ in range(3):
+        for broker in range(3):
+            point = RestorePoint([broker], metadata=[], omissions=[], position_ends={}, rolled_back={})
             asyncio.run(writer.write_point(point, time_ms=series * 1000))
     (tmp_path / f"000001/manifests/{damaged:010}").write_bytes(b"")
     assert "1970-01-01T00:00:02.002Z" in CliRunner().invoke(list_points, [str(tmp_path)]).output

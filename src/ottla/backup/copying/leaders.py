@@ -2,18 +2,22 @@
 
 import asyncio
 from collections.abc import Awaitable, Iterable
-from typing import Any, TypeVar
+from contextlib import suppress
+from typing import Any, Final, TypeVar
 
 from ottla.backup.errors import UnstableCluster
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import LATEST, list_offsets
+from ottla.client.core.admin.reassignments import Reassignment, list_reassignments
 from ottla.client.core.call import ANYONE, CallTarget, Node
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView, metadata_request
+from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import is_internal
 from ottla.protocol.wire.message import Message
 
 Result = TypeVar("Result")
+_CONTROLLER_TIMEOUT_MS: Final = 2_000
 
 
 async def gather_all(work: Iterable[Awaitable[Result]]) -> list[Result]:
@@ -64,9 +68,7 @@ class Leaders:
         for partition in partitions:
             groups.setdefault(self.view.leader(partition), []).append(partition)
         if NO_LEADER in groups:
-            partition = groups[NO_LEADER][0]
-            way_out = "" if is_internal(partition.topic) else f", or add --exclude {partition.topic}"
-            raise UnstableCluster(f"The partition {partition} has no leader. Start its brokers{way_out}.")
+            raise no_leader(groups[NO_LEADER][0])
         return groups
 
     async def offsets(
@@ -85,8 +87,36 @@ class Leaders:
         await gather_all(ask(leader, led) for leader, led in self.group(partitions).items())
         return offsets
 
+    async def intended_replicas(
+        self, partitions: Iterable[TopicPartition]
+    ) -> dict[TopicPartition, tuple[int, ...]]:
+        """Return the replicas of partitions, without those that a running reassignment will remove."""
+        views = {
+            partition: self.view.topics[partition.topic].partitions[partition.partition]
+            for partition in partitions
+        }
+        moves: dict[TopicPartition, Reassignment] = {}
+        if any(len(view.isr) < len(view.replicas) for view in views.values()):  # as during each move
+            with suppress(KafkaError):  # restore points must go on without a controller
+                moves = await self._cluster.call(list_reassignments(), _CONTROLLER_TIMEOUT_MS)
+        return {
+            partition: tuple(
+                broker
+                for broker in view.replicas
+                if partition not in moves or broker not in moves[partition].removing
+            )
+            or view.replicas
+            for partition, view in views.items()
+        }
+
     async def request(self, broker: int, request: Message) -> Any:
         return await self._cluster.request(Node(broker), request, connection_name=self._connection_name)
+
+
+def no_leader(partition: TopicPartition) -> UnstableCluster:
+    """Return the error for a partition without a leader that a restore point needs."""
+    way_out = "" if is_internal(partition.topic) else f", or add --exclude {partition.topic}"
+    return UnstableCluster(f"The partition {partition} has no leader. Start its brokers{way_out}.")
 
 
 def _leadership(view: ClusterView) -> tuple[set[int], dict[tuple[bytes, int], int]]:

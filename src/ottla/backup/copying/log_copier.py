@@ -8,14 +8,16 @@ from typing import Final
 
 from ottla.backup.copying.clocks import Clocks
 from ottla.backup.copying.leaders import Leaders, gather_all
+from ottla.backup.copying.positions import note_positions
 from ottla.backup.copying.recovery_line import Offsets
 from ottla.backup.copying.series_writer import SeriesWriter
 from ottla.backup.copying.transactions import Window, track_transactions
 from ottla.backup.errors import UnstableCluster
 from ottla.backup.progress import ProgressCallback, no_progress
-from ottla.backup.repository.manifest import Gap, PartitionCopy, TopicCopy
+from ottla.backup.repository.manifest import POSITION_TOPICS, Gap, PartitionCopy, TopicCopy
 from ottla.client.core.admin.offsets import EARLIEST
 from ottla.client.core.call import error_code
+from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.core.consumer.protocol import by_topic
 from ottla.overview.topic_names import is_repartition_topic
 from ottla.protocol.errors import ErrorCode
@@ -53,24 +55,28 @@ class LogCopier:
             for topic in delete_retention_ms
             for index in view.partitions_of(topic)
         ]
+        online = [partition for partition in partitions if view.leader(partition) != NO_LEADER]
+        replicas = await self._leaders.intended_replicas(partitions)
         now_ms = self._clocks.now_ms()
-        starts = await self._leaders.offsets(partitions, EARLIEST)
-        ends = await self._leaders.offsets(partitions)
+        starts = await self._leaders.offsets(online, EARLIEST)
+        ends = await self._leaders.offsets(online)
         known = {topic.id: topic for topic in self._manifest.topics.values()}
         ids = {name: view.topic_id(name) for name in sorted(delete_retention_ms)}
         if known.keys() - ids.values():
             self._manifest.point_before_deletion = self._manifest.point_number
-        self._manifest.topics = {name: known.get(id_) or TopicCopy(id_, []) for name, id_ in ids.items()}
+        self._manifest.topics = {
+            name: known.get(id_) or TopicCopy(id_, [], list(self._manifest.absent_topics.steps))
+            for name, id_ in ids.items()
+        }
         for partition in partitions:
             copies = self._manifest.topics[partition.topic].partitions
             if partition.partition == len(copies):
                 copies.append(self._new_copy(0))
-            copies[partition.partition].replicas = (
-                view.topics[partition.topic].partitions[partition.partition].replicas
-            )
+            copies[partition.partition].replicas = replicas[partition]
+        for partition in online:
             self._advance_start(partition, starts[partition])
         await self.copy(ends, progress=progress)
-        for partition in partitions:
+        for partition in online:
             self._manifest.copy_of(partition).caught_up_ms = now_ms
         self._new_copies.clear()
 
@@ -162,6 +168,9 @@ class LogCopier:
                 raise UnstableCluster(
                     f"The newest records of {partition} are compacted before they are copied."
                 )
+            if partition.topic == TRANSACTION_STATE_TOPIC:  # the removed states may name any partition
+                for _, other in self._manifest.copies():
+                    other.may_lack_commit = True
             if self._may_miss_tombstones(partition):
                 self._begin_again(partition, fetched.log_start_offset)
                 return
@@ -180,12 +189,15 @@ class LogCopier:
         is_state = partition.topic == TRANSACTION_STATE_TOPIC
         for position, header in wanted:
             if header.is_transactional or is_state:
-                track_transactions(partition, copy, data[position:], header, window)
+                track_transactions(self._manifest, partition, data[position:], header, window)
+            if partition.topic in POSITION_TOPICS:
+                note_positions(self._manifest, partition, data[position:], header)
         position, last = wanted[-1]
         copy.last_batch_epoch = last.leader_epoch
         producer_id = max(header.producer_id for _, header in wanted)
         self._manifest.producer_id_max = max(self._manifest.producer_id_max, producer_id)
         if not is_state:  # a restored cluster has no open transactions, so it needs no states
+            self._manifest.topics[partition.topic].note_step(self._manifest.number + 1)
             self._writer.add(copy, data[: position + last.size])
 
     def _may_miss_tombstones(self, partition: TopicPartition) -> bool:
@@ -223,6 +235,7 @@ class LogCopier:
             start_offset=offset,
             end_offset=offset,
             caught_up_ms=self._clocks.now_ms(),
+            may_lack_commit=TRANSACTION_STATE_TOPIC in self._manifest.topics,
         )
 
 

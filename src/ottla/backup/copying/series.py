@@ -7,7 +7,7 @@ from typing import Final
 from ottla.backup.copying.clocks import Clocks
 from ottla.backup.copying.credentials import Credentials
 from ottla.backup.copying.cut import read_cut
-from ottla.backup.copying.leaders import Leaders
+from ottla.backup.copying.leaders import Leaders, no_leader
 from ottla.backup.copying.log_copier import LogCopier
 from ottla.backup.copying.metadata import ClusterMetadata
 from ottla.backup.copying.recovery_line import markers_to_roll_back
@@ -18,9 +18,11 @@ from ottla.backup.progress import ProgressCallback
 from ottla.backup.repository.manifest import Manifest, RestorePoint
 from ottla.backup.repository.repository import Repository
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.cluster_view import NO_LEADER
+from ottla.client.core.consumer.protocol import by_topic
 from ottla.overview.cluster.backup_status import STATUS_PARTITION
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.topics import is_internal
+from ottla.protocol.topics import TRANSACTION_STATE_TOPIC, is_internal
 from ottla.protocol.wire.metadata_records import encode_metadata_record
 
 _CAUGHT_UP_S: Final = 1.0
@@ -66,11 +68,15 @@ class Series:
         await self._clocks.refresh()
         await self._catch_up(progress)
         copies = dict(self.manifest.copies())
+        offline = [partition for partition in copies if self._leaders.view.leader(partition) == NO_LEADER]
+        online = [partition for partition in copies if self._leaders.view.leader(partition) != NO_LEADER]
+        self._check_may_lag(offline)
         window = Window(self.manifest)
-        cut = await read_cut(self._leaders, copies, self._busy, self._sampling_s)
+        cut = await read_cut(self._leaders, online, self._busy, self._sampling_s)
         time_ms = self._clocks.now_ms()
         await self._leaders.confirm()
         await self._copier.copy(cut.ends, window)
+        self._check_may_lag(offline)  # the last states may name them
         markers = markers_to_roll_back(window.markers, window.commits, cut.samples)
         busy = {marker.partition for marker in window.markers} | {
             commit.partition for commit in window.commits
@@ -91,21 +97,50 @@ class Series:
                 )
             ),
             metadata=[encode_metadata_record(record, 0) for record in self._metadata.records],
-            omissions=[
-                *self._metadata.omissions,
-                *filter(None, [self._clocks.problem, self.manifest.damage]),
-            ],
+            omissions=self._omissions(offline),
             position_ends={copies[partition].id: offset for partition, offset in cut.positions.items()},
             rolled_back={},
             excluded=sorted(self._excluded),
+            raised_ends={
+                copy.id: copy.position_max
+                for copy in map(copies.__getitem__, offline)
+                if copy.position_max > copy.end_offset
+            },
         )
         for partition, offset in sorted((marker.partition, marker.offset) for marker in markers):
             point.rolled_back.setdefault(copies[partition].id, []).append(offset)
+        for partition in online:
+            copies[partition].may_lack_commit = False
         await self._writer.write_point(point, time_ms)
         self._clocks.last_point_ms = self.manifest.point_ms
 
     def close(self) -> None:
         self._writer.close()
+
+    def _check_may_lag(self, offline: list[TopicPartition]) -> None:
+        """Raise UnstableCluster unless a restore point can have these partitions as they were last copied.
+
+        That keeps transactions whole if none has touched them since. A base needs all partitions, because it
+        replaces the series that has their records.
+        """
+        for partition in offline:
+            copy = self.manifest.copy_of(partition)
+            has_transactions = copy.may_lack_commit or copy.open_transactions
+            if (
+                has_transactions
+                or partition.topic == TRANSACTION_STATE_TOPIC
+                or not self.manifest.point_count
+            ):
+                raise no_leader(partition)
+
+    def _omissions(self, offline: list[TopicPartition]) -> list[str]:
+        of_leaders = [
+            f"The backup lacks the newest records of the topic {topic}. These partitions have no leader: "
+            f"{', '.join(map(str, indexes))}."
+            for topic, indexes in by_topic(offline).items()
+        ]
+        doubts = filter(None, [self._clocks.problem, self.manifest.damage])
+        return [*self._metadata.omissions, *of_leaders, *doubts]
 
     async def _catch_up(self, progress: ProgressCallback) -> None:
         """Copy in rounds, until a round is short, or no longer much shorter than the round before."""

@@ -7,6 +7,7 @@ from ottla.backup.repository.manifest import Chunk, Manifest, PartitionCopy, Res
 from ottla.backup.repository.repository import Repository
 
 _OBJECT_BYTES_MIN: Final = 4 * 1024 * 1024
+_IDLE_INTERVAL_MS: Final = 5 * 60_000
 
 
 class SeriesWriter:
@@ -17,6 +18,7 @@ class SeriesWriter:
         self._chunks: list[Chunk] = []
         self._batches: list[memoryview] = []
         self._upload: asyncio.Task[None] | None = None
+        self._last_content: object = None
         self.manifest = last
         """The next manifest. Its copies include the chunks that are not written yet."""
 
@@ -31,8 +33,17 @@ class SeriesWriter:
             await self._write(None)
 
     async def write_point(self, point: RestorePoint, time_ms: int) -> None:
-        """Write all chunks and a restore point, and wait until they are durable."""
+        """Write all chunks and a restore point, and wait until they are durable.
+
+        If the last point has the same content and is recent, only check that the store still has it.
+        """
         manifest = self.manifest
+        manifest.confirmed_ms = time_ms
+        content = point, _extent(manifest)
+        if content == self._last_content and 0 <= time_ms - manifest.point_ms < _IDLE_INTERVAL_MS:
+            await self._repository.check_is_last(manifest)
+            return
+        self._last_content = content
         manifest.point_ms = max(time_ms, manifest.point_ms + 1)  # also if the clock was set back
         manifest.first_point_ms = manifest.first_point_ms or manifest.point_ms
         manifest.point_number = manifest.number + 1
@@ -57,3 +68,11 @@ class SeriesWriter:
     async def _finish_upload(self) -> None:
         if self._upload is not None:
             await self._upload
+
+
+def _extent(manifest: Manifest) -> object:
+    """Return what a restore takes from a manifest, as a value to compare."""
+    return manifest.series_bytes, [
+        (partition, copy.id, copy.start_offset, copy.end_offset, copy.leader_epoch, copy.replicas)
+        for partition, copy in manifest.copies()
+    ]

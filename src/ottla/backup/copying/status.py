@@ -42,7 +42,7 @@ class StatusReporter:
     async def report(self, manifest: Manifest) -> None:
         self._reported_s = asyncio.get_running_loop().time()
         self._omissions = manifest.restore_point.omissions
-        status = BackupStatus(manifest.point_ms, self._age_max_ms, len(manifest.restore_point.omissions))
+        status = BackupStatus(manifest.confirmed_ms, self._age_max_ms, len(manifest.restore_point.omissions))
         topic = STATUS_PARTITION.topic
         cluster = cluster_of(self._producer)
         try:

@@ -1,9 +1,10 @@
 """Follows the transactions in the copied batches. This module is pure."""
 
+from collections.abc import Iterable
 from contextlib import suppress
 
 from ottla.backup.copying.recovery_line import Commit, GroupOffsets, Marker
-from ottla.backup.repository.manifest import Manifest, PartitionCopy
+from ottla.backup.repository.manifest import Manifest
 from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
 from ottla.protocol.records.batch import BatchHeader
 from ottla.protocol.records.control import end_transaction
@@ -75,19 +76,21 @@ class Window:
 
 
 def track_transactions(
+    manifest: Manifest,
     partition: TopicPartition,
-    copy: PartitionCopy,
     batch: memoryview,
     header: BatchHeader,
     window: Window | None,
 ) -> None:
-    """Update the unfinished transactions of `copy` and `window` with the next batch of a partition."""
+    """Update the unfinished transactions of `manifest` and `window` with the next batch of a partition."""
+    copy = manifest.copy_of(partition)
     if partition.topic == TRANSACTION_STATE_TOPIC:
         for record in records(batch, 0, header):
             name, state, _ = transaction_records.decode_record(record.key or b"", record.value)
             committing = state if state and state.status is TransactionStatus.PREPARE_COMMIT else None
             if committing:
                 copy.committing[name] = committing.producer.id
+                _mark_committing(manifest, committing.partitions)
             else:
                 copy.committing.pop(name, None)
             if window:
@@ -101,3 +104,9 @@ def track_transactions(
         copy.open_transactions.setdefault(header.producer_id, header.base_offset)
         if window and partition.topic == GROUP_METADATA_TOPIC:
             window.add_offsets(partition, batch, header)
+
+
+def _mark_committing(manifest: Manifest, partitions: Iterable[TopicPartition]) -> None:
+    for topic, index in partitions:
+        if topic in manifest.topics and index < len(manifest.topics[topic].partitions):
+            manifest.topics[topic].partitions[index].may_lack_commit = True

@@ -4,7 +4,7 @@ A *series* is a base copy of all partitions, followed by increments. Its manifes
 restore point needs the earlier objects of its own series, and nothing else. Times are in ms since 1970.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from msgspec import Struct, field
@@ -14,6 +14,7 @@ from ottla.protocol.topics import GROUP_METADATA_TOPIC, SHARE_GROUP_STATE_TOPIC
 
 POSITION_TOPICS: Final = (GROUP_METADATA_TOPIC, SHARE_GROUP_STATE_TOPIC)
 """The topics that hold the positions of groups."""
+_RANGES_MAX: Final = 16
 
 
 class PartitionCopy(Struct, array_like=True):
@@ -33,6 +34,12 @@ class PartitionCopy(Struct, array_like=True):
     """The first offset of each transaction that has no marker yet, by producer id."""
     committing: dict[str, int] = field(default_factory=dict)
     """Only for `__transaction_state`: the producer id of each transactional id in the state PrepareCommit."""
+    topics_in_transactions: list[str] = field(default_factory=list)
+    """Only for `__consumer_offsets`: the topics whose offsets the open transactions may commit."""
+    position_max: int = 0
+    """The highest offset up to which a group has read the partition."""
+    may_lack_commit: bool = False
+    """Whether a transaction may have committed records that the last restore point does not have."""
 
 
 class TopicCopy(Struct, array_like=True):
@@ -40,6 +47,18 @@ class TopicCopy(Struct, array_like=True):
 
     id: bytes
     partitions: list[PartitionCopy]
+    steps: list[tuple[int, int]] = field(default_factory=list)
+    """Ranges of manifest numbers, with both ends. They cover all batches of the topic, and its positions."""
+
+    def note_step(self, number: int) -> None:
+        """Add a manifest to `steps`. If there are too many ranges, join the two that are closest."""
+        if self.steps and self.steps[-1][1] >= number - 1:
+            self.steps[-1] = self.steps[-1][0], number
+            return
+        self.steps.append((number, number))
+        if len(self.steps) > _RANGES_MAX:
+            at = min(range(1, len(self.steps)), key=lambda at: self.steps[at][0] - self.steps[at - 1][1])
+            self.steps[at - 1 : at + 1] = [(self.steps[at - 1][0], self.steps[at][1])]
 
 
 class Chunk(Struct, array_like=True):
@@ -78,6 +97,8 @@ class RestorePoint(Struct):
     """By copy id, the offsets of commit markers whose transactions a restore aborts."""
     excluded: list[str] = field(default_factory=list)
     """The topics that the user has left out."""
+    raised_ends: dict[int, int] = field(default_factory=dict)
+    """By copy id, the ends of partitions without a leader. Groups may have read beyond their copies."""
 
 
 class Manifest(Struct):
@@ -89,6 +110,8 @@ class Manifest(Struct):
     writer_began_ms: int = 0
     """When the writing process started. Of two concurrent writers, the later one exits."""
     topics: dict[str, TopicCopy] = field(default_factory=dict)
+    absent_topics: TopicCopy = field(default_factory=lambda: TopicCopy(b"", []))
+    """The `steps` with positions in topics that the series did not have yet. A new topic starts with them."""
     copy_count: int = 0
     producer_id_max: int = -1
     series_bytes: int = 0
@@ -107,10 +130,19 @@ class Manifest(Struct):
     first_point_ms: int = 0
     point_ms: int = 0
     """The time of the latest restore point of the series so far, or 0."""
+    confirmed_ms: int = 0
+    """When the cluster last had exactly the content of that restore point."""
     point_number: int = 0
     """The number of the manifest with that restore point."""
     point_before_deletion: int = 0
     """The `point_number` at the latest deletion of a topic, or 0. A search for a topic jumps there."""
+
+    def steps_of(self, topics: Iterable[str]) -> list[int]:
+        """Return the numbers of the manifests that a restore of these topics must read."""
+        numbers = [0]
+        for first, last in sorted(steps for name in topics for steps in self.topics[name].steps):
+            numbers += range(max(first, numbers[-1] + 1), last + 1)
+        return numbers[1:]
 
     @property
     def restore_point(self) -> RestorePoint:

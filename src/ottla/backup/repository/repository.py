@@ -18,6 +18,7 @@ from ottla.backup.repository.store import Store
 
 FORMAT_VERSION: Final = 1
 _HEADER: Final = "backup.json"
+_CONCURRENT: Final = "Another backup is writing to this URL, so this one stops."
 
 
 class _Header(msgspec.Struct):
@@ -135,7 +136,7 @@ class Repository:
             if data:
                 await self._store.create(data_path, self._sealing.seal(data_path, data))
             if not await self._store.create(path, self._sealing.seal(path, content)):
-                raise ConcurrentWriter("Another backup is writing to this URL, so this one stops.")
+                raise ConcurrentWriter(_CONCURRENT)
 
         return asyncio.create_task(write())
 
@@ -147,6 +148,12 @@ class Repository:
             paths = [f"{directory}/{name}" for name in reversed(await self._store.names(directory))]
             await self._store.delete([path for path in paths if path != first])
         await self._store.delete([first])
+
+    async def check_is_last(self, manifest: Manifest) -> None:
+        """Raise StoreError if the store has lost `manifest`, and ConcurrentWriter if it has a later one."""
+        await self.check_present(manifest.series, (0, manifest.number))
+        if await self._store.read(_manifest_path(manifest.series, manifest.number + 1)) is not None:
+            raise ConcurrentWriter(_CONCURRENT)
 
     async def check_present(self, series: int, numbers: Iterable[int] = ()) -> None:
         """Raise StoreError unless the store still has this backup's header, and these manifests.

@@ -1,6 +1,6 @@
 """Reads the batches of a restore point."""
 
-from collections.abc import AsyncGenerator, Container
+from collections.abc import AsyncGenerator, Container, Iterable
 from contextlib import aclosing
 
 from ottla.backup.progress import ProgressCallback
@@ -16,15 +16,17 @@ async def restored_batches(
     manifest: Manifest,
     partitions: Container[TopicPartition],
     progress: ProgressCallback,
+    about: Iterable[str] | None = None,
 ) -> AsyncGenerator[tuple[TopicPartition, Buffer]]:
     """Yield runs of batches, in the order of each partition.
 
     A transaction that has no marker at the end counts as aborted. So does a transaction that is rolled back.
+    With `about`, objects are left out that concern none of these topics.
     """
     wanted = {copy.id: (partition, copy) for partition, copy in manifest.copies() if partition in partitions}
     starts = {copy.id: copy.start_offset for _, copy in wanted.values()}
     reopened: dict[int, set[int]] = {copy_id: set() for copy_id in wanted}
-    numbers = range(1, manifest.number + 1) if wanted else ()
+    numbers = manifest.steps_of(about or {partition.topic for partition, _ in wanted.values()})
     async with aclosing(repository.read(manifest.series, numbers, starts)) as objects:
         async for step, data in objects:
             rest = memoryview(data)

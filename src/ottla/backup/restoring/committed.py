@@ -15,7 +15,11 @@ from ottla.protocol.records.records import Record, records
 class CommittedRecords:
     """The committed records of some topics. Call `find_aborted` first, and then `read`."""
 
-    def __init__(self, repository: Repository, manifest: Manifest, topics: Container[str]) -> None:
+    def __init__(
+        self, repository: Repository, manifest: Manifest, topics: Container[str], about: str | None = None
+    ) -> None:
+        """With `about`, `topics` hold positions, and only the positions in that topic are complete."""
+        self._about = None if about is None else [about]
         self._repository = repository
         self._manifest = manifest
         self._partitions = {partition for partition, _ in manifest.copies() if partition.topic in topics}
@@ -45,7 +49,7 @@ class CommittedRecords:
         """Yield each batch with the first offset of its transaction, or None."""
         first_offsets: dict[tuple[TopicPartition, int], int] = {}
         async for partition, run in restored_batches(
-            self._repository, self._manifest, self._partitions, progress
+            self._repository, self._manifest, self._partitions, progress, self._about
         ):
             for position, header in batches(run):
                 first_offset = None

@@ -27,7 +27,7 @@ class Reader(NamedTuple):
 async def find_positions(repository: Repository, manifest: Manifest, topic: str) -> dict[Reader, int]:
     """Return the committed offsets of groups, and the start offsets of share groups."""
     positions: dict[Reader, int] = {}
-    committed = CommittedRecords(repository, manifest, POSITION_TOPICS)
+    committed = CommittedRecords(repository, manifest, POSITION_TOPICS, about=topic)
     await committed.find_aborted()
     async for partition, record in committed.read():
         with suppress(UnsupportedVersion):  # coordinators skip unknown records too

@@ -49,15 +49,14 @@ class RestoredReplica:
         """Abort the open transactions, and return the log, which the caller must close."""
         log = self._log = self._log or self._create(self._copy.end_offset)
         time_ms = self._cluster.manifest.point_ms
-        if (
-            log.log_end_offset < self._copy.end_offset
-        ):  # an empty batch keeps the offsets from being used again
-            last = self._copy.end_offset - 1
+        end = self._cluster.manifest.restore_point.raised_ends.get(self._copy.id, self._copy.end_offset)
+        if log.log_end_offset < end:  # an empty batch keeps the offsets from being used again
+            last = end - 1
             batch = build_batch(
                 [Record(last, time_ms, None, None)], base_offset=last, leader_epoch=log.latest_epoch
             )
             self.append(empty_batch(read_header(batch)))
-        assert log.log_end_offset == self._copy.end_offset, "the log has all batches of the restore point"
+        assert log.log_end_offset == end, "the log has all batches of the restore point"
         for producer in sorted(log.producers()):
             if producer.transaction_start != NO_OFFSET:
                 marker = build_end_transaction(

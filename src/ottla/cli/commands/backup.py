@@ -103,9 +103,10 @@ def run(
     async def on_point(manifest: Manifest) -> None:
         nonlocal last
         until_first_point.close()
-        if as_json:
+        is_new = manifest.confirmed_ms <= manifest.point_ms
+        if is_new and as_json:
             print(json.dumps(_point_json(manifest)), flush=True)
-        elif last is None or manifest.point_count == 1:
+        elif is_new and (last is None or manifest.point_count == 1):
             print(_point_line(manifest) + (" Following. Ctrl+C stops." if follow else ""), flush=True)
         last = manifest
         await reporter.report(manifest)

@@ -1,0 +1,70 @@
+"""Notes in the manifest which topics the copied positions of groups refer to. This module is pure."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Final, NamedTuple
+
+from ottla.backup.repository.manifest import Manifest, PartitionCopy
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch import BatchHeader
+from ottla.protocol.records.records import Record, records
+from ottla.protocol.topics import GROUP_METADATA_TOPIC
+from ottla.protocol.wire.messages.offset_commit_key import OffsetCommitKey
+from ottla.protocol.wire.messages.offset_commit_value import OffsetCommitValue
+from ottla.protocol.wire.primitives import UnsupportedVersion
+from ottla.server.core.groups import records as group_records
+from ottla.server.core.shares.coordinator import records as share_records
+
+_OFFSET_MAX: Final = 2**62
+"""A group may commit any number, but a log needs room after its end."""
+
+
+class _Position(NamedTuple):
+    topic: str
+    partition: int
+    offset: int
+    """The offset after the last record that the group has read, or 0."""
+
+
+def note_positions(
+    manifest: Manifest, partition: TopicPartition, batch: memoryview, header: BatchHeader
+) -> None:
+    """Update the topics that the next batch of a partition of `POSITION_TOPICS` concerns."""
+    copy = manifest.copy_of(partition)
+    if header.is_control:
+        _note_marker(manifest, copy)
+        return
+    for record in records(batch, 0, header):
+        for name, index, offset in _positions(manifest, partition.topic, record):
+            if header.is_transactional and name not in copy.topics_in_transactions:
+                copy.topics_in_transactions.append(name)
+            topic = manifest.topics.get(name, manifest.absent_topics)
+            topic.note_step(manifest.number + 1)
+            if 0 <= index < len(topic.partitions):
+                read = topic.partitions[index]
+                read.position_max = max(read.position_max, min(offset, _OFFSET_MAX))
+
+
+def _note_marker(manifest: Manifest, copy: PartitionCopy) -> None:
+    for name in copy.topics_in_transactions:
+        manifest.topics.get(name, manifest.absent_topics).note_step(manifest.number + 1)
+    if not copy.open_transactions:
+        copy.topics_in_transactions.clear()
+
+
+def _positions(manifest: Manifest, topic: str, record: Record) -> Iterator[_Position]:
+    with suppress(UnsupportedVersion):  # coordinators skip unknown records too
+        if topic == GROUP_METADATA_TOPIC:
+            key, value, *_ = group_records.decode_record(record.key or b"", record.value)
+            if isinstance(key, OffsetCommitKey):
+                offset = value.offset if isinstance(value, OffsetCommitValue) else 0
+                yield _Position(key.topic, key.partition, offset)
+        else:
+            (_, topic_id, index), state = share_records.decode_record(record.key or b"", record.value)
+            ends = (
+                [state.start_offset, *(batch.last_offset + 1 for batch in state.state_batches)]
+                if state
+                else [0]
+            )
+            names = (name for name, copied in manifest.topics.items() if copied.id == topic_id)
+            yield _Position(next(names, ""), index, max(ends))
