@@ -359,3 +359,15 @@ async def test_a_point_during_a_reassignment_has_the_intended_replicas(site: Sit
     await asyncio.sleep(1)
     manifest = await site.back_up()
     assert manifest.copy_of(VITALS).replicas == (broker.config.node_id,)
+
+
+@on_site()
+async def test_a_restore_that_skips_damage_has_the_other_records(site: Site) -> None:
+    await back_up_twice(site)
+    damage_last(site, "data")
+    repository = await site.repository()
+    last = await find_point(repository)
+    damages: list[DamagedObject] = []
+    repository.on_damage = damages.append
+    found = [record.value async for _, record in CommittedRecords(repository, last, {"vitals"}).read()]
+    assert (found, len(damages)) == ([b"a"], 1)

@@ -1,19 +1,23 @@
 """One topic is restored into a running cluster."""
 
+import asyncio
+
 import pytest
 
 from ottla.backup.errors import BackupError
 from ottla.backup.repository.points import find_point, find_predecessor
 from ottla.backup.restoring.topic import RestoredTopic, TopicRestore
-from ottla.client import Producer
+from ottla.client import Consumer, Producer
 from tests.backup.site import ADDRESS, VITALS, Site, on_site
 
 
 async def restore(site: Site, name: str) -> RestoredTopic:
     repository = await site.repository()
-    manifest = await find_point(repository, topic="vitals")
+    manifest = await find_point(repository, topics=["vitals"])
     async with Producer(**ADDRESS) as producer:
-        return await TopicRestore(repository, manifest, "vitals", name).run(site.admin, producer)
+        restore = TopicRestore(repository, manifest, "vitals", name)
+        await restore.prepare(site.admin)
+        return await restore.run(site.admin, producer)
 
 
 @on_site()
@@ -61,7 +65,7 @@ async def test_a_deleted_topic_is_found_without_reading_all_later_manifests(site
     for _ in range(3):
         await site.back_up()
     del site.store.objects["000001/manifests/0000000003"]
-    assert await find_point(await site.repository(), topic="vitals") == last_with_topic
+    assert await find_point(await site.repository(), topics=["vitals"]) == last_with_topic
 
 
 @on_site()
@@ -71,3 +75,37 @@ async def test_the_last_point_of_a_topic_is_found_after_a_client_has_created_it_
     await site.admin.delete_topics(["vitals"])
     await site.write("b")
     assert await find_predecessor(await site.repository(), await site.back_up(), "vitals") == old
+
+
+@on_site()
+async def test_a_value_that_was_erased_before_the_point_does_not_come_back(site: Site) -> None:
+    await site.admin.create_topic("vitals", configs={"cleanup.policy": "compact"})
+    await site.write("Ana", None, "again", key="erased")
+    await site.write("Luis", key="kept")
+    await site.admin.alter_group_offsets("ward", {VITALS: 3})
+    await site.back_up()
+    result = await restore(site, "copy")
+    assert [record.value for record in await site.records("copy")] == [None, b"again", b"Luis"]
+    assert result.positions == {"ward": {0: 2}}
+
+
+@on_site()
+async def test_a_restore_says_that_its_records_will_expire(site: Site) -> None:
+    await site.admin.create_topic("vitals", configs={"retention.ms": "5000"})
+    await site.write("a")
+    await site.back_up()
+    await asyncio.sleep(6)
+    assert (await restore(site, "copy")).has_expired_records
+
+
+@on_site()
+async def test_a_running_group_of_a_deleted_topic_is_refused_before_the_topic_is_created(site: Site) -> None:
+    await site.write("a")
+    await site.admin.alter_group_offsets("ward", {VITALS: 1})
+    await site.back_up()
+    await site.admin.delete_topics(["vitals"])
+    async with Consumer("other", group_id="ward", **ADDRESS) as consumer:
+        await consumer.poll(timeout_ms=5_000)
+        with pytest.raises(BackupError, match="Stop the group ward"):
+            await restore(site, "vitals")
+    assert "vitals" not in [topic.name for topic in await site.admin.list_topics()]

@@ -1,7 +1,7 @@
 """Finds the restore points of a backup."""
 
 import logging
-from collections.abc import AsyncGenerator, Callable, Iterable
+from collections.abc import AsyncGenerator, Callable, Collection, Iterable
 from contextlib import aclosing
 from datetime import UTC, datetime
 
@@ -40,13 +40,15 @@ async def restore_points(repository: Repository, lasts: Iterable[Manifest]) -> A
                     yield manifest
 
 
-async def find_point(repository: Repository, at_ms: int | None = None, topic: str | None = None) -> Manifest:
-    """Return the latest restore point up to `at_ms` that has `topic`. Raises BackupError."""
+async def find_point(
+    repository: Repository, at_ms: int | None = None, topics: Collection[str] = ()
+) -> Manifest:
+    """Return the latest restore point up to `at_ms` that has all `topics`. Raises BackupError."""
     async with aclosing(last_manifests(repository, at_ms)) as lasts:
         async for last in lasts:
-            if found := await _search(repository, last, lambda point: topic is None or topic in point.topics):
+            if found := await _search(repository, last, lambda point: point.topics.keys() >= set(topics)):
                 return found
-    with_topic = "" if topic is None else f" with the topic {topic}"
+    with_topic = f" with the topic{'s' * (len(topics) > 1)} {', '.join(topics)}" if topics else ""
     up_to = "" if at_ms is None else f" at or before {time_text(at_ms)}"
     raise BackupError(f"The backup has no restore point{with_topic}{up_to}.")
 

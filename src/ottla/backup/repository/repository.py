@@ -3,7 +3,7 @@
 import asyncio
 import os
 import zlib
-from collections.abc import AsyncGenerator, Iterable
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
 from contextlib import aclosing
 from functools import partial
 from typing import Final, Self
@@ -12,7 +12,7 @@ import msgspec
 
 from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject, StoreError
 from ottla.backup.repository.manifest import Manifest
-from ottla.backup.repository.read_ahead import Read, read_ahead
+from ottla.backup.repository.read_ahead import Read, Result, read_ahead
 from ottla.backup.repository.sealing import Checksums, Encryption
 from ottla.backup.repository.store import Store
 
@@ -37,6 +37,8 @@ class Repository:
         self._header = header
         self._sealing = sealing
         self.cluster_id = cluster_id
+        self.on_damage: Callable[[DamagedObject], None] | None = None
+        """If set, `read` passes the errors of damaged objects here, and leaves these objects out."""
 
     @classmethod
     async def open(cls, store: Store, secret: bytes | None) -> Self:
@@ -93,7 +95,7 @@ class Repository:
         content = await self._read(_manifest_path(series, number))
         return msgspec.msgpack.decode(zlib.decompress(content), type=Manifest)
 
-    def read(
+    async def read(
         self, series: int, numbers: Iterable[int], needed: dict[int, int] | None = None
     ) -> AsyncGenerator[tuple[Manifest, bytes]]:
         """Yield manifests with their data objects, in the order of `numbers`.
@@ -102,24 +104,33 @@ class Repository:
         is yielded as empty. By default, all data objects are read.
         """
 
-        async def manifest_reads() -> "AsyncGenerator[Read[Manifest]]":
+        async def manifest_reads() -> "AsyncGenerator[Read[Manifest | None]]":
             for number in numbers:
-                yield 0, partial(self.manifest, series, number)
+                yield 0, partial(self._unless_damaged, partial(self.manifest, series, number))
 
         async def with_data(manifest: Manifest, size: int) -> tuple[Manifest, bytes]:
             return manifest, await self._read(manifest.data_object) if size else b""
 
-        async def data_reads() -> "AsyncGenerator[Read[tuple[Manifest, bytes]]]":
+        async def data_reads() -> "AsyncGenerator[Read[tuple[Manifest, bytes] | None]]":
             async with aclosing(read_ahead(manifest_reads())) as manifests:
                 async for manifest in manifests:
-                    is_needed = any(
-                        needed is None or chunk.end_offset > needed.get(chunk.copy_id, chunk.end_offset)
-                        for chunk in manifest.chunks
-                    )
-                    size = sum(chunk.size for chunk in manifest.chunks) if is_needed else 0
-                    yield size, partial(with_data, manifest, size)
+                    if manifest is not None:
+                        size = _needed_size(manifest, needed)
+                        yield size, partial(self._unless_damaged, partial(with_data, manifest, size))
 
-        return read_ahead(data_reads())
+        async with aclosing(read_ahead(data_reads())) as objects:
+            async for found in objects:
+                if found is not None:
+                    yield found
+
+    async def _unless_damaged(self, read: Callable[[], Awaitable[Result]]) -> Result | None:
+        try:
+            return await read()
+        except DamagedObject as damage:
+            if self.on_damage is None:
+                raise
+            self.on_damage(damage)
+            return None
 
     def append(self, manifest: Manifest, data: bytes) -> asyncio.Task[None]:
         """Start to write `data`, and then `manifest` as it is now. The task raises ConcurrentWriter."""
@@ -176,6 +187,15 @@ class Repository:
         if content is None:
             raise DamagedObject(f"The object {path} is {'missing' if sealed is None else 'damaged'}.")
         return content
+
+
+def _needed_size(manifest: Manifest, needed: dict[int, int] | None) -> int:
+    """Return the size of a manifest's data object, or 0 if it has no needed offset."""
+    is_needed = any(
+        needed is None or chunk.end_offset > needed.get(chunk.copy_id, chunk.end_offset)
+        for chunk in manifest.chunks
+    )
+    return sum(chunk.size for chunk in manifest.chunks) if is_needed else 0
 
 
 def _manifest_path(series: int, number: int) -> str:

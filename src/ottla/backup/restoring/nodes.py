@@ -24,9 +24,9 @@ from ottla.server.core.log.checkpoints import (
 )
 from ottla.server.core.metadata.snapshot import records_of
 from ottla.server.node.configuration.node_config import NodeConfig
-from ottla.server.node.first_start.formatting import format_node
+from ottla.server.node.first_start.formatting import format_node, node_to_format
 from ottla.server.node.storage.directory_locks import LOCK_FILE
-from ottla.server.node.storage.formatter import RESTORING_FILE, FormatOptions
+from ottla.server.node.storage.formatter import RESTORING_FILE, FormatOptions, check_format_options
 from ottla.server.node.storage.meta_properties import META_PROPERTIES_FILE
 from ottla.server.runtime.partitions.closing import close_logs
 
@@ -57,8 +57,7 @@ async def restore_nodes(
     After an interruption, no node starts on the directories, and the restore can be repeated.
     Raises BackupError, StorageError and OSError.
     """
-    for node in nodes:
-        _check(node, cluster)
+    check_nodes(cluster, nodes)
     for node in nodes:
         for directory in node.directories:
             _claim(node.disk, directory)
@@ -78,6 +77,13 @@ async def restore_nodes(
             )
     for node in nodes:
         _format(node, cluster)
+
+
+def check_nodes(cluster: NewCluster, nodes: Sequence[NodeToRestore]) -> None:
+    """Raise BackupError or StorageError if a node can't be restored. Changes nothing."""
+    for node in nodes:
+        _check(node, cluster)
+        check_format_options(node_to_format(node.config), node.quorum, current_ports().entropy)
 
 
 def _format(node: NodeToRestore, cluster: NewCluster) -> None:

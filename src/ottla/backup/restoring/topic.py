@@ -12,6 +12,10 @@ from ottla.backup.restoring.committed import CommittedRecords
 from ottla.backup.restoring.new_cluster import stored_image, topic_configs
 from ottla.backup.restoring.positions import Reader, find_positions
 from ottla.client import Admin, Producer
+from ottla.client.connecting.cluster import cluster_of
+from ottla.client.core.admin.groups import GroupState
+from ottla.client.core.admin.topics import create_topic
+from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import is_internal
@@ -39,50 +43,98 @@ class RestoredTopic:
     """The translated offsets, by group and partition."""
     refusals: dict[str, str] = field(default_factory=dict)
     """For each group whose offsets could not be set, the reason."""
+    has_expired_records: bool = False
+    """Whether records are older than `retention.ms`, so that the brokers will delete them at once."""
 
 
 class TopicRestore:
-    """Restores `topic` of a restore point as the new topic `name`."""
+    """Restores `topic` of a restore point as the new topic `name`. Call `prepare`, and then `run`."""
 
-    def __init__(self, repository: Repository, manifest: Manifest, topic: str, name: str) -> None:
+    def __init__(
+        self,
+        repository: Repository,
+        manifest: Manifest,
+        topic: str,
+        name: str,
+        *,
+        keeps_expired: bool = False,
+    ) -> None:
         if is_internal(name):
             raise BackupError(f"{name} belongs to the brokers. It is restored only with a whole cluster.")
         self._repository = repository
         self._manifest = manifest
         self._topic = topic
+        self._configs = topic_configs(stored_image(manifest, keeps_expired=keeps_expired), topic)
         self._records = CommittedRecords(repository, manifest, {topic})
+        self._positions: dict[Reader, int] = {}
+        self._tombstones: dict[tuple[int, bytes | None], int] = {}
+        """For a compacted topic, the offset of the last tombstone by partition and key."""
+        self._oldest_ms = FOREVER
         self._result = RestoredTopic(name)
+        self.name = name
         self.is_incomplete = False
         """Whether the new topic exists, but lacks records or its configuration."""
 
-    async def run(
-        self,
-        admin: Admin,
-        producer: Producer,
-        progress: ProgressCallback = no_progress,
-        *,
-        keeps_expired: bool = False,
-    ) -> RestoredTopic:
-        """Read the backup twice. A damaged object is found before the cluster changes. Raises KafkaError."""
-        name = self._result.name
-        if any(topic.name == name for topic in await admin.list_topics()):
+    async def prepare(self, admin: Admin, progress: ProgressCallback = no_progress) -> None:
+        """Read the topic's objects, and check that the cluster accepts the restore. Changes nothing.
+
+        Raises:
+            KafkaError: An object is damaged, or the restore would be refused.
+        """
+        if any(topic.name == self.name for topic in await admin.list_topics()):
             raise BackupError(
-                f"The topic {name} exists, and a restore overwrites nothing. Delete it, or add --as NAME."
+                f"The topic {self.name} exists, and a restore overwrites nothing. Delete it, or add "
+                "--as NAME."
             )
-        positions = await find_positions(self._repository, self._manifest, self._topic)
-        await self._records.find_aborted(lambda completed, total: progress(completed, 2 * total))
-        copies = self._manifest.topics[self._topic].partitions
-        replication_factor = min(len(copies[0].replicas), len((await admin.describe_cluster()).nodes))
-        configs = topic_configs(stored_image(self._manifest, keeps_expired=keeps_expired), self._topic)
-        await admin.create_topic(name, len(copies), replication_factor, configs=configs | _WHILE_LOADING)
+        await self._create(admin, validate_only=True)
+        self._positions = await find_positions(self._repository, self._manifest, self._topic)
+        if self.name == self._topic:  # the groups of a copy may go on with the original
+            await self._check_groups_stopped(admin)
+        await self._records.find_aborted(progress)
+        if "compact" in self._configs.get("cleanup.policy", ""):
+            async for (_, index), record in self._records.read(progress):
+                if record.value is None:
+                    self._tombstones[index, record.key] = record.offset
+
+    async def run(
+        self, admin: Admin, producer: Producer, progress: ProgressCallback = no_progress
+    ) -> RestoredTopic:
+        """Create and fill the topic, and set the offsets of its groups. Raises KafkaError."""
+        await self._create(admin, validate_only=False)
         self.is_incomplete = True
-        translated = await self._produce(
-            producer, positions, lambda completed, total: progress(total + completed, 2 * total)
-        )
-        await admin.alter_configs(name, configs, deleted=sorted(_WHILE_LOADING.keys() - configs))
+        translated = await self._produce(producer, self._positions, progress)
+        deleted = sorted(_WHILE_LOADING.keys() - self._configs)
+        await admin.alter_configs(self.name, self._configs, deleted=deleted)
         await self._commit(admin, translated)
         self.is_incomplete = False
+        self._result.has_expired_records = await self._has_expired_records(admin)
         return self._result
+
+    async def _create(self, admin: Admin, *, validate_only: bool) -> None:
+        copies = self._manifest.topics[self._topic].partitions
+        factor = min(len(copies[0].replicas), len((await admin.describe_cluster()).nodes))
+        configs = self._configs | _WHILE_LOADING
+        if validate_only:
+            call = create_topic(self.name, len(copies), factor, configs=configs, validate_only=True)
+            await cluster_of(admin).call(call)
+        else:
+            await admin.create_topic(self.name, len(copies), factor, configs=configs)
+
+    async def _check_groups_stopped(self, admin: Admin) -> None:
+        groups = {reader.group for reader in self._positions}
+        for group in await admin.list_groups():
+            if group.id in groups and group.state not in (GroupState.EMPTY, GroupState.DEAD):
+                raise BackupError(
+                    f"Stop the group {group.id} first. Brokers refuse to set its offsets in {self.name} "
+                    "while it runs. Nothing was changed."
+                )
+
+    async def _has_expired_records(self, admin: Admin) -> bool:
+        """Compare the oldest record with the retention that applies to the finished topic."""
+        [entries] = (await admin.describe_configs([self.name])).values()
+        configs = {entry.name: entry.value or "" for entry in entries} | self._configs
+        retention_ms = int(configs["retention.ms"])
+        return "delete" in configs["cleanup.policy"] and 0 <= retention_ms < wall_ms() - self._oldest_ms
 
     async def _produce(
         self, producer: Producer, positions: dict[Reader, int], progress: ProgressCallback
@@ -100,6 +152,10 @@ class TopicRestore:
         async for (_, index), record in self._records.read(progress):
             while waiting[index] and positions[waiting[index][-1]] <= record.offset:
                 translated[waiting[index].pop()] = counts[index]
+            if record.offset < self._tombstones.get((index, record.key), -1):
+                continue  # compaction would erase it again, but only much later
+            if record.timestamp >= 0:
+                self._oldest_ms = min(self._oldest_ms, record.timestamp)
             counts[index] += 1
             await producer.enqueue(
                 self._result.name,

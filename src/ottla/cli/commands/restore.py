@@ -1,7 +1,7 @@
-"""`ottla restore`: restore a cluster or one topic from a backup."""
+"""`ottla restore`: restore a cluster or some topics from a backup."""
 
 import json
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import closing
 from dataclasses import asdict
 from pathlib import Path
@@ -15,7 +15,7 @@ from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import find_point, find_predecessor, time_text
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
-from ottla.backup.restoring.nodes import NodeToRestore, restore_nodes
+from ottla.backup.restoring.nodes import NodeToRestore, check_nodes, restore_nodes
 from ottla.backup.restoring.topic import RECORD_BYTES_MAX, RestoredTopic, TopicRestore
 from ottla.cli.toolkit.backup_access import key_option, run_on_backup, time_ms, warn_about_point
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
@@ -41,6 +41,10 @@ _MODES: Final = (
     ("topic", "new_name", "bootstrap_server", "command_config"),
 )
 """Options that belong together."""
+_AFTER_DAMAGE: Final = (
+    "The records in these objects are missing. Transactions around them may be incomplete or wrongly "
+    "committed, and groups may repeat records."
+)
 
 
 class _Source(NamedTuple):
@@ -52,6 +56,7 @@ class _Source(NamedTuple):
 class _Report(NamedTuple):
     text: str
     fields: dict[str, Any]
+    has_refusals: bool = False
 
 
 def _broker_ids(text: str) -> list[int]:
@@ -70,6 +75,7 @@ def _broker_ids(text: str) -> list[int]:
     help="The latest restore point up to this time, such as '2026-03-01 14:30' or 15m.",
 )
 @click.option("--keep-expired", is_flag=True, help="Set retention.ms=-1, so that brokers keep old records.")
+@click.option("--skip-damage", is_flag=True, help="Leave out damaged objects. The exit code is then 3.")
 @click.option(
     "--dir",
     "directory",
@@ -91,33 +97,48 @@ def _broker_ids(text: str) -> list[int]:
 @click.option("--standalone", is_flag=True, help="With --config: as for kafka-storage format.")
 @click.option("--initial-controllers", metavar="LIST", help="With --config: as for kafka-storage format.")
 @click.option("--no-initial-controllers", is_flag=True, help="With --config: as for kafka-storage format.")
-@click.option("--topic", metavar="TOPIC", help="Restore one topic into a running cluster.")
+@click.option(
+    "--topic", multiple=True, metavar="TOPIC", help="Restore a topic into a running cluster. Can be repeated."
+)
 @click.option("--as", "new_name", metavar="NAME", help="With --topic: its new name.")
 @cluster_options("URL")
 @json_option
 def command(
     target: TargetCluster, url: str, *, key_file: str | None, at_ms: int | None, as_json: bool, **options: Any
 ) -> int:
-    """Restore a backup into the empty directories of a new cluster, or one topic into a running cluster.
+    """Restore a backup into the empty directories of a new cluster, or topics into a running cluster.
 
     With --config, run the command once on each node, with the same --at, --brokers and --label.
     """
     _check_modes(click.get_current_context())
+    topics = list(dict.fromkeys(options["topic"]))
+    if options["new_name"] and len(topics) > 1:
+        raise click.UsageError("--as names one topic. Restore the other topics with another command.")
+    damages: set[str] = set()
 
     async def restore(repository: Repository) -> int:
-        manifest = await find_point(repository, at_ms, options["topic"])
+        manifest = await find_point(repository, at_ms, topics)
+        if options["skip_damage"]:
+            repository.on_damage = lambda damage: damages.add(str(damage))
+        elif not topics:  # the restore of a topic reads all its objects before its first change
+            await repository.check_listing(manifest)
         source = _Source(repository, manifest, options["keep_expired"])
         warn_about_point(manifest, keeps_expired=source.keeps_expired, option="--keep-expired")
-        if topic := options["topic"]:
-            report = await _restore_topic(source, target, topic, options["new_name"] or topic)
+        if topics:
+            report = await _restore_topics(
+                source, target, {topic: options["new_name"] or topic for topic in topics}
+            )
         elif options["config"]:
             report = await _restore_node(source, options)
         else:
             report = await _restore_local(source, options["directory"], options["nodes"])
         time = time_text(manifest.point_ms)
         text = printable(f"Restored the state of {time}.\n{report.text}", keep="\n")
-        print(json.dumps({"time": time, **report.fields}, indent=2) if as_json else text)
-        return EXIT_PROBLEMS if report.fields.get("refusals") else 0
+        fields = {"time": time, **report.fields, "damages": sorted(damages)}
+        print(json.dumps(fields, indent=2) if as_json else text)
+        if damages:
+            click.echo(f"Warning: {' '.join(sorted(damages))} {_AFTER_DAMAGE}", err=True)
+        return EXIT_PROBLEMS if damages or report.has_refusals else 0
 
     return run_on_backup(url, key_file, restore)
 
@@ -175,6 +196,7 @@ async def _write_directories(
     nodes = [NodeToRestore(config, disk, quorum) for config in configs]
     directories = [directory for node in nodes for directory in node.directories]
     try:
+        check_nodes(cluster, nodes)
         for directory in directories:
             disk.make_dir(directory)
         with closing(disk), DirectoryLocks(directories), progress_bar("Restoring") as progress:
@@ -188,14 +210,19 @@ async def _write_directories(
         ) from None
 
 
-async def _restore_topic(source: _Source, target: TargetCluster, topic: str, name: str) -> _Report:
-    if earlier := await find_predecessor(source.repository, source.manifest, topic):
-        click.echo(
-            f"Warning: {topic} was deleted and created again, and this restores the new topic. For the "
-            f"deleted topic, use --at {time_text(earlier.point_ms)}",
-            err=True,
+async def _restore_topics(source: _Source, target: TargetCluster, names: dict[str, str]) -> _Report:
+    """`names` has the new name of each topic."""
+    restores = []
+    for topic, name in names.items():
+        if earlier := await find_predecessor(source.repository, source.manifest, topic):
+            click.echo(
+                f"Warning: {topic} was deleted and created again, and this restores the new topic. For the "
+                f"deleted topic, use --at {time_text(earlier.point_ms)}",
+                err=True,
+            )
+        restores.append(
+            TopicRestore(source.repository, source.manifest, topic, name, keeps_expired=source.keeps_expired)
         )
-    restore = TopicRestore(source.repository, source.manifest, topic, name)
     access: dict[str, Any] = {
         "bootstrap_servers": target.bootstrap,
         "properties": client_properties(target.properties()),
@@ -207,18 +234,39 @@ async def _restore_topic(source: _Source, target: TargetCluster, topic: str, nam
         max_request_size=RECORD_BYTES_MAX,
         buffer_memory=RECORD_BYTES_MAX,
     )
-    try:
-        async with Admin(**access) as admin, producer:
-            with progress_bar(f"Restoring {topic}") as progress:
-                result = await restore.run(admin, producer, progress, keeps_expired=source.keeps_expired)
-    finally:
-        if restore.is_incomplete:
-            click.echo(f"The topic {name} is incomplete. Delete it, and restore it again.", err=True)
-    lines = [
-        f"The topic {name} has {result.records:,} records.",
-        *(_group_line(result, group) for group in result.positions),
-    ]
-    return _Report("\n".join(lines), asdict(result))
+    results = []
+    async with Admin(**access) as admin, producer:
+        for restore in restores:
+            with progress_bar(f"Checking {restore.name}") as progress:
+                await restore.prepare(admin, progress)
+        try:
+            for restore in restores:
+                with progress_bar(f"Restoring {restore.name}") as progress:
+                    results.append(await restore.run(admin, producer, progress))
+        except BaseException:
+            for result in results:
+                click.echo(f"The topic {result.name} is complete.", err=True)
+            if restore.is_incomplete:
+                click.echo(
+                    f"The topic {restore.name} is incomplete. Delete it, and restore it again.", err=True
+                )
+            raise
+    return _Report(
+        "\n".join(line for result in results for line in _topic_lines(result)),
+        {"topics": list(map(asdict, results))},
+        has_refusals=any(result.refusals for result in results),
+    )
+
+
+def _topic_lines(result: RestoredTopic) -> Iterator[str]:
+    yield f"The topic {result.name} has {result.records:,} records."
+    if result.has_expired_records:
+        yield (
+            "Its oldest records are past its retention, so the brokers will delete them within minutes. To "
+            "keep them, delete the topic, and restore it with --keep-expired."
+        )
+    for group in result.positions:
+        yield _group_line(result, group)
 
 
 def _group_line(result: RestoredTopic, group: str) -> str:

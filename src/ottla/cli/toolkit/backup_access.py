@@ -89,6 +89,8 @@ def run_on_backup(url: str, key_file: str | None, work: Callable[[Repository], A
         return asyncio.run(run())
     except DamagedObject as damage:
         advice = f"To find the intact restore points: {backup_command('verify', url, key_file)}"
-        raise click.ClickException(f"{damage}\n{advice}") from None
+        raise click.ClickException(
+            f"{damage}\n{advice}\nA restore can leave out damaged objects with --skip-damage."
+        ) from None
     except BackupError as error:
         raise click.ClickException(str(error)) from None

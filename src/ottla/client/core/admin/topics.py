@@ -89,8 +89,10 @@ def create_topic(
     replication_factor: int = CLUSTER_DEFAULT,
     assignment: Mapping[int, Sequence[int]] | None = None,
     configs: Mapping[str, str] | None = None,
+    *,
+    validate_only: bool = False,
 ) -> Call[None]:
-    """Create a topic.
+    """Create a topic, or only check that the cluster would.
 
     `assignment` has the replicas of each partition, and replaces `partitions` and `replication_factor`.
     """
@@ -104,7 +106,7 @@ def create_topic(
         ],
         configs=[CreatableTopicConfig(name=key, value=value) for key, value in (configs or {}).items()],
     )
-    request = CreateTopicsRequest(topics=[topic], timeout_ms=_CHANGE_TIMEOUT_MS)
+    request = CreateTopicsRequest(topics=[topic], timeout_ms=_CHANGE_TIMEOUT_MS, validate_only=validate_only)
     return Call("createTopics", CONTROLLER, request, _created)
 
 

@@ -14,8 +14,12 @@ def format_node(
     print_line: LinePrinter,
 ) -> None:
     """Format every directory that is not formatted yet. Raises StorageError, and OSError."""
+    format_storage(node_to_format(config), options, disk, entropy, wall_ms, print_line)
+
+
+def node_to_format(config: NodeConfig) -> NodeToFormat:
     controllers = [listener for listener in config.advertised if listener.kind == "controller"]
-    node = NodeToFormat(
+    return NodeToFormat(
         node_id=config.node_id,
         process_roles=config.roles,
         log_dirs=config.log_dirs,
@@ -24,4 +28,3 @@ def format_node(
         advertised_controller=(controllers[0].host, controllers[0].port) if controllers else None,
         has_static_voters=bool(config.voters),
     )
-    format_storage(node, options, disk, entropy, wall_ms, print_line)

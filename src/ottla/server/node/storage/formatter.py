@@ -124,6 +124,11 @@ def format_storage(
         _format_directory(plan, directory, meta, disk, wall_ms, print_line)
 
 
+def check_format_options(node: NodeToFormat, options: FormatOptions, entropy: Entropy) -> None:
+    """Raise the StorageError that `format_storage` would raise for these options, and change nothing."""
+    _plan(node, options, entropy)
+
+
 def _plan(node: NodeToFormat, options: FormatOptions, entropy: Entropy) -> _Plan:
     if not node.process_roles:
         raise StorageError(
