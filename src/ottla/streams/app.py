@@ -269,7 +269,7 @@ class App:
 
     @property
     def health(self) -> Health:
-        """Whether this process works, or waits for the brokers or another system. Any thread may read it."""
+        """Whether this process makes progress, and otherwise where it waits. Any thread may read it."""
         return Health("starting") if self._runner is None else self._runner.health
 
     def metrics(self) -> dict[MetricName, float]:

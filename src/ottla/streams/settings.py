@@ -7,8 +7,9 @@ from inspect import iscoroutinefunction
 from typing import Any, Final, Literal, get_args
 
 from ottla.client.core.consumer.settings import ConsumerSettings
-from ottla.client.core.failure_policy import FailurePolicy, OutageErrors
+from ottla.client.core.failure_policy import ErrorClasses, FailurePolicy, OutageErrors
 from ottla.client.core.producer.settings import Compression, ProducerSettings
+from ottla.client.core.progress_watch import STALL_TIMEOUT_MS
 from ottla.client.core.settings import ClientSettings, check_choice, read_address
 from ottla.streams.group.restore_progress import RestoreProgress
 from ottla.streams.topology.failures import ErrorHandler
@@ -64,12 +65,22 @@ class StreamsSettings(ClientSettings):
     error_handler: ErrorHandler | None = None
     """Decides whether to skip a record that fails. The default skips it if there is a dead-letter topic."""
     retry_delays_ms: Sequence[int] = ()
-    """The delays before the retries of a record whose step has failed. The whole process waits meanwhile."""
+    """The delays before the retries of a record whose step has failed. Its task waits meanwhile."""
     outage_errors: OutageErrors = ()
     """Error classes that mean an outage, besides connection errors. Or a function that decides instead.
 
-    During an outage, the application waits without limit, and skips no record.
+    During an outage, a task waits without limit, and skips no record.
     """
+    permanent_errors: ErrorClasses = ()
+    """Error classes after which a record gets no retry."""
+    handler_timeout_ms: int | None = None
+    """The time limit for one call of a step. Default: `max_poll_interval_ms`.
+
+    An asynchronous call is then cancelled, which is a failed attempt. A plain function can't be cancelled, so
+    the application is not alive until it returns.
+    """
+    stall_timeout_ms: int = STALL_TIMEOUT_MS
+    """The application is not ready if a partition has records, and none is finished for this time."""
     topology_optimization: Optimization = "none"
     """With `reuse.ktable.source.topics`, `app.table` writes no changelog, so its topic must keep all keys.
 
@@ -175,10 +186,14 @@ class StreamsSettings(ClientSettings):
                 f"dead_letter_topic is {topic!r}, but must be the name of a topic: a string of letters, "
                 "digits, '.', '_' and '-'."
             )
+        self._check_numbers()
+
+    def _check_numbers(self) -> None:
         if self.max_poll_interval_ms <= self.commit_interval_ms:
             raise ValueError("max_poll_interval_ms must be longer than commit_interval_ms.")
-        if self.max_poll_records < 1:
-            raise ValueError(f"max_poll_records must be at least 1, not {self.max_poll_records}.")
+        for name in ("max_poll_records", "handler_timeout_ms", "stall_timeout_ms"):
+            if (number := getattr(self, name)) is not None and number < 1:
+                raise ValueError(f"{name} must be at least 1, not {number}.")
         if self.statestore_cache_max_bytes < 0:
             raise ValueError("statestore_cache_max_bytes must be a number of bytes, or 0 for no cache.")
         if self.replication_factor < 1 and self.replication_factor != -1:
@@ -190,7 +205,11 @@ class StreamsSettings(ClientSettings):
 
     @property
     def failure_policy(self) -> FailurePolicy:
-        return FailurePolicy(self.retry_delays_ms, self.outage_errors)
+        return FailurePolicy(self.retry_delays_ms, self.outage_errors, self.permanent_errors)
+
+    @property
+    def call_timeout_ms(self) -> int:
+        return self.handler_timeout_ms or self.max_poll_interval_ms
 
     @property
     def can_skip_records(self) -> bool:

@@ -27,7 +27,7 @@ def test_a_call_that_never_returns_is_cancelled_and_repeated() -> None:
             await asyncio.Event().wait()
         return pulse
 
-    app = App("ward", bootstrap_servers=SERVERS, max_poll_interval_ms=2_000)
+    app = App("ward", bootstrap_servers=SERVERS, max_poll_interval_ms=2_000, retry_delays_ms=[0])
     app.stream(PULSES).map_values_async(hang_once).to(OUT)
 
     async def check(node: SimulatedNode) -> None:

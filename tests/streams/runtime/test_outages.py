@@ -40,7 +40,9 @@ def test_an_application_waits_for_its_database(error: type[Exception], settings:
     async def look_up_async(pulse: int) -> int:
         return look_up(pulse)
 
-    app = App("ward", bootstrap_servers=SERVERS, max_poll_interval_ms=3_000, **settings)
+    app = App(
+        "ward", bootstrap_servers=SERVERS, max_poll_interval_ms=3_000, stall_timeout_ms=5_000, **settings
+    )
     pulses = app.stream(PULSES)
     found = pulses.map_values_async(look_up_async) if is_async else pulses.map_values(look_up)
     found.group_by_key().count("counts").to(OUT)
@@ -50,7 +52,7 @@ def test_an_application_waits_for_its_database(error: type[Exception], settings:
         await node.send(PULSES, ana=2, ben=3)
         runner = (await node.start(app)).runner
         await asyncio.sleep(10)
-        assert runner.health.status == "waiting"
+        assert runner.health.status == "stalled"
         assert "Jane" not in runner.health.reason
         outage.clear()
         await asyncio.sleep(5)

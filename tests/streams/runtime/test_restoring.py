@@ -35,7 +35,7 @@ def test_a_task_does_not_start_between_the_fetch_of_records_and_their_use(bootst
                 consumer,
                 cluster_of(consumer),
                 StartOffsets(cluster_of(consumer), app.topology, "earliest", {}),
-                StreamsMetrics(app.topology),
+                StreamsMetrics(app.topology, waiting_records=tuple),
             )
             restoring = asyncio.create_task(restorer.run())
             restorer.add(copy, becomes_active=True)

@@ -113,6 +113,10 @@ class Membership:
         if self._member.confirm(owned) and self._loop is not None:
             self._loop.call_soon_threadsafe(self._confirmed.set)
 
+    def keep(self) -> None:
+        """Stay in the group without a poll, while the tasks wait for calls that have their own timeout."""
+        self._confirmations += 1
+
     def change_ids(self, process_id: str, member_id: str) -> None:
         """Give up all tasks at once. With the next heartbeat, leave the group and join it with these ids."""
         self._new_ids = process_id, member_id

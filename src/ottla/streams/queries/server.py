@@ -75,6 +75,7 @@ class QueryServer:
             Route("GET", "/{store}/{key}", self._respond),
             Route("GET", "/metrics", self._get_metrics),
             Route("GET", "/ready", self._get_ready, is_public=True),
+            Route("GET", "/health", self._get_health, is_public=True),
         ]
         async with AsyncExitStack() as stack:
             try:
@@ -86,8 +87,11 @@ class QueryServer:
 
     async def _get_ready(self, _request: Request) -> Response:
         health = self._health()
-        status = HTTPStatus.OK if health.is_ready else HTTPStatus.SERVICE_UNAVAILABLE
-        return Response(status, f"{health.status}\n".encode(), "text/plain")  # the reason can name a topic
+        return _probe_response(health, is_good=health.is_ready)
+
+    async def _get_health(self, _request: Request) -> Response:
+        health = self._health()
+        return _probe_response(health, is_good=health.is_alive)
 
     async def _get_metrics(self, request: Request) -> Response:
         await request.user.require(Operation.DESCRIBE, None)  # metrics contain topic names
@@ -128,3 +132,8 @@ class QueryServer:
         if query.partition is None:
             raise ValueError("A query with local=true needs a partition.")
         return self._router.answer_here(query)
+
+
+def _probe_response(health: Health, *, is_good: bool) -> Response:
+    status = HTTPStatus.OK if is_good else HTTPStatus.SERVICE_UNAVAILABLE
+    return Response(status, f"{health.status}\n".encode(), "text/plain")  # the reason can name a topic

@@ -1,74 +1,154 @@
 """Runs the calls of asynchronous steps."""
 
 import asyncio
-from collections.abc import Awaitable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from inspect import isawaitable
-from typing import Any
+from typing import Any, Final, NamedTuple
 
+from ottla.client.core.failure_policy import CallOverdue, SkippedByOperator
+from ottla.streams.runtime.progress import CANCELLING_MS, Progress
 from ottla.streams.tasks.pipeline import Call
 from ottla.streams.tasks.task import StreamTask
+from ottla.streams.topology.failures import SKIPPED, Failure
+
+_CHECK_INTERVAL_MS: Final = 100
 
 
-class CallsTimedOut(Exception):
-    """Asynchronous calls timed out and were cancelled. This does not count as a failure of their records."""
+class Supervision(NamedTuple):
+    """What a running application needs in order to watch its calls. Test drivers have none."""
+
+    timeout_ms: int
+    progress: Progress
+    keep_membership: Callable[[], None]
 
 
-async def finish_calls(task: StreamTask, timeout_s: float | None = None) -> float:
+async def finish_calls(task: StreamTask, supervision: Supervision | None = None) -> float:
     """Run the calls and later stages of a task, until all started records are processed.
 
-    Returns the latency of one record in seconds: the sum of the longest call of each stage. Raises
-    CallsTimedOut if the calls of a stage need more than `timeout_s`.
+    Returns the latency of one record in seconds: the sum of the longest call of each stage. Raises like
+    `StreamTask.process`.
     """
-    pipeline = task.pipeline
     latency_s = 0.0
-    while pipeline.queue:
-        if calls := pipeline.calls():
-            try:
-                async with asyncio.timeout(timeout_s):
-                    latency_s += await _run_calls(calls, pipeline.concurrency, can_skip=task.can_skip_records)
-            except TimeoutError:
-                raise CallsTimedOut from None
+    while task.pipeline.queue:
+        if calls := task.pipeline.calls():
+            latency_s += await _StageCalls(task, calls, supervision).run()
+        if supervision is not None:
+            supervision.progress.enter_step(task)
         task.run_next_stage()
     return latency_s
 
 
-async def _run_calls(calls: Sequence[Call], concurrency: Mapping[str, int], *, can_skip: bool) -> float:
-    """Run calls concurrently, but in order for each key.
+class _StageCalls:
+    """The calls of one stage. They run concurrently, but in order for each key.
 
-    Returns the duration of the longest call, in seconds.
-
-    Without `can_skip`, a failed call is fatal, so the calls of later records are cancelled.
+    A failed call whose record can't be skipped halts the stage: the calls of later records are cancelled.
     """
-    slots = {step: asyncio.Semaphore(limit) for step, limit in concurrency.items()}
-    now_s = asyncio.get_running_loop().time
-    longest_s = 0.0
 
-    async def run(at: int, call: Call, previous: asyncio.Task[Any] | None) -> Any:
-        nonlocal longest_s
+    def __init__(self, task: StreamTask, calls: Sequence[Call], supervision: Supervision | None) -> None:
+        self._task = task
+        self._calls = calls
+        self._supervision = supervision
+        self._slots = {step: asyncio.Semaphore(limit) for step, limit in task.pipeline.concurrency.items()}
+        self._now_s = asyncio.get_running_loop().time
+        self._longest_s = 0.0
+        self._started: list[asyncio.Task[Any]] = []
+        self._errors: dict[int, Exception] = {}
+        """By the index of the call."""
+        self._halted_at = len(calls)
+        self._running: dict[int, tuple[float, int]] = {}
+        """By the index of the call, its start time and the number of `_checks` until then."""
+        self._checks = 0
+        """The clock for timeouts. It stands still while the process is suspended, or its loop is blocked."""
+
+    async def run(self) -> float:
+        """Return the duration of the longest call in seconds, or raise the error that halts the stage."""
+        last_of_key: dict[str, asyncio.Task[Any]] = {}
+        for at, call in enumerate(self._calls):
+            key = repr(call.key)  # not all keys have a hash
+            previous = None if call.key is None else last_of_key.get(key)
+            last_of_key[key] = started = asyncio.create_task(self._call(at, previous))
+            call.result = partial(self._result_of, at)
+            self._started.append(started)
+        try:
+            while awaited := self._awaited():
+                if (await asyncio.wait(awaited, timeout=_CHECK_INTERVAL_MS / 1000))[1]:
+                    self._check()
+        finally:
+            await self._cancel_the_rest()
+        if self._halted_at < len(self._calls):
+            self._task.fail(self._calls[self._halted_at].record, self._errors[self._halted_at])
+        return self._longest_s
+
+    def _awaited(self) -> list[asyncio.Task[Any]]:
+        started = enumerate(self._started[: self._halted_at])
+        return [call for at, call in started if not call.done() and at not in self._errors]
+
+    async def _call(self, at: int, previous: asyncio.Task[Any] | None) -> Any:
+        call = self._calls[at]
         if previous is not None:
             await asyncio.wait([previous])
-        async with slots[call.step]:
-            began_s = now_s()
+        async with self._slots[call.step]:
+            began_s = self._now_s()
+            if self._supervision is not None and not self._running:
+                self._supervision.progress.enter_step(self._task, call.record)
+            self._running[at] = began_s, self._checks
             try:
                 return await _awaitable(call.function())
-            except Exception:
-                for later in () if can_skip else running[at + 1 :]:
-                    later.cancel()
-                raise
+            except Exception as error:  # noqa: BLE001  # raised by `run` or by the call's `result`
+                self._fail(at, error)
             finally:
-                longest_s = max(longest_s, now_s() - began_s)
+                del self._running[at]
+                self._longest_s = max(self._longest_s, self._now_s() - began_s)
 
-    last_of_key: dict[str, asyncio.Task[Any]] = {}
-    running: list[asyncio.Task[Any]] = []
-    for at, call in enumerate(calls):
-        key = repr(call.key)  # not all keys have a hash
-        previous = None if call.key is None else last_of_key.get(key)
-        last_of_key[key] = started = asyncio.create_task(run(at, call, previous))
-        call.result = partial(_result_of, started)
-        running.append(started)
-    await asyncio.gather(*running, return_exceptions=True)
-    return longest_s
+    def _fail(self, at: int, error: Exception) -> None:
+        error = self._errors.setdefault(at, error)
+        if at < self._halted_at and not self._task.may_skip(Failure(self._calls[at].record, error)):
+            self._halted_at = at
+            for later in self._started[at + 1 :]:
+                later.cancel()
+
+    def _check(self) -> None:
+        """Report the call that has run longest. Cancel the calls that are overdue, or were skipped."""
+        if self._supervision is None:
+            return
+        timeout_ms, progress, keep_membership = self._supervision
+        keep_membership()
+        self._checks += 1
+        for at, (began_s, checks) in reversed(self._running.items()):
+            record = self._calls[at].record
+            progress.enter_step(self._task, record, self._now_s() - began_s)
+            if self._task.is_given_up(record):
+                self._fail(at, SkippedByOperator(SKIPPED))
+            elif (self._checks - checks) * _CHECK_INTERVAL_MS > timeout_ms:
+                self._fail(at, CallOverdue(f"A call has not ended within handler_timeout_ms={timeout_ms}."))
+            if at in self._errors and not self._started[at].cancelling():
+                self._started[at].cancel()
+
+    async def _cancel_the_rest(self) -> None:
+        unfinished = [call for call in self._started if not call.done()]
+        if not unfinished:
+            return
+        for call in unfinished:
+            if not call.cancelling():
+                call.cancel()
+        await asyncio.wait(unfinished, timeout=CANCELLING_MS / 1000)
+        for call in unfinished:
+            if self._supervision is not None and not call.done():
+                self._supervision.progress.hung_calls[call] = self._task.id
+                call.add_done_callback(self._supervision.progress.hung_calls.pop)
+
+    def _result_of(self, at: int) -> Any:
+        """Return the result of a call.
+
+        If the call was cancelled, its record fails, but the cancellation does not spread to the application.
+        """
+        if at in self._errors:
+            raise self._errors[at]
+        try:
+            return self._started[at].result()
+        except asyncio.CancelledError as error:
+            raise RuntimeError("The function of map_values_async was cancelled.") from error
 
 
 def _awaitable(result: object) -> Awaitable[Any]:
@@ -78,17 +158,6 @@ def _awaitable(result: object) -> Awaitable[Any]:
             "awaited. Write it with `async def`, or use `map_values` for a plain function."
         )
     return result
-
-
-def _result_of(call: asyncio.Task[Any]) -> Any:
-    """Return the result of a call.
-
-    If the call was cancelled, its record fails, but the cancellation does not spread to the application.
-    """
-    try:
-        return call.result()
-    except asyncio.CancelledError as error:
-        raise RuntimeError("The function of map_values_async was cancelled.") from error
 
 
 def has_running_loop() -> bool:

@@ -1,6 +1,7 @@
 """Buffers the changes of stores until the end of a transaction, so that each key is written only once."""
 
 from collections import defaultdict
+from collections.abc import Iterable
 from itertools import groupby
 from operator import itemgetter
 
@@ -29,6 +30,10 @@ class ChangelogBuffer:
             is_versioned = changelog in self.versioned
             for change in consecutive:
                 collected[len(collected) if is_versioned else change[1]] = change
+
+    def discard(self, changelogs: Iterable[TopicPartition]) -> None:
+        for changelog in changelogs:
+            self._changes.pop(changelog, None)
 
     async def write(self) -> None:
         """Pass all changes to the producer, and empty the buffer."""

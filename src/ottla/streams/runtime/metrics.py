@@ -2,12 +2,13 @@
 
 import asyncio
 from collections import Counter, defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from operator import itemgetter
 from typing import Any, Final
 
 from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.health import WaitingRecord
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.runtime.ports import current_ports
 from ottla.metrics.collector import Collector
@@ -38,7 +39,8 @@ The last record is sampled in addition. Each sample costs 0.2 µs.
 class StreamsMetrics:
     """Measurements of a process, and of each task while it is assigned to the process."""
 
-    def __init__(self, topology: Topology) -> None:
+    def __init__(self, topology: Topology, waiting_records: Callable[[], Sequence[WaitingRecord]]) -> None:
+        self._waiting_records = waiting_records
         self.pushed = Collector(current_ports().wall_s)
         """The client-level and thread-level metrics since the last push to the brokers (KIP-1076)."""
         self._now_s = asyncio.get_running_loop().time
@@ -62,6 +64,8 @@ class StreamsMetrics:
         """Return all metrics. Other threads may call this, so it copies each dictionary before a loop."""
         gauges = self.pushed.gauges.copy().items()
         found = {MetricName(name.replace(".", "-"), "stream-metrics"): value for name, value in gauges}
+        stalled = sum(record.stalls_partition for record in self._waiting_records())
+        found[MetricName("processing-stalled", "stream-metrics")] = stalled
         for sensors in (self._process_sensors, *self._by_task.values()):
             found |= sensors.values(self._now_s())
         return found

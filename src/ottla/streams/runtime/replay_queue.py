@@ -1,25 +1,29 @@
-"""The replayed dead letters that wait for their tasks."""
+"""Passes the requests of operators to the tasks: replays, and skips of records that wait."""
 
 import asyncio
 from collections.abc import Iterable, Sequence
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
+from ottla.client.core.health import WaitingRecord
 from ottla.client.dead_letters.replays import Replay, ReplayTarget
-from ottla.client.dead_letters.states import StateRecord
 from ottla.client.producer import Producer
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.runtime.progress import Progress
+from ottla.streams.runtime.retries import Retries
 from ottla.streams.tasks.task import StreamTask
 
 
 class DeadLetterReplays(ReplayTarget):
-    """The replays for one `TaskExecutor`. After an aborted transaction, the next executor gets them again."""
+    """The replays for one process. Those that a failure discards have no receipt, so they come again."""
 
-    def __init__(self) -> None:
+    def __init__(self, progress: Progress, retries: Retries) -> None:
+        self._progress = progress
+        self._retries = retries
         self._tasks: dict[TopicPartition, StreamTask] = {}
         self._waiting: list[Replay] = []
-        self._receipts: list[StateRecord] = []
-        """The receipts of the replays in the open transaction."""
+        self.started: dict[StreamTask, list[Replay]] = {}
+        """The replays in the open transaction."""
         self._is_committed = asyncio.Event()
 
     def __bool__(self) -> bool:
@@ -32,8 +36,16 @@ class DeadLetterReplays(ReplayTarget):
         task = self._tasks.get(letter.origin)
         return ReplayObstacle.TABLE if task and letter.origin in task.changelogs() else None
 
+    def waiting_records(self) -> Sequence[WaitingRecord]:
+        return self._progress.waiting_records()
+
+    def skip(self, partition: TopicPartition, offset: int) -> None:
+        if any(record[:2] == (partition, offset) for record in self.waiting_records()):
+            self._retries.skip(self._progress.task_of((partition, offset)), (partition, offset))
+
     async def replay(self, replays: Sequence[Replay]) -> None:
-        self._waiting = [replay for replay in replays if replay.letter.origin in self._tasks]
+        free = {origin for origin, task in self._tasks.items() if task.id not in self._retries.held}
+        self._waiting = [replay for replay in replays if replay.letter.origin in free]
         if self._waiting:
             self._is_committed.clear()
             await self._is_committed.wait()
@@ -42,6 +54,7 @@ class DeadLetterReplays(ReplayTarget):
         """Called between transactions. Drops the waiting replays, because their owners may have changed."""
         self._tasks = {partition: task for task in tasks for partition in task.inputs()}
         self._waiting.clear()
+        self.started.clear()
         self._is_committed.set()
 
     def pop(self, task: StreamTask) -> list[RawRecord]:
@@ -49,14 +62,16 @@ class DeadLetterReplays(ReplayTarget):
         if not self._waiting or self._tasks[self._waiting[0].letter.origin] is not task:
             return []
         replay = self._waiting.pop(0)
-        self._receipts.append(replay.receipt)
+        self.started.setdefault(task, []).append(replay)
         return [replay.record]
 
     async def write_receipts(self, producer: Producer) -> None:
-        for topic, key, value in self._receipts:
-            await producer.enqueue(topic, value, key=key, partition=0)
-        self._receipts.clear()
+        for replays in self.started.values():
+            for replay in replays:
+                topic, key, value = replay.receipt
+                await producer.enqueue(topic, value, key=key, partition=0)
 
     def after_commit(self) -> None:
+        self.started.clear()
         if not self._waiting:
             self._is_committed.set()

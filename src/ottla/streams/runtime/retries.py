@@ -1,53 +1,139 @@
 """Applies the clients' failure policy to steps: wait during an outage, and retry other errors.
 
-All keys of a task share its stores and its stream time, so no record may overtake one that waits. The process
-therefore aborts its transaction, waits, and continues from its last commit.
+All keys of a task share its stores and its stream time, so no record may overtake one that waits. The task
+therefore discards its work since the last commit, backs off, and continues from that commit. The other tasks
+go on.
 """
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Container
 from contextlib import suppress
+from dataclasses import dataclass
+from sys import maxsize
+from typing import Final
 
 from ottla.client.connecting.attempt import CallTimedOut
-from ottla.client.core.dead_letter import earlier_attempts
-from ottla.client.core.failure_policy import NOT_FAILED, Action, Decision, FailurePolicy
-from ottla.protocol.ids import TopicPartition
-from ottla.streams.topology.failures import Failure, place_of
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.failure_policy import (
+    NOT_FAILED,
+    Action,
+    CallOverdue,
+    Decision,
+    FailurePolicy,
+    SkippedByOperator,
+    wait_for_outage,
+)
+from ottla.client.core.shared_backoff import SharedBackoff
+from ottla.client.serdes.serde import RegistryError
+from ottla.streams.topology.failures import SKIPPED, Failure, Position, is_replay, position_of
+
+_SINGLE_RECORDS_MAX: Final = 100
+"""How many discarded records get a transaction each. Quick steps process thousands in one transaction."""
+
+
+@dataclass(slots=True)
+class _Recovery:
+    """The back-off of a task that has failed, and the size of its next transaction."""
+
+    retry_at_s: float
+    is_outage: bool
+    single_records: int
+    """How many more transactions have one record. After these, each full transaction doubles the size."""
+    records_max: int = 1
 
 
 class Retries:
-    """The attempts of the failed records whose offsets are not committed yet."""
+    """The attempts of the failed records, and the back-off of their tasks. Times are monotonic seconds."""
 
-    def __init__(self, policy: FailurePolicy) -> None:
+    def __init__(self, policy: FailurePolicy, *, can_skip: bool) -> None:
         self._policy = policy
-        self._decisions: dict[tuple[TopicPartition, int], Decision] = {}
-        self.outage = ""
-        """Describes the outage that the process waits for. Empty if there is none."""
+        self._can_skip = can_skip
+        self._decisions: dict[Position, Decision] = {}
+        self._given_up: dict[Position, Exception] = {}
+        self._recoveries: dict[str, _Recovery] = {}
+        """By task id, the oldest failure first."""
+        self._backoff = SharedBackoff()
+        self._backoff_round = 0
+        self.held: set[str] = set()
+        """The ids of the tasks that back off."""
 
     def decide(self, failure: Failure) -> Decision:
         """Return what to do after a failure. This does not count as an attempt."""
-        previous = self._decisions.get(_position(failure), NOT_FAILED)
+        record, error = failure
+        previous = self._decisions.get(position_of(record), NOT_FAILED)
+        is_given_up = error is self.given_up(record)
         # Timers and replayed dead letters have no input offset under which attempts could be counted.
-        is_input = failure.record.offset >= 0 and not earlier_attempts(failure.record)
-        return self._policy.decide(
-            failure.error, previous, is_permanent=not is_input or failure.kind != "processing"
-        )
-
-    def count_attempt(self, failure: Failure) -> Decision:
-        """Count a failure that has aborted the transaction, and return what to do."""
-        decision = self._decisions[_position(failure)] = self.decide(failure)
-        is_outage = decision.action is Action.WAIT
-        self.outage = f"{type(failure.error).__name__} at {place_of(failure.record)}" if is_outage else ""
+        is_input = record.offset >= 0 and not is_replay(record)
+        is_permanent = is_given_up or not is_input or failure.kind != "processing"
+        decision = self._policy.decide(error, previous, is_permanent=is_permanent)
+        if decision.action is not Action.GIVE_UP or not self._can_skip:
+            return decision
+        if isinstance(error, RegistryError):  # the record may be valid
+            return wait_for_outage(previous)
+        if _is_interruption(failure) and not is_given_up:
+            # The transaction may have timed out during the call. So the record is skipped in the next one.
+            return previous._replace(action=Action.RETRY, delay_ms=0)
         return decision
 
-    def forget_finished(self, committed: Mapping[TopicPartition, int]) -> None:
-        """Forget the records that are committed or revoked, given the offsets of all local tasks."""
-        self._decisions = {
-            (partition, offset): decision
-            for (partition, offset), decision in self._decisions.items()
-            if partition in committed and offset >= committed[partition]
-        }
-        if not self._decisions:
-            self.outage = ""
+    def count_attempt(self, task_id: str, failure: Failure, discarded: int, now_s: float) -> Decision:
+        """Count a failure after which a task has `discarded` this number of records. Returns what to do."""
+        position = position_of(failure.record)
+        previous = self._decisions.get(position, NOT_FAILED)
+        decision = self._decisions[position] = self.decide(failure)
+        if decision.action is Action.RETRY and decision.attempts == previous.attempts:  # see `decide`
+            self._given_up[position] = failure.error
+        is_outage = decision.action is Action.WAIT
+        if is_outage:
+            self._backoff.fail(self._backoff_round, now_s)
+        before = self._recoveries.pop(task_id, None)
+        singles = max(min(discarded, _SINGLE_RECORDS_MAX), before.single_records if before else 0)
+        self._recoveries[task_id] = _Recovery(now_s + decision.delay_ms / 1000, is_outage, singles)
+        if not isinstance(failure.error, SkippedByOperator):
+            self.held.add(task_id)
+        return decision
+
+    def given_up(self, record: RawRecord) -> Exception | None:
+        """Return the error with which a record must be skipped, without another call of its steps."""
+        return self._given_up.get(position_of(record)) if self._given_up else None
+
+    def skip(self, task_id: str | None, position: Position) -> None:
+        """Give up a record at the request of an operator, and end the back-off of its task."""
+        self._given_up.setdefault(position, SkippedByOperator(SKIPPED))
+        self.held -= {task_id}
+
+    def end_back_offs(self, may_start: Callable[[str], bool], now_s: float) -> None:
+        """Release the tasks whose delay has passed. In an outage, release only one after each pause."""
+        for task_id, recovery in self._recoveries.items():
+            if task_id not in self.held or now_s < recovery.retry_at_s or not may_start(task_id):
+                continue
+            if recovery.is_outage:
+                if now_s < self._backoff.next_try_s:
+                    continue
+                self._backoff_round = self._backoff.start(now_s)
+            self.held.remove(task_id)
+
+    def records_max(self, task_id: str) -> int:
+        """Return how many records of a task one transaction may have."""
+        return self._recoveries[task_id].records_max if task_id in self._recoveries else maxsize
+
+    def commit(self, task_id: str, records: int, now_s: float) -> None:
+        """Called when a transaction with this number of records of a task is committed."""
+        if (recovery := self._recoveries.get(task_id)) is None:
+            return
+        if recovery.is_outage:
+            recovery.is_outage = False
+            self._backoff.end()
+            self._backoff_round = self._backoff.start(now_s)
+        if recovery.single_records:
+            recovery.single_records -= 1
+        elif records >= recovery.records_max:
+            recovery.records_max *= 2
+
+    def keep_only(self, is_unfinished: Callable[[Position], bool], assigned: Container[str]) -> None:
+        """Forget the records that are finished, and the tasks that have moved."""
+        self._decisions = {at: decision for at, decision in self._decisions.items() if is_unfinished(at)}
+        self._given_up = {at: error for at, error in self._given_up.items() if is_unfinished(at)}
+        self._recoveries = {id_: recovery for id_, recovery in self._recoveries.items() if id_ in assigned}
+        self.held &= self._recoveries.keys()
 
 
 async def outlast_outages(work: Callable[[], Awaitable[None]]) -> None:
@@ -57,5 +143,6 @@ async def outlast_outages(work: Callable[[], Awaitable[None]]) -> None:
             return await work()
 
 
-def _position(failure: Failure) -> tuple[TopicPartition, int]:
-    return TopicPartition(failure.record.topic, failure.record.partition), failure.record.offset
+def _is_interruption(failure: Failure) -> bool:
+    """Return whether the call for an input record or a replay was given up before it had ended."""
+    return failure.record.offset >= 0 and isinstance(failure.error, CallOverdue | SkippedByOperator)

@@ -2,9 +2,9 @@
 
 import asyncio
 import logging
-from collections import ChainMap
 from collections.abc import Callable, Coroutine
 from contextlib import AsyncExitStack
+from dataclasses import replace
 from math import inf
 from threading import get_ident
 from typing import Any, Final, TypeVar
@@ -14,8 +14,9 @@ from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.client.core.cluster_view import ClusterView
-from ottla.client.core.failure_policy import Action
+from ottla.client.core.dead_letter import reader_name
 from ottla.client.core.health import Health
+from ottla.client.dead_letters.replays import follow_replays
 from ottla.client.diagnostics.telemetry import Telemetry
 from ottla.client.producer import Producer
 from ottla.client.runtime.background import Background
@@ -33,21 +34,22 @@ from ottla.streams.queries.locator import Locator
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.queries.router import Router
 from ottla.streams.queries.server import QueryServer
-from ottla.streams.runtime.async_calls import CallsTimedOut
+from ottla.streams.runtime.async_calls import Supervision
 from ottla.streams.runtime.global_tables import GlobalTables
 from ottla.streams.runtime.limit_fetching import fetch_limits, refresh_limits
 from ottla.streams.runtime.metrics import StreamsMetrics
+from ottla.streams.runtime.progress import Progress
 from ottla.streams.runtime.purging import purge_repartition_topics
+from ottla.streams.runtime.replay_queue import DeadLetterReplays
 from ottla.streams.runtime.restoring import Restorer
 from ottla.streams.runtime.retries import Retries
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.runtime.state_directory import StateDirectory
-from ottla.streams.runtime.task_executor import TaskExecutor
+from ottla.streams.runtime.task_executor import MustAbort, TaskExecutor
 from ottla.streams.runtime.task_manager import StateFactory, TaskManager, open_state
 from ottla.streams.runtime.topic_limits import REFUSED_RECORD
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.cleaning import clean_regularly, delete_unused_state
-from ottla.streams.tasks.record_cache import RECORD_CACHE
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.offset_ranges import POSITION_LOST
 from ottla.streams.topics.partition_counts import exists, refresh_regularly
@@ -58,7 +60,6 @@ from ottla.streams.topics.upgrades import (
     extend_changelogs,
     removed_repartitions,
 )
-from ottla.streams.topology.failures import place_of
 from ottla.streams.topology.graph import Topology, TopologyError
 from ottla.streams.topology.offset_metadata import decode_metadata
 from ottla.streams.topology.stored_formats import check_formats
@@ -90,23 +91,11 @@ _SAME_ID: Final = (
     "Another process of %s has the same id as this one, for example on a clone of this machine. This process "
     "continues with a new id."
 )
-_CALLS_TIMED_OUT: Final = (
-    "Calls of map_values_async have not returned within max_poll_interval_ms=%d. They are cancelled, and "
-    "their records are processed again."
-)
-_RETRYING: Final = "A step has raised %s at %s. Trying again in %d ms."
-_CACHED_CHANGE_FAILED: Final = (
-    "A step has raised %s for a change from the record cache. Its records are processed again without it."
-)
 _log = logging.getLogger("ottla.streams")
 
 RawConsumer = Consumer[bytes | None, bytes | None]
 Result = TypeVar("Result")
 Work = Coroutine[Any, Any, None]
-
-
-class _Retry(Exception):
-    """The tasks must continue from their last commit."""
 
 
 class Runner:
@@ -139,13 +128,15 @@ class Runner:
             self.endpoint = Endpoint(host, port + worker - 1)
         self.router: Router | None = None
         """The router for queries. None until this process is a member of the group."""
-        self._retries = Retries(settings.failure_policy)
-        self._retry_at_s = -inf
+        self._retries = Retries(settings.failure_policy, can_skip=settings.can_skip_records)
+        self._progress = Progress(settings)
+        self.replays = DeadLetterReplays(self._progress, self._retries)
+        """The target for the requests of operators."""
         self._consumer: RawConsumer | None = None
         self._membership: Membership | None = None
         self._skipper = Skipper(topology, settings, self._retries) if settings.can_skip_records else None
         self.global_tables = GlobalTables(topology, self._skipper, self._create_state, worker)
-        self.metrics = StreamsMetrics(topology)
+        self.metrics = StreamsMetrics(topology, self._progress.waiting_records)
         self._manager: TaskManager | None = None
         self._restorer: Restorer | None = None
         self._executor: TaskExecutor | None = None
@@ -191,15 +182,19 @@ class Runner:
             return Health("failed", type(self.failure).__name__)
         if self.has_ended:
             return Health("stopped")
-        if self._membership is not None and not self._membership.is_connected:
-            return Health("waiting", "The group coordinator is unavailable.")
-        if outage := self._retries.outage or self.global_tables.outage:
-            return Health("waiting", outage)
-        return (
-            self._consumer.health
-            if self._consumer is not None and self.running.is_set()
-            else Health("starting")
-        )
+        if self._membership is None or self._consumer is None:
+            return Health("starting")
+        health = self._progress.health()
+        if not health.is_alive:
+            return health
+        if not self._membership.is_connected:
+            return Health("waiting", "The group coordinator is unavailable.", health.waiting_records)
+        if outage := self.global_tables.outage:
+            return Health("waiting", outage, health.waiting_records)
+        if not self.running.is_set() and health:
+            return Health("starting")
+        connections = self._consumer.health
+        return health if connections else replace(connections, waiting_records=health.waiting_records)
 
     def replicas(self, store: str, allow_stale: bool = False) -> list[Replica]:
         """Return this process's partitions of a store. With `allow_stale`, include standby replicas."""
@@ -246,6 +241,9 @@ class Runner:
             background.start(self.global_tables.run(global_consumer, offsets_cluster.view))
             background.start(refresh_regularly(offsets_cluster, self._topics_that_can_grow))
             self._start_maintenance(background, cluster_of(consumer), manager)
+            if topic := self._settings.dead_letter_topic:
+                reader = reader_name("streams", self._topology.application_id)
+                background.start(follow_replays(self._settings, topic, reader, self.replays))
             stack.push(self._on_end)  # also before the stores are closed
             while not self.stopped.is_set():
                 await self._try_process(consumer, membership, offsets_cluster.view)
@@ -379,6 +377,9 @@ class Runner:
                     consumer=consumer,
                     producer=producer,
                     metrics=self.metrics,
+                    retries=self._retries,
+                    replays=self.replays,
+                    supervision=Supervision(self._settings.call_timeout_ms, self._progress, membership.keep),
                     background=background,
                     follows_abort=self._executor is not None,
                 )
@@ -387,7 +388,7 @@ class Runner:
             if (running := asyncio.current_task()) is not None and running.cancelling():
                 raise
             raise RuntimeError("A function of a step has raised CancelledError.") from error
-        except _Retry:
+        except MustAbort:
             self._manager.restart()
         except POSITION_LOST as error:
             _log.warning("An input has changed, so the tasks start again at their last commit: %s", error)
@@ -401,10 +402,12 @@ class Runner:
             elif isinstance(error, ApiError) and not _can_repeat(error, cluster_of(producer).view):
                 raise
             _log.warning("A transaction was aborted. Its records are processed again: %s", error)
+            self._progress.abort(error)
             if isinstance(error, ApiError) and error.code in _FENCED:
                 self._change_id_unless_timed_out(membership)
             self._manager.restart()
         finally:
+            self.replays.set_tasks(())
             await background.stop()
 
     def _change_id_unless_timed_out(self, membership: Membership) -> None:
@@ -437,45 +440,26 @@ class Runner:
             membership.confirm(assigned)
             if manager.start_restored():
                 executor.set_tasks(manager.tasks.values())
-            is_backing_off = asyncio.get_running_loop().time() < self._retry_at_s
             self.metrics.update(assigned, is_paused=self.is_paused())
-            self._set_state(
-                is_rebalancing=membership.is_waiting or manager.is_restoring, is_backing_off=is_backing_off
-            )
+            self._set_state(is_rebalancing=membership.is_waiting or manager.is_restoring)
+            self._forget_finished({str(id_) for id_ in assigned.active})
             wait_ms = _RESTORING_POLL_MS if manager.is_restoring else _POLL_MS
-            if self.is_paused() or is_backing_off or self.global_tables.outage:
+            if self.is_paused() or self.global_tables.outage:
                 await asyncio.sleep(wait_ms / 1000)
             elif await executor.poll(wait_ms) and not self.is_paused():
-                await self._run_transaction(membership, executor)
+                self._transaction_began_s = asyncio.get_running_loop().time()
+                if failed := await executor.run_transaction(membership, self.is_paused):
+                    manager.restart(failed)
+                    executor.set_tasks(manager.tasks.values())
 
-    def _set_state(self, *, is_rebalancing: bool, is_backing_off: bool) -> None:
+    def _set_state(self, *, is_rebalancing: bool) -> None:
         self.metrics.set_state(is_rebalancing=is_rebalancing)
         if not is_rebalancing:
             self.running.set()
-            if not is_backing_off:
-                self._retries.forget_finished(ChainMap(*(task.offsets for task in self.tasks)))
 
-    async def _run_transaction(self, membership: Membership, executor: TaskExecutor) -> None:
-        """Run one transaction. Raises _Retry if a step has failed and the policy allows another attempt."""
-        now_s = asyncio.get_running_loop().time
-        self._transaction_began_s = now_s()
-        try:
-            await executor.run_transaction(membership, self.is_paused)
-        except CallsTimedOut:
-            _log.warning(_CALLS_TIMED_OUT, self._settings.max_poll_interval_ms)
-            raise _Retry from None
-        except Exception as error:
-            failure = next(
-                (task.failure for task in self.tasks if task.failure and task.failure.error is error), None
-            )
-            if failure is not None and failure.record.topic == RECORD_CACHE:
-                _log.warning(_CACHED_CHANGE_FAILED, type(error).__name__)
-                raise _Retry from None
-            if failure is None or (decision := self._retries.count_attempt(failure)).action is Action.GIVE_UP:
-                raise
-            _log.warning(_RETRYING, type(error).__name__, place_of(failure.record), decision.delay_ms)
-            self._retry_at_s = now_s() + decision.delay_ms / 1000
-            raise _Retry from None
+    def _forget_finished(self, assigned: set[str]) -> None:
+        self._progress.update(self.tasks, assigned, self._retries.held)
+        self._retries.keep_only(self._progress.is_unfinished, assigned)
 
     def _on_end(self, _type: object, error: BaseException | None, _traceback: object) -> None:
         self.has_ended = True

@@ -14,7 +14,7 @@ from ottla.client.core.dead_letter import (
     origin_of,
     reader_name,
 )
-from ottla.client.core.failure_policy import Action, FailurePolicy
+from ottla.client.core.failure_policy import Action, FailurePolicy, SkippedByOperator
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.serdes.invalid_data import text_of
 from ottla.client.serdes.serde import RegistryError
@@ -47,7 +47,9 @@ class Skipper:
 
     def __init__(self, topology: Topology, settings: StreamsSettings, retries: Retries | None = None) -> None:
         """Read the error policy. Raises TopologyError if the application reads its dead-letter topic."""
-        self._retries = retries or Retries(FailurePolicy((), settings.outage_errors))
+        without_retries = FailurePolicy((), settings.outage_errors, settings.permanent_errors)
+        self._retries = retries or Retries(without_retries, can_skip=False)
+        self.given_up = self._retries.given_up
         self._handler = settings.error_handler or log_and_continue
         self._topic = settings.dead_letter_topic
         self._reader = reader_name("streams", topology.application_id)
@@ -74,15 +76,21 @@ class Skipper:
             if violation := self._limits_of(topic).violation(key, value, timestamp, (), now_ms):
                 raise InvalidResult(f"A value for {topic} {violation}")
 
+    def may_skip(self, failure: Failure) -> bool:
+        """Return whether a record has no attempt left, and is the cause of its error."""
+        if isinstance(failure.error, _NOT_SKIPPED) or refuses_event_loop(failure.error):
+            return False
+        return self._retries.decide(failure).action is Action.GIVE_UP
+
     def should_skip(self, failure: Failure) -> bool:
         """Return whether to skip a record.
 
         Raises the handler's error, or TypeError for an invalid response.
         """
-        if failure.error is self._fatal_error or isinstance(failure.error, _NOT_SKIPPED):
+        if failure.error is self._fatal_error or not self.may_skip(failure):
             return False
-        if refuses_event_loop(failure.error) or self._retries.decide(failure).action is not Action.GIVE_UP:
-            return False
+        if isinstance(failure.error, SkippedByOperator):
+            return True
         try:
             response = self._handler(failure)
             if response not in ("continue", "fail"):

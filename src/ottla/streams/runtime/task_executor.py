@@ -3,8 +3,8 @@
 import asyncio
 import logging
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import asynccontextmanager, contextmanager
 from itertools import groupby
 from typing import Final
 
@@ -13,26 +13,28 @@ from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets
 from ottla.client.core.call import raise_error
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.dead_letter import reader_name
+from ottla.client.core.failure_policy import Action
 from ottla.client.core.producer.batch import EncodedRecord
-from ottla.client.dead_letters.replays import follow_replays
 from ottla.client.producer import Producer
 from ottla.client.runtime.background import Background
 from ottla.client.runtime.ports import current_ports
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.membership import Membership
-from ottla.streams.runtime.async_calls import finish_calls
+from ottla.streams.runtime.async_calls import Supervision, finish_calls
 from ottla.streams.runtime.changelog_buffer import ChangelogBuffer
 from ottla.streams.runtime.idle_checks import IdleChecks
 from ottla.streams.runtime.input_ends import InputEnds
 from ottla.streams.runtime.metrics import StreamsMetrics
 from ottla.streams.runtime.replay_queue import DeadLetterReplays
+from ottla.streams.runtime.retries import Retries
 from ottla.streams.runtime.task_feeder import TaskFeeder
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.segments import TIME_MAX
+from ottla.streams.tasks.record_cache import RECORD_CACHE
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.tasks.waiting_records import WaitingRecords, partition_of
 from ottla.streams.topics.partitioner_check import PartitionerCheck
+from ottla.streams.topology.failures import place_of
 from ottla.streams.topology.graph import Topology
 
 _WAITING_POLL_MS: Final = 10
@@ -45,10 +47,10 @@ _WAITING_RECORDS_MAX: Final = 20_000
 The limit is high, because a pause discards the rest of a fetch.
 """
 _DEFERRING_TRANSACTIONS: Final = 100
-"""How many transactions after an abort defer their writes until just before the commit.
+"""How many transactions after an abort or a failed step defer their writes until just before the commit.
 
 The timeout of a transaction starts with its first write. Without deferring, a record that takes longer than
-the timeout could abort every retry.
+the timeout could abort every retry. And a task that has not written yet can fail without an abort.
 
 These transactions also bypass the record cache, so that a step that fails again fails for its input record.
 """
@@ -57,7 +59,15 @@ _TOO_MANY_STORES: Final = (
     "its state, or a topic that was created again, may not be noticed. Use shorter names for its steps, or "
     "divide them with `repartition`."
 )
+_RETRYING: Final = "A step has raised %s at %s. Task %s tries again in %d ms or later."
+_CACHED_CHANGE_FAILED: Final = (
+    "A step has raised %s for a change from the record cache. Its records are processed again without it."
+)
 _log = logging.getLogger("ottla.streams")
+
+
+class MustAbort(Exception):
+    """A task has failed after it had written results. All tasks must continue from their last commit."""
 
 
 class TaskExecutor:
@@ -71,6 +81,9 @@ class TaskExecutor:
         consumer: Consumer[bytes | None, bytes | None],
         producer: Producer,
         metrics: StreamsMetrics,
+        retries: Retries,
+        replays: DeadLetterReplays,
+        supervision: Supervision,
         background: Background,
         follows_abort: bool,
     ) -> None:
@@ -82,7 +95,10 @@ class TaskExecutor:
         self._wall_s = current_ports().wall_s
         self._metrics = metrics
         self._now_s = asyncio.get_running_loop().time
-        self._calls_timeout_s = settings.max_poll_interval_ms / 1000
+        self._retries = retries
+        self._replays = replays
+        self._supervision = supervision
+        self._progress = supervision.progress
         self._polled_s = self._now_s()
         self._ends = InputEnds(consumer, background)
         self._idle_checks = IdleChecks(topology, cluster_of(consumer), background)
@@ -91,8 +107,12 @@ class TaskExecutor:
         self._turns: deque[TaskFeeder] = deque()
         """The feeders in round-robin order."""
         self._by_input: Mapping[TopicPartition, WaitingRecords] = {}
-        self._outputs: list[EncodedRecord] = []
+        self._outputs: dict[StreamTask, list[EncodedRecord]] = {}
         """The results that have not been passed to the producer yet."""
+        self._writing_tasks: set[StreamTask] = set()
+        """The tasks whose results the producer has got since the last commit."""
+        self._failed_tasks: list[StreamTask] = []
+        """The tasks whose work in this transaction is discarded."""
         self._deferring_transactions = _DEFERRING_TRANSACTIONS if follows_abort else 0
         """How many more transactions defer their writes."""
         self._changed_tasks: dict[StreamTask, None] = {}
@@ -101,14 +121,10 @@ class TaskExecutor:
         self._is_in_transaction = False
         self._warned_subtopologies: set[int] = set()
         """The sub-topologies whose incomplete offset metadata has already caused a warning."""
-        self._replays = DeadLetterReplays()
-        if topic := settings.dead_letter_topic:
-            reader = reader_name("streams", topology.application_id)
-            background.start(follow_replays(settings, topic, reader, self._replays))
 
     def set_tasks(self, tasks: Iterable[StreamTask]) -> None:
         before = self._feeders
-        self._feeders = {task: before.get(task) or TaskFeeder(task, self._calls_timeout_s) for task in tasks}
+        self._feeders = {task: before.get(task) or TaskFeeder(task, self._supervision) for task in tasks}
         self._turns = deque(self._feeders.values())
         self._by_input = {
             partition: feeder.waiting for feeder in self._turns for partition in feeder.task.inputs()
@@ -125,17 +141,16 @@ class TaskExecutor:
 
     async def poll(self, timeout_ms: int) -> bool:
         """Wait for records or a timer, at most `timeout_ms`. Returns whether `run_transaction` has work."""
-        self._idle_checks.update(self._feeders, self._now_ms())
+        self._retries.end_back_offs(self._may_start, self._now_s())
+        feeders = self._free_feeders()
+        self._idle_checks.update([feeder.task for feeder in feeders], self._now_ms())
         if self._ends.has_news or self._replays:
             return True
-        if any(feeder.has_backlog for feeder in self._turns):
-            if (
-                all(feeder.waiting for feeder in self._turns)
-                or self._now_s() < self._polled_s + _BACKLOG_POLL_S
-            ):
+        if any(feeder.has_backlog for feeder in feeders):
+            if all(feeder.waiting for feeder in feeders) or self._now_s() < self._polled_s + _BACKLOG_POLL_S:
                 return True  # more records would only need memory
             timeout_ms = 0
-        if any(self._by_input.values()) or self._idle_checks.is_checking:
+        if any(feeder.waiting for feeder in feeders) or self._idle_checks.is_checking:
             timeout_ms = min(timeout_ms, _WAITING_POLL_MS)
         began_s = self._polled_s = self._now_s()
         records = await self._consumer.poll(
@@ -149,16 +164,26 @@ class TaskExecutor:
             self._by_input[partition].add(partition, new)
         if self._topology.has_idle_timers:
             self._skip_markers()
+        self._limit_waiting_records()
         return self._has_work()
+
+    def _may_start(self, task_id: str) -> bool:
+        """Return whether a task that has failed is restored, and all its calls have ended."""
+        is_restored = any(task.id == task_id for task in self._feeders)
+        return is_restored and task_id not in self._progress.hung_calls.values()
+
+    def _free_feeders(self) -> list[TaskFeeder]:
+        """Return the feeders of the tasks that do not back off."""
+        return [feeder for feeder in self._turns if feeder.task.id not in self._retries.held]
 
     @property
     def is_idle(self) -> bool:
         """Whether all results are committed, no records wait, and no timer is due."""
         has_due_timer = any(task.idle_timers.next_ms <= self._now_ms() for task in self._feeders)
-        return not (self._is_in_transaction or self._has_work() or has_due_timer)
+        return not (self._is_in_transaction or self._has_work() or has_due_timer or self._retries.held)
 
     def _has_work(self) -> bool:
-        has_records = any(self._by_input.values()) or bool(self._changed_tasks)
+        has_records = any(feeder.waiting for feeder in self._free_feeders()) or bool(self._changed_tasks)
         return has_records or self._next_timer_ms() == 0 or self._idle_checks.has_result
 
     def _skip_markers(self) -> None:
@@ -178,27 +203,33 @@ class TaskExecutor:
 
     def _next_timer_ms(self) -> int:
         """Return how long to wait for the next timer, or a large value if there is no timer."""
-        next_ms = min((task.timers["wall"].next_ms for task in self._feeders), default=TIME_MAX)
+        tasks = (feeder.task for feeder in self._free_feeders())
+        next_ms = min((task.timers["wall"].next_ms for task in tasks), default=TIME_MAX)
         return max(0, next_ms - self._now_ms())
 
-    async def run_transaction(self, membership: Membership, is_paused: Callable[[], bool]) -> None:
+    async def run_transaction(
+        self, membership: Membership, is_paused: Callable[[], bool]
+    ) -> list[StreamTask]:
         """Process records during the commit interval, in one transaction.
 
-        Remaining records wait for the next transaction.
+        Remaining records wait for the next transaction. Returns the tasks that have failed, and must continue
+        from their last commit. Raises MustAbort, and the error of a step that gets no further attempt.
         """
         ends_s = self._now_s() + self._settings.commit_interval_ms / 1000
         self._is_in_transaction = True
+        self._failed_tasks = []
         async with self._committing(membership):
             await self._process(ends_s)
-            while (left_ms := int((ends_s - self._now_s()) * 1000)) > 0:
+            while (left_ms := int((ends_s - self._now_s()) * 1000)) > 0 and not self._must_end():
                 await self.poll(left_ms)
                 if is_paused():
                     break
                 await self._process(ends_s)
             began_s = self._now_s()
-            for task in self._changed_tasks:
-                await self._evict(task, 0)
-                self._collect_results(task, ())
+            for task in list(self._changed_tasks):
+                with self._running_steps(task):
+                    await self._evict(task, 0)
+                    self._collect_results(task, ())
             await self._write_outputs()
             if not self._producer.has_transactions:
                 # Otherwise, the state could be restored with the effects of results that were not written.
@@ -211,8 +242,25 @@ class TaskExecutor:
                 {partition: ends[partition] for partition in task.changelogs() if partition in ends}
             )
         self._metrics.measure("commit", self._now_s() - began_s)
+        self._after_commit()
+        return self._failed_tasks
+
+    def _must_end(self) -> bool:
+        """Return whether a task has failed, or has as many records in the transaction as it may have."""
+        return bool(self._failed_tasks) or any(self._room_of(feeder) <= 0 for feeder in self._turns)
+
+    def _room_of(self, feeder: TaskFeeder) -> int:
+        return self._retries.records_max(feeder.task.id) - feeder.uncommitted
+
+    def _after_commit(self) -> None:
+        for task, feeder in self._feeders.items():
+            if feeder.uncommitted and task not in self._failed_tasks:
+                self._progress.commit(task, (replay.record for replay in self._replays.started.get(task, ())))
+                self._retries.commit(task.id, feeder.uncommitted, self._now_s())
+            feeder.uncommitted = 0
         self._replays.after_commit()
         self._changed_tasks.clear()
+        self._writing_tasks.clear()
         self._changelogs.end_offsets.clear()
         self._deferring_transactions = max(0, self._deferring_transactions - 1)
         self._is_in_transaction = False
@@ -266,9 +314,55 @@ class TaskExecutor:
         for _ in range(len(self._turns)):
             feeder = self._turns[0]
             self._turns.rotate(-1)
-            if await self._process_batch(feeder, ends_s) and self._now_s() >= ends_s:
+            if feeder.task.id in self._retries.held:
+                continue
+            has_worked = False
+            with self._running_steps(feeder.task):
+                has_worked = await self._process_batch(feeder, ends_s)
+            if not self._deferring_transactions:
+                await self._write_outputs()
+            if self._failed_tasks or (has_worked and self._now_s() >= ends_s):
                 break
         self._limit_waiting_records()
+
+    @contextmanager
+    def _running_steps(self, task: StreamTask) -> Iterator[None]:
+        """Watch the steps of a task. If they fail and get another attempt, discard the work of the task."""
+        self._progress.enter_step(task)
+        try:
+            yield
+        except Exception as error:
+            if task.failure is None or task.failure.error is not error or not self._count_attempt(task):
+                raise
+            if task in self._writing_tasks and self._producer.has_transactions:
+                raise MustAbort from None
+            self._discard(task)
+        finally:
+            self._progress.leave_step()
+
+    def _count_attempt(self, task: StreamTask) -> bool:
+        """Count the failure of a task. Returns whether its record gets another attempt."""
+        assert task.failure is not None, "checked before"
+        record, error = task.failure
+        if record.topic == RECORD_CACHE:
+            _log.warning(_CACHED_CHANGE_FAILED, type(error).__name__)
+            return True
+        discarded = self._feeders[task].uncommitted
+        decision = self._retries.count_attempt(task.id, task.failure, discarded, self._now_s())
+        if decision.action is Action.GIVE_UP:
+            return False
+        self._progress.fail(task, task.failure)
+        _log.warning(_RETRYING, type(error).__name__, place_of(record), task.id, decision.delay_ms)
+        return True
+
+    def _discard(self, task: StreamTask) -> None:
+        """Leave the results, the changes and the offsets of a task out of the transaction."""
+        self._failed_tasks.append(task)
+        self._changed_tasks.pop(task, None)
+        self._outputs.pop(task, None)
+        self._replays.started.pop(task, None)
+        self._changelogs.discard(task.changelogs())
+        self._deferring_transactions = _DEFERRING_TRANSACTIONS
 
     async def _process_batch(self, feeder: TaskFeeder, ends_s: float) -> bool:
         """Process records of one task, and call its timers that are due. Returns whether it had work."""
@@ -278,27 +372,28 @@ class TaskExecutor:
         cache_bytes = 0 if self._deferring_transactions else self._settings.statestore_cache_max_bytes
         task.cache.bytes_max = cache_bytes // len(self._feeders)
         records: Sequence[RawRecord] = self._replays.pop(task)
+        if first := (records[0] if records else feeder.waiting.first()):
+            self._progress.begin(task, first)
         if records:
+            feeder.uncommitted += len(records)
             task.process(records, self._now_ms())
-            await finish_calls(task, self._calls_timeout_s)
+            await finish_calls(task, self._supervision)
         else:
-            records = await feeder.feed(self._ends.is_at_end, self._now_ms(), ends_s)
+            records = await feeder.feed(self._ends.is_at_end, self._now_ms(), ends_s, self._room_of(feeder))
         if records:
             self._metrics.measure("process", self._now_s() - began_s, len(records))
         _warn_of_drops(task, dropped)
         has_closed_windows = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
-        await finish_calls(task, self._calls_timeout_s)
+        await finish_calls(task, self._supervision)
         await self._evict(task, task.cache.bytes_max)
         if not (self._collect_results(task, records) or has_closed_windows):
             return False
         self._changed_tasks[task] = None
-        if not self._deferring_transactions:
-            await self._write_outputs()
         return True
 
     async def _evict(self, task: StreamTask, bytes_max: int) -> None:
         task.evict(bytes_max)
-        await finish_calls(task, self._calls_timeout_s)
+        await finish_calls(task, self._supervision)
 
     def _collect_results(self, task: StreamTask, records: Sequence[RawRecord]) -> bool:
         """Take the results of a task after it has processed `records`. Returns whether it had work."""
@@ -307,13 +402,15 @@ class TaskExecutor:
             return False
         self._metrics.count_batch(task, records, outputs, changes)
         self._changelogs.add(changes)
-        self._outputs += outputs
+        self._outputs.setdefault(task, []).extend(outputs)
         return True
 
     async def _write_outputs(self) -> None:
-        outputs = self._outputs
-        self._outputs = []
-        await self._producer.enqueue_all(outputs)
+        by_task = self._outputs
+        self._outputs = {}
+        self._writing_tasks.update(by_task)
+        for outputs in by_task.values():
+            await self._producer.enqueue_all(outputs)
 
     def _limit_waiting_records(self) -> None:
         """Pause partitions that are far ahead of the other inputs of their task, until these catch up."""

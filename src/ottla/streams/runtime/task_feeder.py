@@ -3,11 +3,12 @@
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from operator import length_hint
+from sys import maxsize
 from typing import Final
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.runtime.async_calls import finish_calls
+from ottla.streams.runtime.async_calls import Supervision, finish_calls
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.tasks.waiting_records import WaitingRecords
 
@@ -31,31 +32,41 @@ class TaskFeeder:
     adapted to the duration of the previous batch.
     """
 
-    def __init__(self, task: StreamTask, calls_timeout_s: float | None = None) -> None:
-        self._calls_timeout_s = calls_timeout_s
+    def __init__(self, task: StreamTask, supervision: Supervision | None = None) -> None:
+        self._supervision = supervision
         self.task = task
         self.waiting = WaitingRecords(task.inputs(), task.timestamp_of)
         self._now_s = asyncio.get_running_loop().time
         self._records_max = 1 if task.pipeline.concurrency else _BATCH_RECORDS_MAX
         self.has_backlog = False
         """Whether the last batch ended before it had processed all ready records."""
+        self.uncommitted = 0
+        """How many records were begun in the open transaction. The executor resets it."""
 
     async def feed(
-        self, is_at_end: Callable[[TopicPartition], bool], now_ms: int, ends_s: float
+        self,
+        is_at_end: Callable[[TopicPartition], bool],
+        now_ms: int,
+        ends_s: float,
+        records_max: int = maxsize,
     ) -> Sequence[RawRecord]:
         """Process one batch, and return its records. No further record starts after `ends_s`.
 
         `is_at_end` returns whether all records of a partition were fetched. `now_ms` is the time by the wall
         clock, and `ends_s` a time of the event loop.
         """
-        ready = self.waiting.ready(is_at_end, self._records_max)
+        records_max = min(records_max, self._records_max)
+        ready = self.waiting.ready(is_at_end, records_max)
         began_s = self._now_s()
         remaining = iter(ready)
-        self.task.process(_until(ends_s, self._now_s, remaining), now_ms)
-        batch = ready[: len(ready) - length_hint(remaining)]
-        latency_s = await finish_calls(self.task, self._calls_timeout_s)
+        try:
+            self.task.process(_until(ends_s, self._now_s, remaining), now_ms)
+        finally:
+            batch = ready[: len(ready) - length_hint(remaining)]
+            self.uncommitted += len(batch)
+        latency_s = await finish_calls(self.task, self._supervision)
         self.task.offsets |= self.waiting.remove(batch)  # after the calls: queries wait for these offsets
-        self.has_backlog = len(batch) < len(ready) or len(ready) == self._records_max
+        self.has_backlog = len(batch) < len(ready) or len(ready) == records_max
         if batch and self.task.pipeline.can_overlap:
             self._adapt(len(batch), self._now_s() - began_s, latency_s)
         return batch

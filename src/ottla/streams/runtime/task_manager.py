@@ -1,7 +1,7 @@
 """Starts and stops the tasks that the coordinator assigns to this process."""
 
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -113,17 +113,18 @@ class TaskManager:
                 seek_in_topic(self._consumer, partition, offset, copy.start.offset_ranges[partition].topic_id)
         return bool(restored)
 
-    def restart(self) -> None:
-        """Discard the changes since the last commit. The next `assign` restores the tasks again.
+    def restart(self, only: Collection[StreamTask] | None = None) -> None:
+        """Discard the changes of all or some tasks since the last commit. The next `assign` restores them.
 
         Until then the tasks stay inactive: another producer with the same transactional id can still commit,
         until this process creates a new producer, which fences it.
         """
-        for id_ in list(self.tasks):
+        active, standby, warmup = self.assigned
+        ids = active if only is None else {id_ for id_, task in self.tasks.items() if task in only}
+        for id_ in sorted(ids & self.tasks.keys()):
             del self.tasks[id_]
             self._states.pop(id_).close()
-        active, standby, warmup = self.assigned
-        self.assign(Tasks(standby=standby | active, warmup=warmup))
+        self.assign(Tasks(active - ids, standby | ids, warmup))
 
     def close(self) -> None:
         """Stop all tasks. Changes that were not committed are discarded."""

@@ -25,6 +25,7 @@ class Call:
     """A call of an asynchronous step."""
 
     step: str
+    record: RawRecord
     key: Any
     function: Callable[[], Awaitable[Any]]
     result: Callable[[], Any] = field(init=False)
@@ -96,7 +97,7 @@ class Pipeline:
         self, step: str, key: Any, function: Callable[[], Awaitable[Any]], finish: Callable[[Any], None]
     ) -> None:
         """See `ProcessorContext.call`."""
-        call = Call(step, key, function)
+        call = Call(step, self._current.record, key, function)
         self.enqueue(self.stages[step], lambda: finish(call.result()), call)
 
     def next_stage(self) -> int:

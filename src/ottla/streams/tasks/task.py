@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import groupby
-from typing import Any, Literal
+from typing import Any, Literal, NoReturn
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.dead_letter import ReplayObstacle
@@ -123,7 +123,7 @@ class StreamTask:
         self.is_global = subtopology.is_global
         self._decoded_tables = topology.decoded_tables(subtopology)
         extracting = {topic: source for topic, source in subtopology.sources.items() if source.timestamp}
-        self.timestamp_of = partial(_timestamp_of, extracting) if extracting else None
+        self.timestamp_of = partial(self._timestamp_of, extracting) if extracting else None
         """Returns the timestamp by which an input record is ordered. None if no input has an extractor."""
 
     def _connect_joined_windows(self) -> None:
@@ -160,9 +160,22 @@ class StreamTask:
         partitions = (TopicPartition(topic, self.partition) for topic in self._sources)
         return [partition for partition in partitions if partition not in self.absent_inputs]
 
-    @property
-    def can_skip_records(self) -> bool:
-        return self._skipper is not None
+    def may_skip(self, failure: Failure) -> bool:
+        """Return whether the task goes on after this failure, unless the error handler objects."""
+        return self._skipper is not None and self._skipper.may_skip(failure)
+
+    def is_given_up(self, record: RawRecord) -> bool:
+        """Return whether a record must be skipped without a call of its steps."""
+        return self._skipper is not None and self._skipper.given_up(record) is not None
+
+    def _timestamp_of(self, extracting: Mapping[str, Source], record: RawRecord) -> int:
+        source = extracting.get(record.topic)
+        if source is None:
+            return record.timestamp
+        try:
+            return 0 if self.is_given_up(record) else decoded_timestamp(source, record) or 0
+        except RegistryError as error:
+            self.fail(record, error)
 
     def changelogs(self) -> list[TopicPartition]:
         """Return the partitions from which the stores are restored. These can include input partitions."""
@@ -236,7 +249,10 @@ class StreamTask:
         forward(key, value, timestamp)
 
     def _process_or_skip(self, record: RawRecord) -> None:
-        if not self._run_or_skip(partial(self._process, record)) and record.topic in self._decoded_tables:
+        assert self._skipper is not None, "otherwise `process` does not call this"
+        error = self._skipper.given_up(record)
+        work = partial(self._process, record) if error is None else partial(_raise, error)
+        if not self._run_or_skip(work) and record.topic in self._decoded_tables:
             # A table that is restored from its topic gets the skipped record, as it would in a restoration.
             store, source = self._decoded_tables[record.topic]
             restore_if_decodable(self.stores[store], source, record)
@@ -359,7 +375,8 @@ class StreamTask:
             return ReplayObstacle.NO_INPUT
         if self.record.topic in self._decoded_tables:
             return ReplayObstacle.TABLE
-        if self.pipeline.keeps_early_effects and not isinstance(error, UndecodableRecord):
+        has_begun = not (isinstance(error, UndecodableRecord) or self.is_given_up(self.record))
+        if self.pipeline.keeps_early_effects and has_begun:
             return ReplayObstacle.PARTLY_PROCESSED
         return None
 
@@ -383,6 +400,12 @@ class StreamTask:
             self.pipeline.queue.append(QueuedWork(stage, own_record, (), write, None))
         else:
             write()
+
+    def fail(self, record: RawRecord, error: Exception) -> NoReturn:
+        """Raise an error that `record` has caused outside of `process`, and make it the task's `failure`."""
+        self.record = record
+        self._note_failure(error)
+        raise error
 
     def _note_failure(self, error: Exception) -> None:
         self.failure = Failure(self.record, error)
@@ -434,6 +457,5 @@ class StreamTask:
         )
 
 
-def _timestamp_of(extracting: Mapping[str, Source], record: RawRecord) -> int:
-    source = extracting.get(record.topic)
-    return record.timestamp if source is None else decoded_timestamp(source, record) or 0
+def _raise(error: Exception) -> NoReturn:
+    raise error

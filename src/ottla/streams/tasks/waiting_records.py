@@ -29,6 +29,10 @@ class WaitingRecords:
     def add(self, partition: TopicPartition, records: Iterable[RawRecord]) -> None:
         self._waiting[partition] += records
 
+    def first(self) -> RawRecord | None:
+        """Return the first record of any partition, whether or not it is ready."""
+        return next((records[0] for records in self._waiting.values() if records), None)
+
     def ready(self, is_at_end: Callable[[TopicPartition], bool], count_max: int) -> Sequence[RawRecord]:
         """Return up to `count_max` records that can be processed now, the oldest first.
 

@@ -11,6 +11,7 @@ from ottla.client.serdes.invalid_data import describe_error, text_of
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.errors import KafkaError
+from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.task_state import StateFailed
 from ottla.streams.topology.graph import TopologyError
 from ottla.streams.topology.results import ChangelogEntry, Output
@@ -19,6 +20,10 @@ IN_EVENT_LOOP = (
     "Steps run in an event loop. Call Django's ORM in `map_values_async`, with methods such as `aget`, "
     "or as `map_values_async(sync_to_async(function))`."
 )
+SKIPPED = "An operator has skipped the record."
+
+Position = tuple[TopicPartition, int]
+"""The partition and the offset of a record."""
 
 
 class InvalidResult(TypeError):
@@ -79,6 +84,10 @@ class SkipPolicy(Protocol):
         self, outputs: Iterable[EncodedRecord], changes: Iterable[ChangelogEntry], now_ms: int
     ) -> None: ...
 
+    def given_up(self, record: RawRecord) -> Exception | None: ...
+
+    def may_skip(self, failure: Failure) -> bool: ...
+
     def should_skip(self, failure: Failure) -> bool: ...
 
     def report(
@@ -89,6 +98,15 @@ class SkipPolicy(Protocol):
 def refuses_event_loop(error: BaseException) -> bool:
     """Return whether Django has refused a database call in a plain step. Every record would fail that way."""
     return type(error).__name__ == "SynchronousOnlyOperation"
+
+
+def position_of(record: RawRecord) -> Position:
+    return TopicPartition(record.topic, record.partition), record.offset
+
+
+def is_replay(record: RawRecord) -> bool:
+    """Return whether a task gets this record at the request of an operator."""
+    return record.delivery_count is not None
 
 
 def place_of(record: RawRecord) -> str:

@@ -1,0 +1,170 @@
+"""Tracks the records that the tasks have begun and not committed, for the health of a process."""
+
+import asyncio
+from collections.abc import Collection, Container, Iterable
+from math import inf
+from typing import Any, Final, NamedTuple
+
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.health import Health, WaitingRecord
+from ottla.client.core.progress_watch import ProgressWatch
+from ottla.client.runtime.ports import current_ports
+from ottla.protocol.ids import TopicPartition
+from ottla.streams.settings import StreamsSettings
+from ottla.streams.tasks.task import StreamTask
+from ottla.streams.topology.failures import Failure, Position, is_replay, place_of, position_of
+
+CANCELLING_MS: Final = 1_000
+"""How long a cancelled call may take to end, before it counts as hung."""
+_REPLAY_EXPIRY_MS: Final = 60_000
+"""A failed replay that does not come again for this time no longer waits: an operator has discarded it."""
+
+
+class _Step(NamedTuple):
+    """The code of the application that runs now."""
+
+    task: StreamTask
+    call_record: RawRecord | None
+    """The record of an asynchronous call. The task itself knows the record of a plain step."""
+    began_ms: int
+    responded_ms: int
+    """When the event loop was last known to run."""
+
+    @property
+    def record(self) -> RawRecord:
+        return self.call_record or self.task.record
+
+
+class _Failed(NamedTuple):
+    task_id: str
+    replay_expires_ms: int | None
+
+
+class Progress:
+    """Where the tasks of a process wait. Any thread may read `health` and `waiting_records`.
+
+    To cost nothing per record, it watches only failed records, the running step, and the first record of each
+    task in the open transaction.
+    """
+
+    def __init__(self, settings: StreamsSettings) -> None:
+        self._stall_timeout_ms = settings.stall_timeout_ms
+        self._hung_after_ms = settings.call_timeout_ms + CANCELLING_MS
+        self._watch = ProgressWatch(settings.stall_timeout_ms)
+        self._now_s = asyncio.get_running_loop().time
+        self._wall_s = current_ports().wall_s
+        self._first: dict[str, Position] = {}
+        """By task id, the first record that is not committed."""
+        self._failed: dict[Position, _Failed] = {}
+        self._step: _Step | None = None
+        self.hung_calls: dict[asyncio.Task[Any], str] = {}
+        """The calls that have not ended after their cancellation, with the ids of their tasks."""
+
+    def health(self) -> Health:
+        """Return the health of a started process that has its connections."""
+        waiting = self.waiting_records()
+        step = self._step
+        if step is not None and self._now_ms() - step.responded_ms > self._hung_after_ms:
+            return Health("hung", f"A step blocks the event loop at {place_of(step.record)}.", waiting)
+        if task_ids := list(self.hung_calls.values()):
+            return Health("hung", f"A call of task {task_ids[0]} can't be cancelled.", waiting)
+        return Health.of_reader(waiting)
+
+    def waiting_records(self) -> tuple[WaitingRecord, ...]:
+        now_ms = self._now_ms()
+        wall_ms = int(self._wall_s() * 1000)
+        found = self._watch.waiting_records(now_ms, wall_ms)
+        if (step := self._step) is None:
+            return found
+        # The other records of the open transaction only wait for this step.
+        failed = {record.partition: record for record in found if record.error_class}
+        partition, offset = position_of(step.record)
+        is_known = partition in failed and failed[partition].offset == offset
+        if not is_known and (running_ms := now_ms - step.began_ms) >= self._stall_timeout_ms:
+            failed[partition] = WaitingRecord(
+                partition, offset, since_ms=wall_ms - running_ms, error_class="", stalls_partition=True
+            )
+        return tuple(failed.values())
+
+    def task_of(self, position: Position) -> str | None:
+        """Return the id of the task that has failed at a record, if the record is not finished."""
+        return self._failed[position].task_id if position in self._failed else None
+
+    def is_unfinished(self, position: Position) -> bool:
+        return self._watch.is_unfinished(*position)
+
+    def enter_step(
+        self, task: StreamTask, call_record: RawRecord | None = None, running_s: float = 0
+    ) -> None:
+        """Called before the steps of a task run, and regularly while a call has run for `running_s`."""
+        now_ms = self._now_ms()
+        self._step = _Step(task, call_record, now_ms - int(running_s * 1000), now_ms)
+
+    def leave_step(self) -> None:
+        self._step = None
+
+    def begin(self, task: StreamTask, record: RawRecord) -> None:
+        """Called with the next record of a task."""
+        if task.id not in self._first:
+            self._first[task.id] = position_of(record)
+            self._watch.begin(*position_of(record), self._now_ms())
+
+    def fail(self, task: StreamTask, failure: Failure) -> None:
+        """Called while a step runs, if it has failed and its task must start again."""
+        self._first.pop(task.id, None)
+        record = failure.record if failure.record.offset >= 0 else task.record  # its time triggers a timer
+        position = position_of(record)
+        now_ms = self._now_ms()
+        if record.offset >= 0:
+            expires_ms = now_ms + _REPLAY_EXPIRY_MS if is_replay(record) else None
+            self._failed[position] = _Failed(task.id, expires_ms)
+        self._forget_others()
+        if record.offset >= 0:
+            self._watch.begin(*position, now_ms if self._step is None else self._step.began_ms)
+            self._watch.fail(*position, failure.error)
+
+    def abort(self, error: Exception) -> None:
+        """Called when a transaction has failed, although no step has."""
+        for position in self._first.values():
+            self._watch.fail(*position, error)
+
+    def commit(self, task: StreamTask, replayed: Iterable[RawRecord]) -> None:
+        """Called when a transaction with records of `task` is committed."""
+        first = self._first.pop(task.id, None)
+        if first is not None and first not in self._failed:
+            self._finish(first)
+        for record in replayed:
+            self._finish(position_of(record))
+
+    def update(self, tasks: Collection[StreamTask], assigned: Container[str], held: Container[str]) -> None:
+        """Forget the records that are committed, or whose task has moved. Called between transactions.
+
+        `tasks` are running. `assigned` has the ids of all active tasks, and `held` those that back off.
+        """
+        offsets = {partition: offset for task in tasks for partition, offset in task.offsets.items()}
+        for task_id, position in list(self._first.items()):
+            if task_id not in assigned or _is_before(position, offsets):
+                del self._first[task_id]
+        for position, (task_id, expires_ms) in list(self._failed.items()):
+            has_expired = task_id not in held and self._now_ms() > (expires_ms or inf)
+            if task_id not in assigned or has_expired:
+                del self._failed[position]
+            elif expires_ms is None and _is_before(position, offsets):
+                self._finish(position)
+        self._forget_others()
+
+    def _finish(self, position: Position) -> None:
+        self._failed.pop(position, None)
+        self._watch.finish(*position, self._now_ms())
+
+    def _forget_others(self) -> None:
+        wanted = {*self._first.values(), *self._failed}
+        self._watch.keep_only(lambda *position: position in wanted)
+
+    def _now_ms(self) -> int:
+        return int(self._now_s() * 1000)
+
+
+def _is_before(position: Position, offsets: dict[TopicPartition, int]) -> bool:
+    partition, offset = position
+    return offset < offsets.get(partition, 0)
