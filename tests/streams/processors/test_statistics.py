@@ -131,11 +131,29 @@ def test_a_query_in_json_returns_a_mean_as_a_number() -> None:
     assert result_as_json(KeyQuery("means", "ana"), result, MEAN, with_position=False) == b"60.0\n"
 
 
-@pytest.mark.parametrize("step", ["sum", "mean", "summarize"])
-def test_the_error_for_a_decimal_says_what_to_use(step: str) -> None:
+@pytest.mark.parametrize("is_table", [False, True])
+def test_decimals_have_an_exact_sum_and_a_mean(is_table: bool) -> None:
     app, prices = App("app"), Topic("prices", key=str, value=str)
-    getattr(app.stream(prices).group_by_key(), step)("result", Decimal)
-    with pytest.raises(TypeError, match=r"an int or a float, but got `Decimal`.*map_values"):
+    totals = Topic("totals", key=str, value=Decimal)
+    source: Any = app.table(prices) if is_table else app.stream(prices)
+    grouped = source.group_by(lambda _: "all", key=str)
+    total, mean = grouped.sum("total", Decimal), grouped.mean("mean", Decimal)
+    total.to(totals)
+    driver = TopologyTestDriver(app)
+    driver.send(prices, "0.10", key="ana")
+    driver.send(prices, "0.20", key="ben")
+    assert (str(driver.query(total)["all"]), driver.query(mean)["all"]) == ("0.30", 0.15)
+    assert driver.read(totals)[-1] == ("all", Decimal("0.30"))
+
+
+@pytest.mark.parametrize(
+    ("step", "of", "advice"),
+    [("sum", str, "a float or a Decimal, but got `str`"), ("summarize", Decimal, "of decimals, use `sum`")],
+)
+def test_the_error_for_another_type_says_what_to_use(step: str, of: Any, advice: str) -> None:
+    app, prices = App("app"), Topic("prices", key=str, value=str)
+    getattr(app.stream(prices).group_by_key(), step)("result", of)
+    with pytest.raises(TypeError, match=advice):
         TopologyTestDriver(app).send(prices, "0.1", key="ana")
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from decimal import Decimal
 from typing import Any, Generic, overload
 
 from ottla.client.serdes.serde import serde_for
@@ -51,14 +52,14 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
     def sum(self, name: str, of: Any = None) -> dsl.Table[K, Any]:
         """Add the values of each group, or the numbers that `of` returns for them, in the store `name`.
 
-        With floats, each change can leave a rounding error in the sum. Sums of integers are exact.
+        With floats, each change can leave a rounding error in the sum. Integers and decimals leave none.
         """
         number_of = None if of is None else self._function(of, "value")
         remove = statistics.summing(number_of, sign=-1).combine
-        format_ = self._step.value if of is None else statistics.NUMBER
+        format_ = self._step.value if of is None else statistics.SUM
         return self._aggregate(name, "AGGREGATE", statistics.summing(number_of), remove, format_)
 
-    def mean(self, name: str, of: Callable[[*Key, V], float] | None = None) -> dsl.Table[K, float]:
+    def mean(self, name: str, of: Callable[[*Key, V], float | Decimal] | None = None) -> dsl.Table[K, float]:
         """Like `sum`, but compute the mean. A group is deleted when it has no values left."""
         number_of = None if of is None else self._function(of, "value")
         remove = statistics.averaging(number_of, sign=-1).combine

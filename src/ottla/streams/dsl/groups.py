@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from datetime import timedelta
+from decimal import Decimal
 from typing import Any, Generic, NamedTuple, overload
 
 from ottla.client.serdes.serde import serde_for
@@ -71,11 +72,15 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
             doses = orders.group_by_key().sum("doses", lambda order: order.milligrams)
             ```
         """
-        format_ = self._format_of(None, None, name) if of is None else statistics.NUMBER
+        format_ = self._format_of(None, None, name) if of is None else statistics.SUM
         return self._aggregate(name, "AGGREGATE", statistics.summing(self._of(of)), format_, ttl)
 
     def mean(
-        self, name: str, of: Callable[[*Key, V], float] | None = None, *, ttl: timedelta | None = None
+        self,
+        name: str,
+        of: Callable[[*Key, V], float | Decimal] | None = None,
+        *,
+        ttl: timedelta | None = None,
     ) -> dsl.Table[K, float]:
         """Compute the mean of the values of each group, or of the numbers that `of` returns. See `count`.
 

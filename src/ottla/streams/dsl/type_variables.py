@@ -1,5 +1,6 @@
 """The type variables in the signatures of streams and tables."""
 
+from decimal import Decimal
 from typing import TypeVar, TypeVarTuple
 
 K = TypeVar("K", covariant=True)
@@ -10,4 +11,4 @@ NewKey = TypeVar("NewKey")
 NewValue = TypeVar("NewValue")
 Other = TypeVar("Other")
 Total = TypeVar("Total")
-Number = TypeVar("Number", bound=float)
+Number = TypeVar("Number", bound=float | Decimal)

@@ -8,6 +8,7 @@ number.
 import operator
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from decimal import Decimal
 from typing import Any, Final, Self
 
 from ottla.client.serdes.invalid_data import InvalidData
@@ -18,6 +19,9 @@ from ottla.streams.topology.user_function import UserFunction
 _NUMBER_TYPE: Final[Any] = int | float
 NUMBER: Final[Serde[Any]] = serde_for(_NUMBER_TYPE)
 """The JSON serde for numbers. It reads integers back as integers, not as floats."""
+_SUM_TYPE: Final[Any] = int | float | Decimal
+SUM: Final[Serde[Any]] = serde_for(_SUM_TYPE)
+"""Like `NUMBER`, but also for decimals. It writes these as strings, which keeps them exact."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +44,7 @@ class Summary:
 @dataclass(frozen=True, slots=True)
 class _StoredMean:
     mean: float
-    sum: int | float
+    sum: int | float | Decimal
     count: int
 
 
@@ -48,11 +52,11 @@ class _Mean(float):
     """A mean that also has its sum and count, so that numbers can be added. Queries use it as a float."""
 
     __slots__ = ("count", "sum")
-    sum: float
+    sum: Any
     count: int
 
     @classmethod
-    def of(cls, total: float, count: int) -> Self:
+    def of(cls, total: float | Decimal, count: int) -> Self:
         mean = cls(total / count)
         mean.sum = total
         mean.count = count
@@ -81,7 +85,7 @@ def summing(of: UserFunction | None, sign: int = 1) -> Aggregation:
     if of is None:  # the sum has the type of the values
         signed = operator.pos if sign > 0 else operator.neg
         return _merging(of, lambda value: signed(_not_nan(value)), operator.add)
-    return _merging(of, lambda number: sign * _checked(number), operator.add)
+    return _merging(of, lambda number: sign * _addend(number), operator.add)
 
 
 def averaging(of: UserFunction | None, sign: int = 1) -> Aggregation:
@@ -91,7 +95,7 @@ def averaging(of: UserFunction | None, sign: int = 1) -> Aggregation:
         count = first.count + second.count
         return _Mean.of(first.sum + second.sum, count) if count else None
 
-    return _merging(of, lambda number: _Mean.of(sign * _checked(number), sign), merge)
+    return _merging(of, lambda number: _Mean.of(sign * _addend(number), sign), merge)
 
 
 def choosing(choose: Callable[[Any, Any], Any], of: UserFunction | None) -> Aggregation:
@@ -119,13 +123,12 @@ def summarizing_each(functions: Mapping[str, UserFunction]) -> Aggregation:
     return _merging(UserFunction(summaries_of, takes_key), lambda summaries: summaries, merge)
 
 
-def _checked(number: object) -> float:
-    if not isinstance(number, (int, float)):
+def _addend(number: object) -> Any:
+    if not isinstance(number, (int, float, Decimal)):
         raise InvalidData(
-            f"sum, mean and summarize need an int or a float, but got `{type(number).__name__}`. Convert it "
-            "with `float`. For an exact sum, use `map_values(…, value=Decimal)` and `sum(name)`."
+            f"sum and mean need an int, a float or a Decimal, but got `{type(number).__name__}`."
         )
-    return _not_nan(number)  # type: ignore[no-any-return]
+    return _not_nan(number)
 
 
 def _not_nan(value: Any) -> Any:
@@ -136,7 +139,12 @@ def _not_nan(value: Any) -> Any:
 
 
 def _summary_of(number: float) -> Summary:
-    return Summary(count=1, sum=_checked(number), mean=number / 1, min=number, max=number)
+    if not isinstance(number, (int, float)):
+        raise InvalidData(
+            f"summarize needs an int or a float, but got `{type(number).__name__}`. Convert it with `float`. "
+            "For an exact sum of decimals, use `sum`."
+        )
+    return Summary(count=1, sum=_not_nan(number), mean=number / 1, min=number, max=number)
 
 
 def _merge_summaries(first: Summary, second: Summary) -> Summary:
