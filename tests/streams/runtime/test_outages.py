@@ -9,6 +9,7 @@ from ottla.client.administering.configs import alter_configs
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.sim.streams.process import ProcessFault
 from ottla.streams import App, Topic
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
@@ -182,5 +183,84 @@ def test_a_table_that_is_restored_from_its_topic_waits_for_the_schema_registry()
         await node.settle()
         serde.is_registry_down = False
         assert await node.read(OUT) == [("ana", 72), ("ben", 80), ("eva", 64)]
+
+    with_a_node(check)
+
+
+class UnregisteredText(RegisteredText):
+    """A serde that must register its schema."""
+
+    id_in_header = False
+    is_refused = False
+
+    async def register(self, subject: str) -> None:
+        self.register_blocking(subject)
+
+    def register_blocking(self, _subject: str) -> None:
+        if self.is_registry_down or self.is_refused:
+            raise RegistryError("The registry has failed.", is_temporary=self.is_registry_down)
+
+    def needs_look_up(self, _data: bytes) -> bool:
+        return False
+
+    async def look_up(self, _data: bytes) -> None:
+        pass
+
+    def header_size(self, _data: bytes) -> int:
+        return 0
+
+
+def test_an_application_waits_for_the_schema_registry_at_its_start() -> None:
+    serde = UnregisteredText()
+    texts = Topic(OUT.name, key=str, value=serde)
+    app = App("ward", bootstrap_servers=SERVERS)
+    app.stream(PULSES).map_values(str).to(texts)
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await node.send(PULSES, ana=72)
+        serde.is_registry_down = True
+        runner = (await node.start(app)).runner
+        assert str(runner.health) == "starting: The application waits for the schema registry."
+        serde.is_registry_down = False
+        assert await node.read(texts) == [("ana", "72")]
+
+    with_a_node(check)
+
+
+def test_an_application_whose_schema_is_refused_fails_at_its_start() -> None:
+    serde = UnregisteredText()
+    serde.is_refused = True
+    app = App("ward", bootstrap_servers=SERVERS)
+    app.stream(PULSES).map_values(str).to(Topic(OUT.name, key=str, value=serde))
+
+    async def check(node: SimulatedNode) -> None:
+        with pytest.raises(RegistryError):
+            await node.start(app)
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize("is_global", [False, True])
+def test_a_table_whose_stored_values_need_the_schema_registry_waits_for_it(is_global: bool) -> None:
+    serde = RegisteredText()
+    beds = Topic("beds", key=str, value=serde)
+    app = App("ward", bootstrap_servers=SERVERS)
+    if is_global:
+        app.stream(PULSES).join(app.global_table(beds), lambda pulse, _: pulse, on=lambda _: "ana").to(OUT)
+    else:
+        app.stream(PULSES).join(app.table(beds), lambda pulse, _: pulse).to(OUT)
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, beds.name)
+        await node.send(beds, ana="new")
+        process = await node.start(app)
+        serde.is_registry_down = True
+        await process.inject(ProcessFault.RESTART, 1)
+        await node.send(PULSES, ana=72)
+        await node.settle()
+        assert "waits for the schema registry" in process.runner.health.reason
+        serde.is_registry_down = False
+        assert await node.read(OUT) == [("ana", 72)]
 
     with_a_node(check)

@@ -1,6 +1,5 @@
 """Keeps the global tables of a process up to date."""
 
-import asyncio
 import logging
 from collections.abc import Mapping
 from functools import partial
@@ -10,12 +9,9 @@ from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import seek_in_topic
 from ottla.client.core.cluster_view import ClusterView
-from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.failure_policy import NOT_FAILED, wait_for_outage
-from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import TaskId
-from ottla.streams.runtime.retries import outlast_outages
+from ottla.streams.runtime.retries import RegistryWait, outlast_outages
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.runtime.task_manager import StateFactory
 from ottla.streams.tasks.task import StreamTask
@@ -55,8 +51,8 @@ class GlobalTables:
         """The ids of the topics that the tables were read from, by name."""
         self._offset_ranges: Mapping[TopicPartition, OffsetRange] = {}
         """The offset ranges of all partitions at the last `_seek`."""
-        self.outage = ""
-        """Describes the outage that a table waits for, if any. Joins must wait too, or they miss rows."""
+        self.registry = RegistryWait()
+        """While a table waits for the registry, joins must wait too, or they miss rows."""
 
     async def restore(self, consumer: Consumer[bytes | None, bytes | None]) -> None:
         """Read the topics to their current end. Raises TopologyError if one does not exist."""
@@ -70,7 +66,7 @@ class GlobalTables:
         if missing:
             raise TopologyError(f"Topics that do not exist: [{', '.join(missing)}]. Create them first.")
         for topic, subtopology in by_topic.items():
-            self._by_topic[topic] = self._open(subtopology, changelog_ids(view, [view.topic_id(topic)]))
+            self._by_topic[topic] = await self._open(subtopology, changelog_ids(view, [view.topic_id(topic)]))
             self._topic_ids[topic] = view.topic_id(topic)
         await outlast_outages(partial(self._seek, consumer))
         while any(
@@ -96,14 +92,15 @@ class GlobalTables:
         while self.tasks:
             self.tasks.pop().state.close()
 
-    def _open(self, subtopology: Subtopology, ids: str) -> StreamTask:
+    async def _open(self, subtopology: Subtopology, ids: str) -> StreamTask:
         """Add the task of one table. Its stored state is deleted if it has other changelog `ids`."""
         state = self._create_state(TaskId(subtopology.id, self._worker), subtopology)
         if state.changelog_ids != ids:
             if any(state.offsets.values()):
                 _log.warning(_STALE, subtopology.topics[0])
             state.clear(ids)
-        task = StreamTask(
+        create_task = partial(
+            StreamTask,
             self._topology,
             subtopology,
             partition=0,
@@ -112,6 +109,11 @@ class GlobalTables:
             state=state,
             skipper=self._skipper,
         )
+        try:  # the task decodes the first stored values
+            task = await self.registry.outlast(create_task, f"The global table of {subtopology.topics[0]}")
+        except BaseException:
+            state.close()
+            raise
         task.offsets.update(state.offsets)
         self.tasks.append(task)
         return task
@@ -157,27 +159,12 @@ class GlobalTables:
             return
         for record in records:
             task = self._by_topic[record.topic]
-            await self._apply(task, record)
+            process = partial(task.process, (record,), now_ms=0)  # it has no timers and writes no records
+            await self.registry.outlast(process, f"The global table of {record.topic}")
             task.offsets[TopicPartition(record.topic, record.partition)] = record.offset + 1
         for task in self.tasks:
             if task.offsets != task.state.offsets:
                 task.state.commit(task.offsets)
-
-    async def _apply(self, task: StreamTask, record: RawRecord) -> None:
-        """Put a record into its table. Wait for as long as the schema registry is unavailable."""
-        decision = NOT_FAILED
-        while True:
-            try:
-                task.process((record,), now_ms=0)  # global tables have no timers and write no records
-                break
-            except RegistryError as error:
-                if not error.is_temporary:
-                    raise
-                self.outage = f"The global table of {record.topic} waits for the schema registry."
-                _log.warning("%s %s", self.outage, error)
-            decision = wait_for_outage(decision)
-            await asyncio.sleep(decision.delay_ms / 1000)
-        self.outage = ""
 
 
 def _delete_all_keys(task: StreamTask) -> None:

@@ -5,11 +5,13 @@ therefore discards its work since the last commit, backs off, and continues from
 go on.
 """
 
+import asyncio
+import logging
 from collections.abc import Awaitable, Callable, Container
 from contextlib import suppress
 from dataclasses import dataclass
 from sys import maxsize
-from typing import Final
+from typing import Final, TypeVar
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.consumer.record import RawRecord
@@ -28,6 +30,9 @@ from ottla.streams.topology.failures import SKIPPED, Failure, Position, is_repla
 
 _SINGLE_RECORDS_MAX: Final = 100
 """How many discarded records get a transaction each. Quick steps process thousands in one transaction."""
+_log = logging.getLogger("ottla.streams")
+
+Result = TypeVar("Result")
 
 
 @dataclass(slots=True)
@@ -141,6 +146,31 @@ async def outlast_outages(work: Callable[[], Awaitable[None]]) -> None:
     while True:
         with suppress(CallTimedOut):  # the call has backed off, and the client has logged the outage
             return await work()
+
+
+class RegistryWait:
+    """Repeats work for as long as the schema registry is unavailable."""
+
+    def __init__(self) -> None:
+        self.reason = ""
+        """Says what waits. Empty if nothing does."""
+
+    async def outlast(self, work: Callable[[], Result], waiter: str) -> Result:
+        """Return the result of `work`. `waiter` names it in `reason` and in the log."""
+        decision = NOT_FAILED
+        while True:
+            try:
+                result = work()
+            except RegistryError as error:
+                if not error.is_temporary:
+                    raise
+                self.reason = f"{waiter} waits for the schema registry."
+                _log.warning("%s %s", self.reason, error)
+            else:
+                self.reason = ""
+                return result
+            decision = wait_for_outage(decision)
+            await asyncio.sleep(decision.delay_ms / 1000)
 
 
 def _is_interruption(failure: Failure) -> bool:

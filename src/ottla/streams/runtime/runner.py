@@ -5,6 +5,7 @@ import logging
 from collections.abc import Callable, Coroutine
 from contextlib import AsyncExitStack
 from dataclasses import replace
+from functools import partial
 from math import inf
 from threading import get_ident
 from typing import Any, Final, TypeVar
@@ -42,7 +43,7 @@ from ottla.streams.runtime.progress import Progress
 from ottla.streams.runtime.purging import purge_repartition_topics
 from ottla.streams.runtime.replay_queue import DeadLetterReplays
 from ottla.streams.runtime.restoring import Restorer
-from ottla.streams.runtime.retries import Retries
+from ottla.streams.runtime.retries import RegistryWait, Retries
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.runtime.state_directory import StateDirectory
 from ottla.streams.runtime.task_executor import MustAbort, TaskExecutor
@@ -129,6 +130,7 @@ class Runner:
         self.router: Router | None = None
         """The router for queries. None until this process is a member of the group."""
         self._retries = Retries(settings.failure_policy, can_skip=settings.can_skip_records)
+        self._registry = RegistryWait()
         self._progress = Progress(settings)
         self.replays = DeadLetterReplays(self._progress, self._retries)
         """The target for the requests of operators."""
@@ -182,19 +184,24 @@ class Runner:
             return Health("failed", type(self.failure).__name__)
         if self.has_ended:
             return Health("stopped")
-        if self._membership is None or self._consumer is None:
-            return Health("starting")
+        if self._membership is None or self._consumer is None or self._manager is None:
+            return Health("starting", self._registry.reason or self.global_tables.registry.reason)
         health = self._progress.health()
         if not health.is_alive:
             return health
-        if not self._membership.is_connected:
-            return Health("waiting", "The group coordinator is unavailable.", health.waiting_records)
-        if outage := self.global_tables.outage:
+        if outage := self._outage(self._membership, self._manager):
             return Health("waiting", outage, health.waiting_records)
         if not self.running.is_set() and health:
             return Health("starting")
         connections = self._consumer.health
         return health if connections else replace(connections, waiting_records=health.waiting_records)
+
+    def _outage(self, membership: Membership, manager: TaskManager) -> str:
+        if not membership.is_connected:
+            return "The group coordinator is unavailable."
+        if manager.waits_for_registry:
+            return "A task waits for the schema registry."
+        return self.global_tables.registry.reason
 
     def replicas(self, store: str, allow_stale: bool = False) -> list[Replica]:
         """Return this process's partitions of a store. With `allow_stale`, include standby replicas."""
@@ -218,7 +225,6 @@ class Runner:
         description = self._describe_member()
         async with AsyncExitStack() as stack:
             stack.push(self._on_end)
-            register_schemas(self._topology)
             connected = await self._unless_stopped(self._connect(stack))
             if connected is None:
                 return
@@ -310,10 +316,11 @@ class Runner:
     async def _connect(
         self, stack: AsyncExitStack
     ) -> tuple[list[RawConsumer], dict[TopicPartition, CommittedOffset]]:
-        """Restore the global tables.
+        """Register the schemas, and restore the global tables.
 
         Returns the consumers for sources, changelogs and global tables, and all committed offsets.
         """
+        await self._registry.outlast(partial(register_schemas, self._topology), "The application")
         consumers = [await stack.enter_async_context(self._create_consumer()) for _ in range(3)]
         telemetry = Telemetry(cluster_of(consumers[0]), "stream", metrics=self.metrics.pushed)
         telemetry.start()
@@ -444,7 +451,7 @@ class Runner:
             self._set_state(is_rebalancing=membership.is_waiting or manager.is_restoring)
             self._forget_finished({str(id_) for id_ in assigned.active})
             wait_ms = _RESTORING_POLL_MS if manager.is_restoring else _POLL_MS
-            if self.is_paused() or self.global_tables.outage:
+            if self.is_paused() or self.global_tables.registry.reason:
                 await asyncio.sleep(wait_ms / 1000)
             elif await executor.poll(wait_ms) and not self.is_paused():
                 self._transaction_began_s = asyncio.get_running_loop().time()

@@ -7,6 +7,8 @@ from typing import Any
 
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import seek_in_topic
+from ottla.client.core.failure_policy import OUTAGE_BACKOFF
+from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import NO_TASKS, ChangelogProgress, TaskId, Tasks
 from ottla.streams.runtime.restoring import Restorer, StateCopy
@@ -64,11 +66,17 @@ class TaskManager:
         self._states: dict[TaskId, TaskState] = {}
         """The state of these tasks."""
         self.assigned = NO_TASKS
+        self._start_at_ms = 0
+        """No task starts before this time, because the schema registry was unavailable."""
 
     @property
     def is_restoring(self) -> bool:
         """Whether an assigned task can't process records yet."""
         return self.assigned.active != self.tasks.keys()
+
+    @property
+    def waits_for_registry(self) -> bool:
+        return self._start_at_ms > 0
 
     @property
     def absent_inputs(self) -> list[TopicPartition]:
@@ -103,10 +111,22 @@ class TaskManager:
 
     def start_restored(self) -> bool:
         """Start the tasks whose state is restored. Returns whether there were any."""
+        if self._now_ms() < self._start_at_ms:
+            return False
+        self._start_at_ms = 0
         restored = self._restorer.take_restored()
         for copy in restored:
             assert copy.start is not None, "a restored copy has one"
-            self.tasks[copy.id] = self._create_task(copy, copy.start)
+            try:  # the task decodes the first stored values
+                self.tasks[copy.id] = self._create_task(copy, copy.start)
+            except RegistryError as error:
+                if not error.is_temporary:
+                    raise
+                _log.warning("Task %s waits for the schema registry. %s", copy.id, error)
+                self._start_at_ms = self._now_ms() + OUTAGE_BACKOFF.max_ms
+                del self._states[copy.id]
+                self._restorer.add(copy, becomes_active=True)
+                continue
             _log.info("Task %s processes %s", copy.id, ", ".join(map(str, copy.inputs)))
             self._read_inputs()
             for partition, offset in copy.start.offsets.items():
