@@ -200,7 +200,10 @@ class App:
         return self._runner
 
     async def __aenter__(self) -> Self:
-        """Start the application, and return when its tasks have restored their state and are running."""
+        """Start the application, and return when its tasks have restored their state and are running.
+
+        If processes of another version still have the tasks, return without waiting for them to stop.
+        """
         directory = self._exit.enter_context(self._started())
         runner = self._create_runner(directory)
         self._running = asyncio.create_task(runner.run())

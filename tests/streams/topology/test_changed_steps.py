@@ -53,6 +53,7 @@ def test_changed_steps_wait_until_no_process_has_the_old_ones(
 
         async def run_changed() -> None:
             async with changed:
+                await wait_until_async(lambda: str(changed.health), equals="running")
                 await words.send("hello")
                 assert await words.results(2) == [("hello", 1), ("hello", 2)]
 
@@ -136,12 +137,13 @@ def test_a_waiting_process_is_refused_if_its_step_does_not_fit_the_state_of_the_
         for name in ("word-counts", "lengths"):
             changed.stream(words.lines).group_by(len, key=int).count(name)
         async with words.app()[0]:
-            waiting = asyncio.create_task(changed.__aenter__())
-            await wait_until_async(lambda: "another version of its steps" in caplog.text)
+            await changed.__aenter__()
+            assert "another version of its steps" in caplog.text
             await words.send("hello")
             await words.results(1)
+        await wait_until_async(lambda: changed.health.status, equals="failed")
         with pytest.raises(TopologyError, match="The step word-counts does not fit its stored state"):
-            await waiting
+            await changed.__aexit__()
 
     run(work)
 

@@ -36,6 +36,8 @@ _OTHER_INSTANCE = (
     "default."
 )
 _RETRY_MS = 500
+_REFUSALS_OF_OLD_VERSION = 2
+"""The first refusal of the steps can be a race between processes of this version."""
 _STUCK = (
     "The steps have processed the same records for more than max_poll_interval_ms=%d. Other processes of %s "
     "get the partitions."
@@ -102,6 +104,11 @@ class Membership:
         return self.assigned is None or any(
             problem.status is not ProblemCode.STALE_TOPOLOGY for problem in self._member.problems
         )
+
+    @property
+    def awaits_old_version(self) -> bool:
+        """Whether this process can only join when the processes of another version have stopped."""
+        return self._topology_refusals >= _REFUSALS_OF_OLD_VERSION and self.assigned is None
 
     def confirm(self, owned: Tasks) -> None:
         """Report the tasks that this process runs now, so that other members can take over the rest.
@@ -225,9 +232,10 @@ class Membership:
         """
         call = forget_topology(self._coordinator.key)
         if call.read(await self._cluster.request(call.to, call.request)):
+            self._topology_refusals = 0
             return 0
         self._topology_refusals += 1
-        if self._topology_refusals == 2:  # the first refusal can be a race between processes of this version
+        if self._topology_refusals == _REFUSALS_OF_OLD_VERSION:
             _log.warning(_OTHER_TOPOLOGY, self._coordinator.key)
         return _RETRY_MS
 

@@ -92,6 +92,9 @@ _SAME_ID: Final = (
     "Another process of %s has the same id as this one, for example on a clone of this machine. This process "
     "continues with a new id."
 )
+_OLD_VERSION: Final = (
+    "Processes of another version have the tasks. This one takes over when they have stopped."
+)
 _log = logging.getLogger("ottla.streams")
 
 RawConsumer = Consumer[bytes | None, bytes | None]
@@ -159,7 +162,7 @@ class Runner:
         """
         self._leaves_group: bool | None = None
         self.running = asyncio.Event()
-        """Set when the first tasks have restored their state and are running."""
+        """Set when the first tasks have restored their state and are running, or run in an older version."""
         self.stopped = asyncio.Event()
         """Set it to finish the current transaction and end `run`."""
 
@@ -191,6 +194,8 @@ class Runner:
             return health
         if outage := self._outage(self._membership, self._manager):
             return Health("waiting", outage, health.waiting_records)
+        if self._membership.awaits_old_version:
+            return Health("running", _OLD_VERSION)
         if not self.running.is_set() and health:
             return Health("starting")
         connections = self._consumer.health
@@ -448,7 +453,7 @@ class Runner:
             if manager.start_restored():
                 executor.set_tasks(manager.tasks.values())
             self.metrics.update(assigned, is_paused=self.is_paused())
-            self._set_state(is_rebalancing=membership.is_waiting or manager.is_restoring)
+            self._set_state(membership, manager)
             self._forget_finished({str(id_) for id_ in assigned.active})
             wait_ms = _RESTORING_POLL_MS if manager.is_restoring else _POLL_MS
             if self.is_paused() or self.global_tables.registry.reason:
@@ -459,9 +464,11 @@ class Runner:
                     manager.restart(failed)
                     executor.set_tasks(manager.tasks.values())
 
-    def _set_state(self, *, is_rebalancing: bool) -> None:
+    def _set_state(self, membership: Membership, manager: TaskManager) -> None:
+        is_rebalancing = membership.is_waiting or manager.is_restoring
         self.metrics.set_state(is_rebalancing=is_rebalancing)
-        if not is_rebalancing:
+        # In a rolling upgrade, the old version is only stopped when this process is ready.
+        if not is_rebalancing or membership.awaits_old_version:
             self.running.set()
 
     def _forget_finished(self, assigned: set[str]) -> None:
