@@ -75,9 +75,11 @@ class SimulatedNode:
             return found
 
 
-def with_a_node(check: Callable[[SimulatedNode], Awaitable[None]], seed: int = 1) -> None:
+def with_a_node(
+    check: Callable[[SimulatedNode], Awaitable[None]], settings: dict[str, str] | None = None, seed: int = 1
+) -> None:
     world = SimWorld(seed)
-    own = {"default.replication.factor": "1", "min.insync.replicas": "1"}
+    own = {"default.replication.factor": "1", "min.insync.replicas": "1"} | (settings or {})
     machine = single_node(world, BROKER_SETTINGS | own | {"transaction.state.log.num.partitions": "1"})
 
     async def live() -> None:

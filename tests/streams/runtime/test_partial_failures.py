@@ -438,3 +438,16 @@ def test_a_record_whose_transaction_is_not_committed_is_stalled() -> None:
         assert process.runner.health
 
     with_a_node(check)
+
+
+def test_a_record_that_chooses_a_topic_that_does_not_exist_becomes_a_dead_letter() -> None:
+    app = new_app(max_block_ms=2_000, **DEAD_LETTERS)
+    app.stream(PULSES).to(lambda _, pulse: OUT if pulse > 0 else Topic("missing", key=str, value=int))
+
+    async def check(node: SimulatedNode) -> None:
+        await prepare(node, [1, -2, 3])
+        await node.start(app)
+        assert await values(node) == [1, 3]
+        assert await values(node, FAILED) == [-2]
+
+    with_a_node(check, {"auto.create.topics.enable": "false"})

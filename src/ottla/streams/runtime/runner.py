@@ -37,7 +37,7 @@ from ottla.streams.queries.router import Router
 from ottla.streams.queries.server import QueryServer
 from ottla.streams.runtime.async_calls import Supervision
 from ottla.streams.runtime.global_tables import GlobalTables
-from ottla.streams.runtime.limit_fetching import fetch_limits, refresh_limits
+from ottla.streams.runtime.limit_fetching import fetch_limits, note_missing_topics, refresh_limits
 from ottla.streams.runtime.metrics import StreamsMetrics
 from ottla.streams.runtime.progress import Progress
 from ottla.streams.runtime.purging import purge_repartition_topics
@@ -88,6 +88,7 @@ _ABORTED: Final = frozenset(
     }
 )
 """Errors after which the same records can be processed again, by this process or another one."""
+_NO_METADATA: Final = (ErrorCode.REQUEST_TIMED_OUT, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
 _SAME_ID: Final = (
     "Another process of %s has the same id as this one, for example on a clone of this machine. This process "
     "continues with a new id."
@@ -406,12 +407,7 @@ class Runner:
             _log.warning("An input has changed, so the tasks start again at their last commit: %s", error)
             self._manager.restart()
         except (ApiError, CallTimedOut) as error:
-            if isinstance(error, ApiError) and error.code in REFUSED_RECORD:
-                skipper = self._skipper
-                topics = cluster_of(producer).view.topics
-                if skipper is None or not await fetch_limits(cluster_of(consumer), skipper, topics):
-                    raise
-            elif isinstance(error, ApiError) and not _can_repeat(error, cluster_of(producer).view):
+            if isinstance(error, ApiError) and not await self._can_repeat(error, consumer, producer):
                 raise
             _log.warning("A transaction was aborted. Its records are processed again: %s", error)
             self._progress.abort(error)
@@ -421,6 +417,22 @@ class Runner:
         finally:
             self.replays.set_tasks(())
             await background.stop()
+
+    async def _can_repeat(self, error: ApiError, consumer: RawConsumer, producer: Producer) -> bool:
+        """Return whether to process the records again after this error, perhaps to skip one of them."""
+        view = cluster_of(producer).view
+        skipper = self._skipper
+        if error.code in REFUSED_RECORD:
+            return skipper is not None and await fetch_limits(cluster_of(consumer), skipper, view.topics)
+        if (
+            skipper is not None
+            and error.code in _NO_METADATA
+            and note_missing_topics(view, self._topology, skipper)
+        ):
+            return True
+        if error.code is ErrorCode.REQUEST_TIMED_OUT:  # brokers are unavailable, or a topic does not exist
+            return all(map(view.partitions_of, view.topics))
+        return error.code in _ABORTED
 
     def _change_id_unless_timed_out(self, membership: Membership) -> None:
         """Change this process's id after its producer was fenced, unless the transaction had timed out.
@@ -492,13 +504,3 @@ class Runner:
             isolation_level="read_committed",
             allow_auto_create_topics=False,
         )
-
-
-def _can_repeat(error: ApiError, view: ClusterView) -> bool:
-    """Return whether to process the records again after this error.
-
-    `view` is the producer's cluster metadata.
-    """
-    if error.code is ErrorCode.REQUEST_TIMED_OUT:  # brokers are unavailable, or a topic does not exist
-        return all(map(view.partitions_of, view.topics))
-    return error.code in _ABORTED

@@ -51,11 +51,11 @@ class Skipper:
         self._retries = retries or Retries(without_retries, can_skip=False)
         self.given_up = self._retries.given_up
         self._handler = settings.error_handler or log_and_continue
-        self._topic = settings.dead_letter_topic
+        self.topic = settings.dead_letter_topic
         self._reader = reader_name("streams", topology.application_id)
-        if any(self._topic in subtopology.sources for subtopology in topology.subtopologies()):
+        if any(self.topic in subtopology.sources for subtopology in topology.subtopologies()):
             raise TopologyError(
-                f"The application reads its dead-letter topic {self._topic}, so a record could fail again "
+                f"The application reads its dead-letter topic {self.topic}, so a record could fail again "
                 "and again. Choose another dead_letter_topic."
             )
         self.max_request_size = settings.max_request_size
@@ -111,14 +111,14 @@ class Skipper:
         Global tables have no dead letters, because every process would write the same dead letter (KIP-1270).
         """
         record, error = failure
-        if self._topic is None or is_global:
+        if self.topic is None or is_global:
             _log.warning("Skipped %s: %s", place_of(record), loggable_traceback(error))
             return []
         _log.warning(
             "Skipped %s, because of %s. See the topic %s.",
             place_of(record),
             type(error).__name__,
-            self._topic,
+            self.topic,
         )
         headers_after = partial(
             letter_headers,
@@ -130,13 +130,13 @@ class Skipper:
             timestamp_ms=record.timestamp,
             obstacle=obstacle,
         )
-        limits = self._limits_of(self._topic)
+        limits = self._limits_of(self.topic)
         no_key = place_of(record).encode() if limits.needs_key else None
         key = no_key if record.key is None else record.key
         headers = headers_after(record.headers, is_key_added=key != record.key)
         if limits.violation(key, record.value, now_ms, headers, now_ms):
-            return [Output(self._topic, None, no_key, None, now_ms, headers_after(None))]
-        return [Output(self._topic, None, key, record.value, now_ms, headers)]
+            return [Output(self.topic, None, no_key, None, now_ms, headers_after(None))]
+        return [Output(self.topic, None, key, record.value, now_ms, headers)]
 
     def _limits_of(self, topic: str) -> Limits:
         return self.limits.get(topic, self._default_limits)

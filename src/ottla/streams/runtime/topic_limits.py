@@ -25,11 +25,14 @@ class Limits(NamedTuple):
     before_ms_max: int = TIME_MAX
     after_ms_max: int = TIME_MAX
     needs_key: bool = False
+    is_missing: bool = False
 
     def violation(
         self, key: bytes | None, value: bytes | None, timestamp: int, headers: Sequence[Header], now_ms: int
     ) -> str | None:
         """Return why the topic would refuse a record, or None."""
+        if self.is_missing:
+            return "can't be written, because the topic does not exist or the application may not use it"
         may_be_large = (
             headers or len(key or b"") + len(value or b"") + _OVERHEAD_BYTES_MAX > self.batch_bytes_max
         )
