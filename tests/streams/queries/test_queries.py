@@ -1,6 +1,7 @@
 """Each process answers queries for all keys."""
 
 import asyncio
+import re
 from contextlib import AsyncExitStack
 from datetime import timedelta
 from functools import partial
@@ -155,5 +156,26 @@ def test_a_view_and_its_iterators_refuse_other_threads(ottla_servers: str) -> No
             for entries in (view.items(), view.range()):
                 with pytest.raises(QueryFailed, match="Only the thread of the application"):
                     await asyncio.to_thread(list, entries)
+
+    run(work)
+
+
+def test_a_stalled_application_is_alive_but_not_ready(ottla_servers: str) -> None:
+    def call_database(_patient: str, _beat: int) -> None:
+        raise ConnectionRefusedError
+
+    async def work() -> None:
+        monitor = Monitor(ottla_servers)
+        await monitor.send()
+        (port,) = free_ports(1)
+        app, _, _ = monitor.app(port, stall_timeout_ms=100)
+        app.stream(monitor.beats).foreach(call_database)
+        async with app:
+            await wait_until_async(lambda: app.health.status, equals="stalled")
+            assert await asyncio.to_thread(get, port, "health") == "stalled\n"
+            with pytest.raises(HTTPError, match="503"):
+                await asyncio.to_thread(get, port, "ready")
+            metrics = await asyncio.to_thread(get, port, "metrics")
+            assert re.search(r"kafka_streams_stream_metrics_processing_stalled\{.*\} [1-4]", metrics)
 
     run(work)

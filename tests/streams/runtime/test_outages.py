@@ -232,7 +232,8 @@ def test_an_application_whose_schema_is_refused_fails_at_its_start() -> None:
     serde = UnregisteredText()
     serde.is_refused = True
     app = App("ward", bootstrap_servers=SERVERS)
-    app.stream(PULSES).map_values(str).to(Topic(OUT.name, key=str, value=serde))
+    texts = Topic(OUT.name, key=str, value=serde)
+    app.stream(PULSES).map_values(str).to(texts)
 
     async def check(node: SimulatedNode) -> None:
         with pytest.raises(RegistryError):
