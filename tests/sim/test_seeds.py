@@ -5,6 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from ottla.sim.invariants import Violation
+from ottla.sim.services.kinds import KINDS
 from ottla.sim.worlds import (
     BACKUP,
     CLUSTER,
@@ -36,9 +38,9 @@ _SHORT_FORM = [
     ),
     (BACKUP, 2),
     *((PROGRAM, seed) for seed in (16, 47, 13, 4, 25)),  # one of each kind
-    *((SERVICE, seed) for seed in (1, 2, 3, 4)),
+    *((SERVICE, seed) for seed in range(1, 1 + 2 * len(KINDS))),  # two of each kind
 ]
-_SEED_COUNTS = dict.fromkeys(WORLDS, 3) | {NODE: 30, CLUSTER: 12, PROGRAM: 10, SERVICE: 24}
+_SEED_COUNTS = dict.fromkeys(WORLDS, 3) | {NODE: 30, CLUSTER: 12, PROGRAM: 10, SERVICE: 8 * len(KINDS)}
 _LONG_FORM = [
     pytest.param(world, seed, marks=pytest.mark.slow)
     for world, count in _SEED_COUNTS.items()
@@ -55,9 +57,17 @@ def _quiet(caplog: pytest.LogCaptureFixture) -> None:
 
 @pytest.mark.parametrize(("world", "seed"), [*_SHORT_FORM, *_LONG_FORM])
 def test_simulations_keep_all_invariants(world: str, seed: int) -> None:
-    Run(world, seed).outcome()
+    _simulate(Run(world, seed))
 
 
 @pytest.mark.parametrize(("world", "seed"), _FAILED_BEFORE)
 def test_a_seed_that_has_failed_before_succeeds(world: str, seed: int) -> None:
-    Run(world, seed).outcome()
+    _simulate(Run(world, seed))
+
+
+def _simulate(run: Run) -> None:
+    try:
+        run.outcome()
+    except Violation as violation:
+        violation.add_note(f"To repeat it: {run.replay}")
+        raise

@@ -43,7 +43,10 @@ class Invariant(Enum):
     DEAD_LETTERS = "A share group copies each record that no member can process to its dead-letter queue"
     KEY_ORDER = "The records of one producer with the same key are written once, in the order of the calls"
     HANDLED_BEFORE_COMMIT = "A consumer commits or accepts a record only after the application has handled it"
-    FAILURE_POLICY = "Retries and outages make no valid record a dead letter, and no handled record repeat"
+    FAILURE_POLICY = "Failures make no valid record a dead letter, and repeat calls only within bounds"
+    READINESS = (
+        "A reader that is ready makes progress, and a stalled reader names the record that it waits at"
+    )
     SOURCE_OFFSETS = "A source continues at an offset before which Kafka has all its records"
     CLEAN_CLOSE = "A closed client has no task and no connection, even if a call of close was cancelled"
 

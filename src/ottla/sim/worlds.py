@@ -18,8 +18,8 @@ from ottla.sim.connect.scenario import ConnectRun
 from ottla.sim.invariants import Violation
 from ottla.sim.outcome import Outcome
 from ottla.sim.programs.scenario import ProgramRun
-from ottla.sim.programs.serving import ServiceRun
 from ottla.sim.scenario import NodeRun, Options
+from ottla.sim.services.scenario import ServiceRun
 from ottla.sim.streams.scenario import StreamsRun
 from ottla.sim.streams.surroundings import SurroundingsRun
 
@@ -54,7 +54,7 @@ BACKUP: Final = "backup"
 PROGRAM: Final = "program"
 """One node, and a random program of a client that is interrupted at each `await`."""
 SERVICE: Final = "service"
-"""One node, and a service whose handler fails, waits and blocks, with long outages of broker and database."""
+"""One node, and a consumer, a Streams application or a sink whose dependency fails, wholly or in part."""
 WORLDS: Final = (
     NODE,
     CLUSTER,
@@ -77,7 +77,7 @@ _SECONDS: Final = dict.fromkeys(WORLDS, 25.0) | {
     NODE: 15.0,
     SURROUNDINGS: 15.0,
     PROGRAM: 600.0,
-    SERVICE: 600.0,
+    SERVICE: 900.0,
 }
 _NODES: Final[dict[str, type[NodeRun | ProgramRun | ServiceRun | SurroundingsRun]]] = {
     NODE: NodeRun,

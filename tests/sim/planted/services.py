@@ -1,28 +1,32 @@
-"""Bugs in the retries of a service. The simulated service must find them."""
+"""Bugs in the policy for failures. The simulated readers must find them."""
 
 from functools import partial
 from typing import Any
 
-from ottla.client.consuming import loop_yielder
 from ottla.client.consuming.record_queue import RecordQueue
 from ottla.client.core.failure_policy import FailurePolicy
+from ottla.client.core.progress_watch import ProgressWatch
+from ottla.client.core.shared_backoff import SharedBackoff
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import SERVICE
 from tests.sim.planted.planting import PlantedBug, instead
 
 
-def _bug(name: str, *replacement: Any) -> PlantedBug:
-    return PlantedBug(f"service: {name}", [Invariant.FAILURE_POLICY], partial(instead, *replacement), SERVICE)
+def _bug(name: str, invariants: list[Invariant], *replacement: Any) -> PlantedBug:
+    return PlantedBug(f"service: {name}", invariants, partial(instead, *replacement), SERVICE)
 
 
+_POLICY = [Invariant.FAILURE_POLICY]
 BUGS = (
-    _bug("an outage uses up attempts", FailurePolicy, "is_outage", lambda self, error: False),
-    _bug("a backlog starves requests", loop_yielder, "_ITERATIONS", 0),
+    _bug("an outage uses up attempts", _POLICY, FailurePolicy, "is_outage", lambda self, error: False),
+    _bug("each key has its own back-off", _POLICY, SharedBackoff, "fail", lambda *given: None),
     _bug(
-        "a rebalance repeats handled records", RecordQueue, "was_handled_before", lambda self, record: False
+        "a restart repeats handled records", _POLICY, RecordQueue, "was_handled_before", lambda *given: False
     ),
+    _bug("a stalled reader is ready", [Invariant.READINESS], ProgressWatch, "begin", lambda *given: None),
     _bug(
         "waiting counts as working",
+        [Invariant.FAILURE_POLICY, Invariant.LIVENESS],
         RecordQueue,
         "is_idle",
         property(lambda self: not (self.held or self._unfinished)),

@@ -1,0 +1,1 @@
+"""Every kind of reader, against a dependency that fails in part."""

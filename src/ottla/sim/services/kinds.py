@@ -1,0 +1,70 @@
+"""The kinds of reader, and what each of them promises."""
+
+from collections.abc import Callable
+from typing import Final, NamedTuple
+
+from ottla.sim.services import readers
+from ottla.sim.services.dependency import Defect
+from ottla.sim.services.readers import Reader
+from ottla.sim.services.records import key_of, partition_of
+
+
+class Kind(NamedTuple):
+    """One way to read."""
+
+    name: str
+    reader: type[Reader]
+    lane_of: Callable[[int], object]
+    """A record that waits may hold up the later records of its lane, and no others."""
+    keeps_order: bool = True
+    """Whether the results of a lane are in order."""
+    is_concurrent: bool = False
+    """Whether other lanes go on while a call hangs."""
+    has_retries: bool = True
+    """Whether the default settings retry an ordinary failure."""
+    has_output: bool = False
+    """Whether the results are records of a topic. If not, a successful call is the result."""
+    works_in_batches: bool = False
+    """Whether a failure may repeat the successful calls for other records."""
+    is_exactly_once: bool = False
+    outlasts_hung_calls: bool = True
+    """Whether the reader goes on after a call that it can't cancel. A worker kills such a task instead."""
+
+    @property
+    def defects(self) -> list[Defect]:
+        """The defects that this kind of reader must overcome."""
+        applies = {
+            Defect.RESULT_REFUSED: self.has_output,
+            Defect.IGNORES_CANCELLATION: self.outlasts_hung_calls,
+        }
+        return [defect for defect in Defect if applies.get(defect, True)]
+
+
+_STREAMS: Final = Kind(
+    "Streams", readers.Streams, partition_of, has_retries=False, has_output=True, works_in_batches=True
+)
+_SINK: Final = Kind(
+    "a sink", readers.SinkTask, key_of, has_retries=False, works_in_batches=True, outlasts_hung_calls=False
+)
+KINDS: Final = (
+    Kind("a consumer", readers.Processing, key_of),
+    Kind("a concurrent consumer", readers.Concurrent, key_of, is_concurrent=True),
+    Kind("a forwarding consumer", readers.Forwarding, key_of, has_output=True),
+    Kind("a consumer with stored offsets", readers.Storing, partition_of, is_exactly_once=True),
+    Kind(
+        "a consumer with transactions",
+        readers.Transacting,
+        partition_of,
+        has_output=True,
+        works_in_batches=True,
+        is_exactly_once=True,
+    ),
+    Kind("a share consumer", readers.Sharing, key_of, keeps_order=False, is_concurrent=True),
+    _STREAMS._replace(is_exactly_once=True),
+    _STREAMS._replace(name="Streams at least once", reader=readers.StreamsAtLeastOnce),
+    _SINK,
+    _SINK._replace(
+        name="a sink with the order of partitions", reader=readers.OrderedSinkTask, lane_of=partition_of
+    ),
+)
+"""The last digit of the seed selects one."""

@@ -1,0 +1,47 @@
+"""The operator of a simulated reader, who uses the same functions as the commands and the console."""
+
+import asyncio
+from contextlib import suppress
+from random import Random
+from typing import NoReturn
+
+from ottla.client import KafkaError
+from ottla.client.connecting.cluster import Cluster
+from ottla.overview.dead_letters import DeadLetterTopic
+from ottla.overview.findings import NotFound
+from ottla.overview.reader_requests import skip
+from ottla.overview.readers import Readers
+from ottla.sim.services.checker import Checker
+from ottla.sim.services.records import FAILED, number_at
+
+
+class Operator:
+    """Skips records and replays dead letters, and tells the checker about these requests."""
+
+    def __init__(self, cluster: Cluster, checker: Checker, random: Random) -> None:
+        self._readers = Readers(cluster)
+        self._letters = DeadLetterTopic(cluster, FAILED)
+        self._checker = checker
+        self._random = random
+
+    async def skip_waiting_records(self) -> NoReturn:
+        """Now and then, skip what the reader reports. During an outage, this also hits valid records."""
+        while True:
+            await asyncio.sleep(self._random.uniform(10, 60))
+            with suppress(KafkaError, NotFound):  # the broker may be unavailable
+                await self._readers.refresh()
+                for report in self._readers.waits():
+                    self._checker.skipped.add(number_at(report.record.partition, report.record.offset))
+                    await skip(self._readers, report, timeout_s=0)
+
+    async def replay(self) -> None:
+        """Request the replay of all open dead letters."""
+        await self._letters.refresh()
+        self._checker.before_replays()
+        await self._letters.replay(self._letters.open_ids())
+
+    async def close_all_letters(self) -> None:
+        """Wait until no dead letter is open. Replay the new ones too, such as those of skipped replays."""
+        while any(self._letters.open_counts().values()):
+            await asyncio.sleep(5)
+            await self.replay()
