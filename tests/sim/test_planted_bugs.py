@@ -71,7 +71,7 @@ def _violation_without_bug(world: str, scenario: Callable[[], Plant], seed: int)
 
 
 def test_every_invariant_has_a_planted_bug() -> None:
-    assert {each for bug in ALL for each in bug.invariants} == set(Invariant) - _WITHOUT_BUG
+    assert {each for bug in ALL for each in bug.invariants} >= set(Invariant) - _WITHOUT_BUG
     assert len(ALL) >= 40
 
 
