@@ -5,13 +5,14 @@ import json
 import time
 from collections.abc import Iterator
 from contextlib import aclosing
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from ottla.client import TopicPartition
-from ottla.client.blocking import Admin
+from ottla.client.blocking import Admin, Producer
 from ottla.config.config_exception import ConfigException
 from ottla.console.access.audit import user_name
 from ottla.console.config import ConsoleConfig
@@ -112,6 +113,26 @@ def test_a_change_has_the_permissions_of_its_user(stranger: Visitor, guarded: Gu
     assert (
         audit()[-1].items() >= {"user": "ana", "topic": topic, "error": "TOPIC_AUTHORIZATION_FAILED"}.items()
     )
+
+
+@pytest.mark.integration
+def test_a_request_to_a_reader_needs_write_on_its_state_topic(stranger: Visitor, guarded: Guarded) -> None:
+    guarded[0].produce(topic := guarded[0].topic(), b"private")
+    with Admin(bootstrap_servers=guarded[0].bootstrap) as admin:
+        admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 1})
+    states = f"{topic}.failed.replay-state"
+    with Producer(bootstrap_servers=guarded[0].bootstrap) as producer:
+        registration = json.dumps({"reader": f"group:{topic}", "at_ms": 1})
+        producer.send(states, registration, key=f"reader group:{topic}", partition=0)
+    allow(root := logged_in(stranger, "root"), "DESCRIBE", topic, "GROUP")
+    for name in (topic, f"{topic}.failed", states):
+        allow(root, "READ", name)
+    send = partial(
+        logged_in(stranger, "ana").post, f"/readers/group:{topic}/send-again", topic=topic, ranges="0@0"
+    )
+    assert send().status == 403
+    allow(root, "WRITE", states)
+    assert send().status == 303
 
 
 @pytest.mark.integration

@@ -25,9 +25,10 @@ from ottla.client.dead_letters.fetching import fetch, find_topic
 from ottla.client.dead_letters.id_set import IdSet
 from ottla.client.dead_letters.reader_entries import KINDS, Entry, ReaderEntries
 from ottla.client.producer import Producer
+from ottla.client.producing.deliveries import EarlierRecordFailed
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.json_serdes import Json
-from ottla.protocol.errors import KafkaError
+from ottla.protocol.errors import ApiError, KafkaError
 from ottla.protocol.ids import TopicPartition
 
 SUFFIX: Final = ".replay-state"
@@ -197,6 +198,8 @@ async def write_states(cluster: Cluster, topic: str, records: Iterable[StateReco
         for _, key, value in records:
             await producer.enqueue(topic, value, key=key, partition=0)
         await producer.flush()
+    except EarlierRecordFailed as error:  # callers need the class of the cause, such as AuthorizationFailed
+        raise ApiError(error.code, error.message) from error
     finally:
         with suppress(KafkaError):  # a cancelled call neither waits for its records, nor reports their loss
             await producer.close(timeout_ms=0)
