@@ -173,7 +173,7 @@ groups:
         expr: >-
           count by (job, consumergroup, topic) (min_over_time(kafka_consumergroup_lag[5m]) > 0
           and changes(kafka_consumergroup_current_offset[5m]) == 0
-          unless on (consumergroup, topic, partition) ottla_reader_waiting_since_seconds)
+          unless on (consumergroup, topic, partition) ALERTS{alertname="OttlaReaderStalled"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -207,16 +207,22 @@ groups:
             restore point lacks.
 
       - alert: OttlaReaderStalled
-        expr: max without (instance) (ottla_reader_waiting_since_seconds)
+        # Connect reports the same waits, and also those of sinks without a dead-letter topic.
+        expr: >-
+          max by (job, reader, consumergroup, topic, partition, offset, error_class) (
+          ottla_reader_waiting_since_seconds or on (reader, topic, partition) label_replace(label_replace(
+          ottla_connect_task_waiting_since_seconds,
+          "reader", "sink:$1", "connector", "(.*)"), "consumergroup", "connect-$1", "connector", "(.*)"))
         labels: {severity: warning}
         annotations:
           summary: >-
             {{ $labels.reader }} waits at offset {{ $labels.offset }} of {{ $labels.topic }}-{{ $labels.partition }}
-            since {{ $value | humanizeTimestamp }}, after {{ or $labels.error "a call that has not ended" }}.
+            since {{ $value | humanizeTimestamp }}, after {{ or $labels.error_class "a call that has not ended" }}.
           description: >-
-            Later records of its key or its partition wait too. Correct the cause, and the reader goes on. To make
-            the record a dead letter instead, use the console, or run
-            `ottla readers skip '{{ $labels.reader }}' --at={{ $labels.topic }}-{{ $labels.partition }}@{{ $labels.offset }}`.
+            Later records of its key or its partition wait too. Correct the cause, and the reader goes on. If the
+            reader has a dead-letter topic, you can skip the record instead. Use the console, or run
+            `ottla readers skip '{{ reReplaceAll "'" "'\\''" $labels.reader }}'
+            --at={{ $labels.topic }}-{{ $labels.partition }}@{{ $labels.offset }}`.
 
       - alert: OttlaDeadLettersOpen
         expr: max by (job, topic, reader) (ottla_dead_letters_open) > 0

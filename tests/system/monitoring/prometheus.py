@@ -59,6 +59,10 @@ class Prometheus:
         for alert in json.loads(get(self._address, "/api/v1/alerts")[1])["data"]["alerts"]:
             assert not re.search(r"^ |  | \.|<error|<no value", alert["annotations"]["summary"]), alert
 
+    def summaries(self, name: str) -> list[str]:
+        alerts = json.loads(get(self._address, "/api/v1/alerts")[1])["data"]["alerts"]
+        return [alert["annotations"]["summary"] for alert in alerts if alert["labels"]["alertname"] == name]
+
     def expect_none_of(self, *alerts: str) -> None:
         wait_until(lambda: self.alerts() & set(alerts), equals=set(), interval_s=0.3)
 

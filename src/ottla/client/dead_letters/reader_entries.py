@@ -41,7 +41,8 @@ class WaitReport:
         return f"{self.record.partition}@{self.record.offset} {self.reader}"
 
     def has_expired(self, now_ms: int) -> bool:
-        return now_ms - self.at_ms > REPORT_LIFETIME_MS
+        """Return whether the report is too old. Impossible times also count, so that they do not last."""
+        return abs(now_ms - self.at_ms) > REPORT_LIFETIME_MS or not 0 <= self.record.since_ms <= self.at_ms
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from ottla.console.rendering.listing import listing
 from ottla.console.request import ConsoleRequest, Page
 from ottla.console.watching.connectors import Connector, fetch_config, fetch_connectors, fetch_topics
 from ottla.console.watching.services import RestService
+from ottla.overview.readers import NEEDS_DEAD_LETTERS
 from ottla.overview.text import Text
 from ottla.protocol.authorization import Operation
 from ottla.web.errors import HttpError
@@ -71,6 +72,7 @@ async def show_connector(request: ConsoleRequest) -> Response:
         topics=topics,
         reader=reader if takes_requests else None,
         waits=readers.waits(reader),
+        needs_dead_letters=NEEDS_DEAD_LETTERS,
         dead_topic=dead_topic,
         dead_letters=snapshot
         and sum(partition.records or 0 for partition in snapshot.topics.get(dead_topic, ())),

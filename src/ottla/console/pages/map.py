@@ -119,7 +119,7 @@ async def _connectors(request: ConsoleRequest) -> list[Party]:
         return [
             Party(
                 Box(
-                    "connector failed" if connector.overall_state == "FAILED" else "connector",
+                    "connector failed" if connector.overall_state in ("FAILED", "STALLED") else "connector",
                     connector.name,
                     f"{connector.type}, {connector.overall_state.lower()}",
                     request.url("connectors", connector.name),

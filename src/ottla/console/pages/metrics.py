@@ -69,7 +69,7 @@ def _waits(snapshot: Snapshot) -> Family:
             "topic": record.partition.topic,
             "partition": record.partition.partition,
             "offset": record.offset,
-            "error": record.error_class,
+            "error_class": record.error_class,
         }
 
     return gauge(

@@ -33,6 +33,11 @@ class TaskStatus(Struct):
     failed_records: int | None = None
     lag: int | None = None
     last_error: str | None = None
+    is_stalled: bool | None = None
+
+    @property
+    def overall_state(self) -> str:
+        return "STALLED" if self.is_stalled else self.state
 
 
 class Connector(Struct):
@@ -47,8 +52,9 @@ class Connector(Struct):
 
     @property
     def overall_state(self) -> str:
-        """The state including the tasks. Connect reports RUNNING even if all tasks have failed."""
-        return "FAILED" if any(task.state == "FAILED" for task in self.tasks) else self.state
+        """The state including the tasks. Connect reports RUNNING even if all tasks have failed or stall."""
+        states = {task.overall_state for task in self.tasks}
+        return next((state for state in ("FAILED", "STALLED") if state in states), self.state)
 
     def total(self, number: str) -> int | None:
         known = [value for task in self.tasks if (value := getattr(task, number)) is not None]

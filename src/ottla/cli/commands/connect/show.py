@@ -10,6 +10,8 @@ from ottla.cli.commands.connect.rest_client import RestClient, run_with_client, 
 from ottla.cli.toolkit.http_access import Endpoint
 from ottla.cli.toolkit.output import Screen, number_text, printable, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
+from ottla.client.core.dead_letter import reader_name
+from ottla.ottla_command import ottla_command
 
 _SAMPLE_S: Final = 1.0
 """Time between two samples. Tasks report their progress once a second."""
@@ -72,7 +74,14 @@ def screen(overview: Json) -> Screen:
                 task["last_error"] and f"last error: {printable(task['last_error'])}"
             )
             notes += [f"{connector['name']}, task {task['id']}: {text}"] if text else []
+            notes += (_skip_hint(connector["name"], record) for record in task.get("waiting_records") or ())
     return [*lines, *([""] if notes else []), *notes]
+
+
+def _skip_hint(connector: str, record: Json) -> str:
+    position = f"{record['topic']}-{record['partition']}@{record['offset']}"
+    command = ottla_command("readers", "skip", reader_name("sink", connector), f"--at={position}")
+    return f"  If the sink has a dead-letter topic, you can skip that record: {command}"
 
 
 def _row(connector: Json) -> tuple[object, ...]:

@@ -1,0 +1,79 @@
+"""A receiver rejects one HL7 message. An operator gets the alert, skips the message, and sends it again."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import Page, expect
+
+from ottla.client.blocking import Producer
+from tests.connect.connectors.hl7.samples import ack, control_id, receiver
+from tests.schemas.hl7_samples import admission
+from tests.support.console import console
+from tests.support.waiting import wait_until
+from tests.system.connectors.deployment import deployed
+from tests.system.console.browser import check_page
+from tests.system.monitoring.prometheus import watching
+
+pytestmark = [pytest.mark.needs("chromium"), pytest.mark.needs("prometheus")]
+
+
+def test_an_operator_moves_a_blocked_feed_on_from_the_console(page: Page, tmp_path: Path) -> None:
+    messages = [admission(number) for number in range(3)]
+    rejected = {messages[1]}
+    stored: list[int] = []
+
+    def answer(message: bytes) -> bytes:
+        if message in rejected:
+            return ack(control_id(message), "AR")
+        stored.append(messages.index(message))
+        return ack(control_id(message))
+
+    with (
+        receiver(answer) as port,
+        deployed(tmp_path, task_stuck_timeout_ms="2000") as deployment,
+        console(deployment.node.bootstrap, {"connect.url": deployment.worker.url}) as visitor,
+        watching(
+            tmp_path, [], [url.removeprefix("http://") for url in (visitor.url, deployment.worker.url)]
+        ) as prometheus,
+    ):
+        with Producer(bootstrap_servers=deployment.node.bootstrap) as producer:
+            for message in messages:
+                producer.send("adt", message)
+        deployment.worker.put(
+            "lab", "MllpSink", topics="adt", host="127.0.0.1", port=port, value_converter="ByteArrayConverter"
+        )
+        prometheus.expect("OttlaReaderStalled")
+        [summary] = prometheus.summaries("OttlaReaderStalled")
+        assert summary.startswith("sink:lab waits at offset 1 of adt-0 since 20")
+        command = [sys.executable, "-m", "ottla", "connect", "--url", deployment.worker.url]
+        shown = subprocess.run(command, capture_output=True, text=True, check=False)
+        assert (shown.returncode, "readers skip sink:lab --at=adt-0@1" in shown.stdout) == (3, True)
+
+        page.goto(visitor.url)
+        expect(page.get_by_text("sink:lab waits at offset 1 of adt-0")).to_be_visible()
+        check_page(page, "stalled-overview")
+        page.goto(f"{visitor.url}/connectors/lab")
+        check_page(page, "stalled-connector")
+        page.get_by_role("link", name="adt-0@1").click()
+        expect(page.get_by_text(control_id(messages[1])).first).to_be_visible()
+        page.go_back()
+        page.get_by_role("button", name="Skip", exact=True).click()
+        page.get_by_role("dialog").get_by_role("button", name="Skip").click()
+        expect(page.get_by_text("sink:lab has skipped the message.")).to_be_visible()
+        wait_until(lambda: stored, equals=[0, 2])
+        prometheus.expect_none_of("OttlaReaderStalled")
+
+        rejected.clear()
+        page.get_by_role("button", name="Replay", exact=True).click()
+        page.get_by_role("dialog").get_by_role("button", name="Replay").click()
+        wait_until(lambda: stored, equals=[0, 2, 1])
+
+        page.goto(f"{visitor.url}/topics/adt/messages/0/0/readers")  # the receiver has lost this message
+        page.get_by_role("link", name="Send again").click()
+        check_page(page, "stalled-preview")
+        page.get_by_role("button", name="Send these messages again").click()
+        expect(page.get_by_text("Complete", exact=True)).to_be_visible()
+        check_page(page, "stalled-sent")
+        assert stored == [0, 2, 1, 0]
