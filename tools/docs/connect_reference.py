@@ -8,9 +8,9 @@ from ottla import connect, testing
 from ottla.config.config_exception import java_text
 from ottla.config.settings import Definition, definitions, documentation
 from ottla.connect.api.blocking import BlockingTask
-from ottla.connect.api.connector import Connector
+from ottla.connect.api.connector import Connector, SinkExtras
 from ottla.connect.api.plugin import Plugin
-from ottla.connect.api.task import ConnectorTask
+from ottla.connect.api.task import ConnectorTask, SinkTaskExtras
 from ottla.connect.config.connector_config import ConnectorConfig, SinkConfig, SourceConfig
 from ottla.connect.config.extras import EXTRAS
 from ottla.connect.config.plugins import built_in
@@ -35,6 +35,7 @@ _WITH_BASES: Final[dict[type, list[type]]] = {
     connect.Source: [Plugin, Connector],
     connect.SourceTask: [ConnectorTask],
     connect.SinkTask: [BlockingTask],
+    connect.Record: [SinkExtras, SinkTaskExtras],
 }
 """Classes that are not exported, each before a class that is."""
 _FOR_TESTS: Final = {

@@ -144,8 +144,44 @@ class Source(Connector):
         """Raise ConnectError if an operator wants to set an offset that this source can't use (KIP-875)."""
 
 
-class Sink(Connector):
-    """Writes records to another system.
+class SinkExtras(Connector):
+    """The hooks of `Sink` for special targets. Their defaults suit most sinks."""
+
+    needs_exact_numbers: ClassVar[bool] = False
+    """Whether fractional numbers in schemaless JSON arrive as exact `Decimal` values instead of `float`."""
+
+    @property
+    def accepts_replays(self) -> bool:
+        """Whether the sink can write replayed dead letters. Default: yes, unless it has `stored_offsets`.
+
+        A sink that stores offsets must write a record with `is_replay` despite its old offset, and must not
+        store that offset.
+        """
+        return getattr(type(self), "stored_offsets", None) is Sink.stored_offsets
+
+    @property
+    def flush_interval_ms(self) -> int | None:
+        """How often `flush` is called. If None, the worker's `offset.flush.interval.ms` applies."""
+        return None
+
+    def batches(self, records: Sequence[SinkRecord]) -> MaybeAsync[Sequence[Sequence[SinkRecord]]]:
+        """With `commits_each_write`, divide records into one batch per `write`, and keep their order.
+
+        A record that is in no batch is skipped. Default: each record is a batch of its own.
+        """
+        return [[record] for record in records]
+
+    def offsets_in_keys(self, records: Sequence[SinkRecord]) -> MaybeAsync[Mapping[TopicPartition, int]]:
+        """If the target uses offsets as keys, return the highest offset plus one for each original partition.
+
+        Search the tables that `records` will go to. Called only on a cluster that was restored from a backup,
+        before the first write to a table. The task fails if new records would replace lost ones.
+        """
+        return {}
+
+
+class Sink(SinkExtras):
+    """Writes records to another system. Only `write` is required.
 
     Example:
         ```python
@@ -158,12 +194,10 @@ class Sink(Connector):
         ```
     """
 
-    needs_exact_numbers: ClassVar[bool] = False
-    """Whether fractional numbers in schemaless JSON arrive as exact `Decimal` values instead of `float`."""
     commits_each_write: ClassVar[bool] = False
     """Whether the task flushes and commits after each `write`, for a receiver that acts on each message.
 
-    A stop or a crash then repeats at most the `write` that is under way. See also `batches`.
+    A stop or a crash then repeats at most the `write` that is under way. Each `write` has one record.
     """
     keeps_partition_order: ClassVar[bool] = False
     """Whether a record that waits for a retry holds its whole partition, and not only its key.
@@ -180,20 +214,6 @@ class Sink(Connector):
     def task(self, task: SinkTask) -> None:
         self._task = task
 
-    @property
-    def accepts_replays(self) -> bool:
-        """Whether the sink can write replayed dead letters. Default: yes, unless it has `stored_offsets`.
-
-        A sink that stores offsets must write a record with `is_replay` despite its old offset, and must not
-        store that offset.
-        """
-        return type(self).stored_offsets is Sink.stored_offsets
-
-    @property
-    def flush_interval_ms(self) -> int | None:
-        """How often `flush` is called. If None, the worker's `offset.flush.interval.ms` applies."""
-        return None
-
     def split(self, tasks_max: int) -> MaybeAsync[Sequence[Mapping[str, str]]]:
         """Return the settings of each task.
 
@@ -209,13 +229,6 @@ class Sink(Connector):
         one, to find the record that causes it.
         """
 
-    def batches(self, records: Sequence[SinkRecord]) -> MaybeAsync[Sequence[Sequence[SinkRecord]]]:
-        """With `commits_each_write`, divide records into one batch per `write`, and keep their order.
-
-        A record that is in no batch is skipped. Default: each record is a batch of its own.
-        """
-        return [[record] for record in records]
-
     def flush(self) -> MaybeAsync[None]:
         """Make all records of earlier `write` calls durable. Their offsets are committed afterwards."""
         return None
@@ -228,14 +241,6 @@ class Sink(Connector):
         A sink that writes records and offsets in one transaction of its target gets each record exactly once.
         Store `task.cluster_id` with each offset, and return the pair. The task then notices all offsets that
         a restore from a backup has made invalid.
-        """
-        return {}
-
-    def offsets_in_keys(self, records: Sequence[SinkRecord]) -> MaybeAsync[Mapping[TopicPartition, int]]:
-        """If the target uses offsets as keys, return the highest offset plus one for each original partition.
-
-        Search the tables that `records` will go to. Called only on a cluster that was restored from a backup,
-        before the first write to a table. The task fails if new records would replace lost ones.
         """
         return {}
 

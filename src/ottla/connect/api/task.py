@@ -89,7 +89,29 @@ class SourceTask(ConnectorTask, Protocol):
         """
 
 
-class SinkTask(ConnectorTask, Protocol):
+class SinkTaskExtras(ConnectorTask, Protocol):
+    """The methods of `SinkTask` for special targets. Most sinks need none of them."""
+
+    def postpone(self, record: SinkRecord, reason: str | None) -> None:
+        """Report during `write` that a record was not written, because it needs another record first.
+
+        Also postpone the later records of its partition, with None as their `reason`. A later `write` gets
+        them again, and other partitions go on meanwhile. The record waits until it is written, or an operator
+        skips it. You may write later records instead, but they can repeat.
+        """
+
+    def partition_count(self, topic: str) -> int:
+        """Return the number of partitions of a consumed topic, including those of other tasks."""
+
+    def late_rejection(self, record: SinkRecord) -> Callable[[DataError], None]:
+        """During an async `write`, return a function that rejects the record after `write` has returned.
+
+        The function keeps the record in memory. Before the task stops, it calls the sink's `release`, which
+        can wait for the last responses.
+        """
+
+
+class SinkTask(SinkTaskExtras, Protocol):
     """The interface through which a sink identifies its task and rejects records.
 
     Example:
@@ -108,22 +130,4 @@ class SinkTask(ConnectorTask, Protocol):
         """Report during `write` that the target will never take this record, as if it caused a `DataError`.
 
         `reason` appears in logs, so it must not contain a part of the record.
-        """
-
-    def postpone(self, record: SinkRecord, reason: str | None) -> None:
-        """Report during `write` that a record was not written, because it needs another record first.
-
-        Also postpone the later records of its partition, with None as their `reason`. A later `write` gets
-        them again, and other partitions go on meanwhile. The record waits until it is written, or an operator
-        skips it. You may write later records instead, but they can repeat.
-        """
-
-    def partition_count(self, topic: str) -> int:
-        """Return the number of partitions of a consumed topic, including those of other tasks."""
-
-    def late_rejection(self, record: SinkRecord) -> Callable[[DataError], None]:
-        """During an async `write`, return a function that rejects the record after `write` has returned.
-
-        The function keeps the record in memory. Before the task stops, it calls the sink's `release`, which
-        can wait for the last responses.
         """
