@@ -49,6 +49,10 @@ def raising(error: Exception) -> Fault:
     return fault
 
 
+async def accept() -> None:
+    pass
+
+
 async def hang() -> None:
     await asyncio.Future()
 
@@ -208,7 +212,7 @@ async def test_a_dead_letter_after_the_stored_offset_returns_only_by_replay(
     async with running(task_of(kafka, Storing().of(raising(DataError("No."))), kafka_topic, keys)) as task:
         await until(lambda: task.progress.failed_records)
     kafka.produce(kafka_topic, b"next")
-    sink = Storing().of(lambda: asyncio.sleep(0))
+    sink = Storing().of(accept)
     async with running(task_of(kafka, sink, kafka_topic, keys)):
         await until(lambda: "next" in sink.stored)
     assert sink.stored == ["next"]
@@ -247,3 +251,17 @@ async def test_no_http_status_of_one_record_ends_a_sink_with_dead_letters(
         sink = HttpSink(http_api_url=server.url, retry_backoff_ms=1)
         async with running(task_of(kafka, sink, kafka_topic)) as task:
             await until(lambda: task.progress.records and task.progress.waiting_records)
+
+
+@in_loop
+async def test_a_restart_repeats_no_record_that_has_overtaken_a_waiting_one(
+    kafka: Kafka, kafka_topic: str
+) -> None:
+    kafka.produce(kafka_topic, b"bad", b"same", key=b"a")
+    for value, fault in (("1", raising(Retry("502"))), ("2", raising(Retry("502"))), ("3", accept)):
+        kafka.produce(kafka_topic, value.encode(), key=b"b")
+        sink = Target().of(fault)
+        async with running(task_of(kafka, sink, kafka_topic)):
+            await until(lambda: value in sink.stored)  # noqa: B023
+        assert sink.stored == (["bad", "same", "3"] if fault is accept else [value])
+    assert await committed(kafka, kafka_topic) == 5

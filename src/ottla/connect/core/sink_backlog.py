@@ -11,13 +11,14 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from itertools import chain, groupby, islice
+from itertools import chain, groupby, islice, takewhile
 from math import inf
 from operator import attrgetter, itemgetter
 from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import OUTAGE_BACKOFF, Action, Decision
+from ottla.client.core.handled_ranges import HandledRanges
 from ottla.client.core.progress_watch import ProgressWatch
 from ottla.client.core.shared_backoff import SharedBackoff
 from ottla.client.core.transaction_sizes import TransactionSizes
@@ -55,6 +56,12 @@ class _Queue:
     records: dict[int, RawRecord] = field(default_factory=dict)
     end: int = 0
     """The offset after the last record that was added."""
+    finished_end: int = 0
+    """The offset after the highest finished record."""
+    leader_epoch: int = -1
+    """The highest epoch of a finished record."""
+    earlier: HandledRanges = field(default_factory=HandledRanges)
+    """The records that an earlier task has finished."""
     begun: set[int] = field(default_factory=set)
     """The records that the progress watch knows."""
     failures: dict[int, Failure] = field(default_factory=dict)
@@ -123,7 +130,34 @@ class SinkBacklog:
     def is_skipped(self, record: RawRecord) -> bool:
         return record.offset in self._queues[partition_of(record)].skipped
 
+    def finished_earlier(self, records: Sequence[RawRecord]) -> list[RawRecord]:
+        """Return the records that an earlier task has finished."""
+        found: list[RawRecord] = []
+        for partition, run in _by_partition(records):
+            if (earlier := self._queues[partition].earlier).ranges:
+                found += filter(earlier.covers, run)
+        return found
+
+    def finished_ranges(self, partition: TopicPartition, position: int) -> HandledRanges:
+        """Return the finished records from a position on. They have overtaken a record that waits."""
+        queue = self._queues.get(partition, _Queue())
+        ranges = []
+        start = position
+        for offset in takewhile(lambda offset: offset < queue.finished_end, queue.records):
+            if not queue.earlier.covers(queue.records[offset]):
+                ranges.append(range(start, offset))
+                start = offset + 1
+        end = max(start, queue.finished_end)
+        ranges.append(range(start, end))
+        if queue.leader_epoch <= queue.earlier.leader_epoch:  # otherwise newer records have these offsets
+            ranges += [range(max(offsets.start, end), offsets.stop) for offsets in queue.earlier.ranges]
+        return HandledRanges(ranges, max(queue.leader_epoch, queue.earlier.leader_epoch))
+
     # --- events ----------------------------------------------------------------------------------
+
+    def resume(self, partition: TopicPartition, earlier: HandledRanges) -> None:
+        """Called with the `finished_ranges` of the last commit of a new partition."""
+        self._queues.setdefault(partition, _Queue()).earlier = earlier
 
     def add(self, fetched: Sequence[RawRecord]) -> None:
         for partition, records in _by_partition(fetched):
@@ -165,6 +199,8 @@ class SinkBacklog:
                 queue.begun.remove(offset)
                 queue.skipped.discard(offset)
                 queue.failures.pop(offset, None)
+            queue.finished_end = max(queue.finished_end, records[-1].offset + 1)
+            queue.leader_epoch = max(queue.leader_epoch, records[-1].leader_epoch)
             positions[partition] = next(iter(queue.records), queue.end)
             self._successes += 1
             self._backoff.end()

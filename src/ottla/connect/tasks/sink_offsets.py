@@ -1,7 +1,7 @@
 """The offsets of a sink between its `write` and their commit."""
 
 import asyncio
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain
 from operator import attrgetter, itemgetter
 from typing import Any, Final, NamedTuple
@@ -11,7 +11,6 @@ from ottla.client.consumer import Consumer, commit_with_metadata
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import RawRecord
 from ottla.connect.api.errors import explain
-from ottla.connect.tasks.restore_check import RestoreCheck
 from ottla.connect.tasks.steps import Steps
 from ottla.protocol.errors import ApiError, AuthenticationFailed, AuthorizationFailed, FencedInstanceId
 from ottla.protocol.ids import TopicPartition
@@ -36,9 +35,13 @@ class SinkOffsets:
     """Tracks a sink's offsets through three stages: written, flushed, and committed."""
 
     def __init__(
-        self, consumer: Consumer[Any, Any], steps: Steps, restore_check: RestoreCheck, timeout_ms: int
+        self,
+        consumer: Consumer[Any, Any],
+        steps: Steps,
+        with_metadata: Callable[[TopicPartition, int], CommittedOffset],
+        timeout_ms: int,
     ) -> None:
-        self._restore_check = restore_check
+        self._with_metadata = with_metadata
         self._consumer = consumer
         self._steps = steps
         self._timeout_ms = timeout_ms
@@ -105,7 +108,7 @@ class SinkOffsets:
         """Commit the flushed offsets. Raises ApiError only if the next commit would fail too."""
         assigned = set(self._consumer.assignment)
         offsets = {
-            partition: CommittedOffset(flushed.offset, metadata=self._restore_check.metadata(partition))
+            partition: self._with_metadata(partition, flushed.offset)
             for partition, flushed in self._flushed.items()
             if partition in assigned and flushed.topic_id == self._topic_id(partition.topic)
         }

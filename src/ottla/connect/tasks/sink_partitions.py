@@ -5,10 +5,14 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from typing import Any
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.earlier_letters import EarlierLetters
+from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.consuming.restored_offsets import StoredOffset, stored_offsets_of
+from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.handled_ranges import HandledRanges
 from ottla.connect.api.connector import Sink, has_state
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import SinkRecord
@@ -41,7 +45,7 @@ class SinkPartitions(RebalanceListener):
         self._earlier_letters = earlier_letters
         self._ended = ended
         self._restore_check = RestoreCheck(consumer)
-        self.offsets = SinkOffsets(consumer, calls.steps, self._restore_check, commit_timeout_ms)
+        self.offsets = SinkOffsets(consumer, calls.steps, self._with_metadata, commit_timeout_ms)
         self.lock = asyncio.Lock()
         self.open: set[TopicPartition] = set()
         """The assigned partitions for which the sink is ready."""
@@ -51,6 +55,8 @@ class SinkPartitions(RebalanceListener):
         """True after a call that has failed or was cancelled: the sink may have dropped its buffer."""
         self.is_closed = False
         self._has_buffer = type(sink).flush is not Sink.flush
+        self._commits_ranges = not has_state(sink) and type(sink).offsets_in_keys is Sink.offsets_in_keys
+        """Whether commits list the records that have overtaken another. Other sinks need a restore's note."""
         self._paused: set[TopicPartition] = set()
         self._interrupters = 0
 
@@ -72,7 +78,9 @@ class SinkPartitions(RebalanceListener):
             ends = await self._calls.call("offsets_in_keys", self._sink.offsets_in_keys, unchecked)
             checked = await self._restore_check.check_keys(unchecked, ends)
             first_offsets = self._backlog.first_offsets()
-            await self.offsets.commit_at({partition: first_offsets[partition] for partition in checked})
+            await self.offsets.commit_at(
+                {partition: first_offsets[partition] for partition in sorted(checked)}
+            )
 
     async def commit(self) -> None:
         assert self.lock.locked(), "no record is written between a flush and the commit of its offsets"
@@ -165,10 +173,20 @@ class SinkPartitions(RebalanceListener):
         await self._restore_check.check_stored(partitions, stored)
         offsets = {partition: offset for partition, (offset, _) in stored.items() if partition in partitions}
         self.offsets.continue_at(sorted({*partitions} & {*self._consumer.assignment}), offsets)
+        if self._commits_ranges:
+            group_id = self._consumer.group_metadata.group_id
+            commits, _ = await start_positions(cluster_of(self._consumer), group_id, partitions)
+            for partition, commit in commits.items():
+                self._backlog.resume(partition, HandledRanges.of(commit))
         self._earlier_letters.start_at(offsets)
         self.at_stored_offset.update(offsets)
         self.open.update(partitions)
         return offsets
+
+    def _with_metadata(self, partition: TopicPartition, offset: int) -> CommittedOffset:
+        if self._commits_ranges:
+            return self._backlog.finished_ranges(partition, offset).added_to(CommittedOffset(offset))
+        return CommittedOffset(offset, metadata=self._restore_check.metadata(partition))
 
     def _seek(self, offsets: Mapping[TopicPartition, int]) -> None:
         for partition in sorted(offsets.keys() & set(self._consumer.assignment)):

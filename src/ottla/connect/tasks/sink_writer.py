@@ -58,24 +58,25 @@ class SinkWriter:
             if self._backlog.is_skipped(batch[0]):
                 await self._skip(batch[0])
             else:
-                await self._write_batch(await self._without_dead_letters(batch))
+                await self._write_batch(await self._without_earlier(batch))
         if self._backlog.is_backing_off:
             self._steps.progress.outage = _STEP
         elif self._steps.progress.outage == _STEP:
             self._steps.progress.outage = None
         return not self._backlog.has_failed
 
-    async def _without_dead_letters(self, batch: list[RawRecord]) -> list[RawRecord]:
-        """Finish the records that are dead letters already. A target stores no offset for such a record."""
-        if not (unsure := self._partitions.at_stored_offset):
-            return batch
-        rest = []
-        for record in batch:
-            if partition_of(record) in unsure and await self._failures.has_dead_letter(record):
-                self._finish([record])
-            else:
-                rest.append(record)
-        return rest
+    async def _without_earlier(self, batch: list[RawRecord]) -> list[RawRecord]:
+        """Finish the records that an earlier task has finished, and return the others.
+
+        A target stores no offset for a dead letter. So such records can follow its stored offset.
+        """
+        earlier = self._backlog.finished_earlier(batch)
+        if unsure := self._partitions.at_stored_offset:
+            after_stored = [record for record in batch if partition_of(record) in unsure]
+            earlier += [record for record in after_stored if await self._failures.has_dead_letter(record)]
+        self._finish(earlier)
+        places = {record[:3] for record in earlier}
+        return [record for record in batch if record[:3] not in places] if places else batch
 
     async def _write_batch(self, batch: list[RawRecord]) -> None:
         whole, dropped, invalid = self._decode(batch)
