@@ -4,9 +4,13 @@ from collections import Counter
 
 import pytest
 
+from ottla.client import Admin
+from ottla.client.connecting.cluster import cluster_of
 from ottla.connect import ConfigException
 from ottla.connect.connectors.hl7.sink import MllpSink
 from ottla.connect.tasks.runner import Runner
+from ottla.overview import reader_requests
+from ottla.overview.readers import Readers
 from ottla.testing import Kafka
 from tests.connect.connectors.hl7.samples import ack, control_id, frame, receiver
 from tests.connect.tasks.running import Storage, context, in_loop, read, runner, running, until
@@ -105,3 +109,28 @@ async def test_a_message_that_a_filter_has_dropped_is_stored_when_it_is_sent_aga
 async def test_dropped_duplicates_are_counted(kafka: Kafka, kafka_topic: str) -> None:
     progress = await receive(kafka, kafka_topic, frame(admission(1)) * 3 + frame(admission(2)), 2, Storage())
     assert (progress.records, progress.duplicates) == (2, 2)
+
+
+@in_loop
+async def test_an_operator_skips_a_message_and_sends_another_one_again(
+    kafka: Kafka, kafka_topic: str
+) -> None:
+    kafka.produce(kafka_topic, *map(admission, "34"))
+    lab = Lab("AR")
+    name = f"sink:{kafka_topic}"
+    with receiver(lab.respond) as port:
+        async with (
+            running(sink_of(kafka, kafka_topic, port, {})),
+            Admin(bootstrap_servers=kafka.bootstrap) as admin,
+        ):
+            readers = Readers(cluster_of(admin))
+            while not (name in readers.names() and readers.waits(name)):
+                await readers.refresh()
+            [report] = readers.waits(name)
+            await reader_requests.skip(readers, report, 10)
+            await until(lambda: "4" in lab.attempts)
+            selection = [reader_requests.OffsetSelection(0, 1, 1)]
+            plan = await reader_requests.plan_resend(readers, name, kafka_topic, selection)
+            await reader_requests.send_again(readers, plan, 10)
+    [letter] = await read(kafka, f"{kafka_topic}.failed")
+    assert (control_id(letter.value or b""), lab.attempts["4"]) == ("3", 2)
