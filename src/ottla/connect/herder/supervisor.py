@@ -133,7 +133,7 @@ class SupervisedTask:
         while not is_outdated():
             self._started_ms = now_ms()
             if (
-                failure := await self._run_once(spec._replace(follows_failure=failures > 0), is_outdated)
+                failure := await self._run_once(spec, is_outdated)
             ) is None:
                 return
             self._has_failed = True
@@ -152,7 +152,8 @@ class SupervisedTask:
         stop = asyncio.Event()
         self.progress, self.is_running, self._reported_ms, self._step_s = TaskProgress(), True, now_ms(), 0
         supervision = Supervision(self._offsets(spec), self._on_report, stop)
-        run = asyncio.create_task(self._worker.host.run_task(spec, supervision))
+        started = spec._replace(follows_failure=self._has_failed)
+        run = asyncio.create_task(self._worker.host.run_task(started, supervision))
         run.add_done_callback(lambda _: changes.notify())
         try:
             while not await changes.until(lambda: run.done() or is_outdated(), _CHECK_S):
