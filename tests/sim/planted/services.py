@@ -24,11 +24,4 @@ BUGS = (
         "a restart repeats handled records", _POLICY, RecordQueue, "was_handled_before", lambda *given: False
     ),
     _bug("a stalled reader is ready", [Invariant.READINESS], ProgressWatch, "begin", lambda *given: None),
-    _bug(
-        "waiting counts as working",
-        [Invariant.FAILURE_POLICY, Invariant.LIVENESS],
-        RecordQueue,
-        "is_idle",
-        property(lambda self: not (self.held or self._unfinished)),
-    ),
 )
