@@ -6,7 +6,6 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
-from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import report_progress
 from ottla.client.producer import Producer
@@ -142,11 +141,11 @@ class SinkRunner(BaseRunner):
             await self._tick()
             lags = [consumer.current_lag(partition) for partition in consumer.assignment]
             self.progress.lag = None if None in lags else len(self._backlog) + sum(filter(None, lags))
-            if not cluster_of(consumer).is_connected:
+            if consumer.health.status == "waiting":
                 self.progress.lag = None
                 with self._steps.step("a connection to Kafka"):
                     self.progress.outage = "a connection to Kafka"
-                    while not cluster_of(consumer).is_connected:
+                    while consumer.health.status == "waiting":
                         await self._tick()
 
     async def _tick(self) -> None:
