@@ -27,8 +27,6 @@ class Kind(NamedTuple):
     works_in_batches: bool = False
     """Whether a failure may repeat the successful calls for other records."""
     is_exactly_once: bool = False
-    commits_gaps: bool = True
-    """Whether an orderly restart remembers the records that have overtaken a waiting record."""
     outlasts_hung_calls: bool = True
     """Whether the reader goes on after a call that it can't cancel. A worker kills such a task instead."""
 
@@ -64,7 +62,7 @@ KINDS: Final = (
     Kind("a share consumer", readers.Sharing, key_of, keeps_order=False, is_concurrent=True),
     _STREAMS._replace(is_exactly_once=True),
     _STREAMS._replace(name="Streams at least once", reader=readers.StreamsAtLeastOnce),
-    _SINK._replace(commits_gaps=False),
+    _SINK,
     _SINK._replace(
         name="a sink with the order of partitions", reader=readers.OrderedSinkTask, lane_of=partition_of
     ),

@@ -247,7 +247,7 @@ class ServiceRun:
 
     async def _stop(self, reader: Reader) -> None:
         self._restarts.update(self._checker.open_records)
-        if self._dependency.hanging or (self._checker.open_records and not self._kind.commits_gaps):
+        if self._dependency.hanging:
             self._checker.allow_repeats()
         self._stopped.add(reader)
         self._checker.expect_progress_from(self._world.loop.time() + _SHUTDOWN_S)
