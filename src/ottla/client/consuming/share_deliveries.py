@@ -205,7 +205,9 @@ class ShareDeliveries:
             self._background.start(self._acknowledge_and_renew(pending_records))
 
     async def _acknowledge_and_renew(self, pending_records: Callable[[], list[RawRecord]]) -> None:
-        await self._try_to_acknowledge()  # separately, because the group may forbid renewals
+        # Without acknowledgements, this call would only wait for a pause between fetches, which may not come.
+        if any(session.has_acknowledgements for session in self._sessions.values()):
+            await self._try_to_acknowledge()  # separately, because the group may forbid renewals
         now_s = asyncio.get_running_loop().time()
         has_renewals = False
         for record in pending_records():
