@@ -206,6 +206,15 @@ groups:
             A restore would lose data. Check that the backup runs. Its log says what it waits for, and what the
             restore point lacks.
 
+      - alert: OttlaStandbyBehind
+        expr: ottla_standby_age_seconds > ottla_standby_age_max_seconds or ottla_standby_ready == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The standby {{ $labels.instance }} has no recent restore point.
+          description: >-
+            A promotion would take long, or lose data. Check that the backup runs, and read the log of the standby.
+
       - alert: OttlaReaderStalled
         # Connect reports the same waits, and also those of sinks without a dead-letter topic.
         expr: >-

@@ -1,8 +1,12 @@
 """Bugs that make a restore point inconsistent."""
 
+from typing import Any
+
 from ottla.backup.copying import series
 from ottla.backup.copying.recovery_line import Commit
+from ottla.backup.repository.manifest import Manifest
 from ottla.backup.restoring import replica
+from ottla.backup.restoring.staged_logs import StagedLogs
 from ottla.protocol.records.control import build_end_transaction
 from ottla.sim.backup import follower
 from ottla.sim.invariants import Invariant
@@ -24,6 +28,29 @@ def _unfinished_transactions_are_committed() -> Plant:
     return instead(replica, "build_end_transaction", lambda _, **given: build_end_transaction(True, **given))
 
 
+def _a_standby_keeps_what_a_point_changes() -> Plant:
+    return instead(Manifest, "unchanged_end", lambda _, copy: copy.end_offset)
+
+
+def _a_standby_skips_a_manifest() -> Plant:
+    def advance_first(self: StagedLogs, *args: Any, **options: Any) -> Any:
+        self.number += bool(self.known)
+        return select(self, *args, **options)
+
+    select = StagedLogs.select
+    return instead(StagedLogs, "select", advance_first)
+
+
+def _a_promotion_trusts_the_standbys_position() -> Plant:
+    async def keep_number(self: StagedLogs, *args: Any, **options: Any) -> None:
+        number = self.number
+        await select(self, *args, **options)
+        self.number = number
+
+    select = StagedLogs.select
+    return instead(StagedLogs, "select", keep_number)
+
+
 def _many_delays() -> Plant:
     return instead(follower, "_DELAYED_SHARE", 0.15)
 
@@ -34,5 +61,12 @@ BUGS = tuple(
         "a restore point rolls nothing back": _nothing_is_rolled_back,
         "a restore point may end during a commit": _samples_during_commits_count,
         "a restore commits unfinished transactions": _unfinished_transactions_are_committed,
+    }.items()
+) + tuple(
+    PlantedBug(name, [Invariant.DATA_INTEGRITY, Invariant.NO_UNEXPECTED_ERRORS], plant, BACKUP, _many_delays)
+    for name, plant in {
+        "a standby keeps the batches that a restore point changes": _a_standby_keeps_what_a_point_changes,
+        "a standby skips a manifest": _a_standby_skips_a_manifest,
+        "a promotion trusts the position of the standby": _a_promotion_trusts_the_standbys_position,
     }.items()
 )

@@ -10,15 +10,15 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 from tests.support.paths import sources
 
 
+def environment() -> dict[str, str]:
+    return {**os.environ, "PYTHONPATH": sources(), "OTTLA_BACKUP_KEY": "the key of the test"}
+
+
 def ottla(*arguments: object, code: int = 0, variables: Mapping[str, str] | None = None) -> str:
-    environment = {
-        **os.environ,
-        "PYTHONPATH": sources(),
-        "OTTLA_BACKUP_KEY": "the key of the test",
-        **(variables or {}),
-    }
     command = [sys.executable, "-m", "ottla", *map(str, arguments)]
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120)
+    done = subprocess.run(
+        command, env={**environment(), **(variables or {})}, capture_output=True, text=True, timeout=120
+    )
     assert done.returncode == code, f"exit code {done.returncode}: {done.stdout}{done.stderr}"
     assert "Traceback" not in done.stderr
     return done.stderr if code == 1 else done.stdout

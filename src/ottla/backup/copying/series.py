@@ -72,6 +72,7 @@ class Series:
         online = [partition for partition in copies if self._leaders.view.leader(partition) != NO_LEADER]
         self._check_may_lag(offline)
         window = Window(self.manifest)
+        stable_number = self.manifest.number
         cut = await read_cut(self._leaders, online, self._busy, self._sampling_s)
         time_ms = self._clocks.now_ms()
         await self._leaders.confirm()
@@ -111,6 +112,7 @@ class Series:
             point.rolled_back.setdefault(copies[partition].id, []).append(offset)
         for partition in online:
             copies[partition].may_lack_commit = False
+        self.manifest.stable_number = stable_number
         await self._writer.write_point(point, time_ms)
         self._clocks.last_point_ms = self.manifest.point_ms
 

@@ -134,12 +134,20 @@ class Manifest(Struct):
     """When the cluster last had exactly the content of that restore point."""
     point_number: int = 0
     """The number of the manifest with that restore point."""
+    stable_number: int = 0
+    """That restore point changes no batch of the manifests up to this one."""
     point_before_deletion: int = 0
     """The `point_number` at the latest deletion of a topic, or 0. A search for a topic jumps there."""
 
-    def steps_of(self, topics: Iterable[str]) -> list[int]:
-        """Return the numbers of the manifests that a restore of these topics must read."""
-        numbers = [0]
+    def unchanged_end(self, copy: PartitionCopy) -> int:
+        """Return the offset up to which the restore point has the batches of a copy as they were copied."""
+        point = self.restore_point
+        end: int = point.position_ends.get(copy.id, copy.end_offset)
+        return min([end, *point.rolled_back.get(copy.id, [])])
+
+    def steps_of(self, topics: Iterable[str], after: int = 0) -> list[int]:
+        """Return the numbers of the manifests after `after` that a restore of these topics must read."""
+        numbers = [after]
         for first, last in sorted(steps for name in topics for steps in self.topics[name].steps):
             numbers += range(max(first, numbers[-1] + 1), last + 1)
         return numbers[1:]

@@ -12,7 +12,7 @@ import msgspec
 
 from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject, StoreError
 from ottla.backup.repository.manifest import Manifest
-from ottla.backup.repository.read_ahead import Read, Result, read_ahead
+from ottla.backup.repository.read_ahead import READS_MAX, Read, Result, read_ahead
 from ottla.backup.repository.sealing import Checksums, Encryption
 from ottla.backup.repository.store import Store
 
@@ -37,6 +37,9 @@ class Repository:
         self._header = header
         self._sealing = sealing
         self.cluster_id = cluster_id
+        self.remembers_lengths = False
+        """Whether `length` looks only for later manifests, because a listing can take many requests."""
+        self._lengths: dict[int, int] = {}
         self.on_damage: Callable[[DamagedObject], None] | None = None
         """If set, `read` passes the errors of damaged objects here, and leaves these objects out."""
 
@@ -80,8 +83,14 @@ class Repository:
 
     async def length(self, series: int) -> int:
         """Return the number of manifests in a series."""
+        if self.remembers_lengths and series in self._lengths:
+            for length in range(self._lengths[series], self._lengths[series] + READS_MAX):
+                if await self._store.read(_manifest_path(series, length)) is None:
+                    self._lengths[series] = length
+                    return length
         names = await self._store.names(f"{series:06}/manifests")
-        return max((int(name) + 1 for name in names if name.isdecimal()), default=0)
+        self._lengths[series] = max((int(name) + 1 for name in names if name.isdecimal()), default=0)
+        return self._lengths[series]
 
     async def check_listing(self, last: Manifest) -> None:
         """Raise DamagedObject if the store lists fewer objects than the series had up to `last`."""

@@ -1,7 +1,8 @@
 """Reads the batches of a restore point."""
 
-from collections.abc import AsyncGenerator, Container, Iterable
+from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing
+from typing import Final, NamedTuple
 
 from ottla.backup.progress import ProgressCallback
 from ottla.backup.repository.manifest import Manifest, PartitionCopy, RestorePoint
@@ -10,33 +11,39 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import batches
 from ottla.protocol.records.buffer import Buffer
 
+_NO_CHANGES: Final = RestorePoint(brokers=[], metadata=[], omissions=[], position_ends={}, rolled_back={})
+
+
+class Reading(NamedTuple):
+    """The part of a series to read."""
+
+    numbers: Sequence[int]
+    """The manifests, in ascending order."""
+    starts: dict[int, int]
+    """The first needed offset, by the id of each needed copy."""
+    applies_point: bool = True
+    """With False, the batches are those that were copied, and the manifest needs no restore point."""
+
 
 async def restored_batches(
-    repository: Repository,
-    manifest: Manifest,
-    partitions: Container[TopicPartition],
-    progress: ProgressCallback,
-    about: Iterable[str] | None = None,
-) -> AsyncGenerator[tuple[TopicPartition, Buffer]]:
-    """Yield runs of batches, in the order of each partition.
+    repository: Repository, manifest: Manifest, reading: Reading, progress: ProgressCallback
+) -> AsyncGenerator[tuple[int, TopicPartition, Buffer]]:
+    """Yield runs of batches with the number of their manifest, in the order of each partition.
 
     A transaction that has no marker at the end counts as aborted. So does a transaction that is rolled back.
-    With `about`, objects are left out that concern none of these topics.
     """
-    wanted = {copy.id: (partition, copy) for partition, copy in manifest.copies() if partition in partitions}
-    starts = {copy.id: copy.start_offset for _, copy in wanted.values()}
-    reopened: dict[int, set[int]] = {copy_id: set() for copy_id in wanted}
-    numbers = manifest.steps_of(about or {partition.topic for partition, _ in wanted.values()})
-    async with aclosing(repository.read(manifest.series, numbers, starts)) as objects:
+    starts = reading.starts
+    copies = {copy.id: (partition, copy) for partition, copy in manifest.copies()}
+    point = manifest.restore_point if reading.applies_point else _NO_CHANGES
+    reopened: dict[int, set[int]] = {copy_id: set() for copy_id in starts}
+    async with aclosing(repository.read(manifest.series, reading.numbers, starts)) as objects:
         async for step, data in objects:
             rest = memoryview(data)
             for chunk in step.chunks:
                 if chunk.end_offset > starts.get(chunk.copy_id, chunk.end_offset):
-                    partition, copy = wanted[chunk.copy_id]
-                    if kept := _apply_point(
-                        rest[: chunk.size], copy, manifest.restore_point, reopened[copy.id]
-                    ):
-                        yield partition, kept
+                    partition, copy = copies[chunk.copy_id]
+                    if kept := _apply_point(rest[: chunk.size], copy, point, reopened[copy.id]):
+                        yield step.number, partition, kept
                 rest = rest[chunk.size :]
             progress(step.series_bytes, manifest.series_bytes)
 

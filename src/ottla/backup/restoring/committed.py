@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Container
 from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.repository import Repository
-from ottla.backup.restoring.batches import restored_batches
+from ottla.backup.restoring.batches import Reading, restored_batches
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import BatchHeader, batches
 from ottla.protocol.records.control import end_transaction
@@ -19,10 +19,11 @@ class CommittedRecords:
         self, repository: Repository, manifest: Manifest, topics: Container[str], about: str | None = None
     ) -> None:
         """With `about`, `topics` hold positions, and only the positions in that topic are complete."""
-        self._about = None if about is None else [about]
         self._repository = repository
         self._manifest = manifest
-        self._partitions = {partition for partition, _ in manifest.copies() if partition.topic in topics}
+        wanted = {partition: copy for partition, copy in manifest.copies() if partition.topic in topics}
+        numbers = manifest.steps_of({partition.topic for partition in wanted} if about is None else [about])
+        self._reading = Reading(numbers, {copy.id: copy.start_offset for copy in wanted.values()})
         self._aborted: set[tuple[TopicPartition, int | None]] = set()
         """The first offset of each aborted transaction."""
 
@@ -48,8 +49,8 @@ class CommittedRecords:
     ) -> AsyncIterator[tuple[TopicPartition, memoryview, BatchHeader, int | None]]:
         """Yield each batch with the first offset of its transaction, or None."""
         first_offsets: dict[tuple[TopicPartition, int], int] = {}
-        async for partition, run in restored_batches(
-            self._repository, self._manifest, self._partitions, progress, self._about
+        async for _, partition, run in restored_batches(
+            self._repository, self._manifest, self._reading, progress
         ):
             for position, header in batches(run):
                 first_offset = None

@@ -70,7 +70,7 @@ class NewCluster:
         """Return the brokers of a partition. With as many brokers as before, the placement stays."""
         old = self.manifest.restore_point.brokers
         count = len(self.brokers)
-        if len(old) == count:
+        if len(old) == count and set(copy.replicas) <= set(old):
             return [self.brokers[old.index(replica)] for replica in copy.replicas]
         return [self.brokers[(copy.id + step) % count] for step in range(min(len(copy.replicas), count))]
 

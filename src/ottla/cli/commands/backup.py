@@ -23,6 +23,7 @@ from ottla.backup.repository.verification import verify
 from ottla.cli.shared.client_properties import ClientProperties, read_properties
 from ottla.cli.toolkit.backup_access import (
     backup_command,
+    duration_ms,
     key_option,
     log_to_stderr,
     read_key,
@@ -37,7 +38,6 @@ from ottla.client.configuring.properties import client_properties
 from ottla.client.connecting.cluster import Cluster
 from ottla.host.health_socket import reporting_health
 from ottla.ottla_command import ottla_command
-from ottla.overview.records.times import parse_duration
 from ottla.protocol.topics import is_internal
 from ottla.server.node.system.stop_signals import on_stop_signal
 
@@ -45,12 +45,6 @@ from ottla.server.node.system.stop_signals import on_stop_signal
 @click.group()
 def command() -> None:
     """Back up a running cluster. URL is a directory, or s3://BUCKET/PREFIX."""
-
-
-def _duration_ms(text: str) -> int:
-    if duration_ms := parse_duration(text):
-        return duration_ms
-    raise click.BadParameter(f"{text!r} is no duration, such as 30d or 12h.")
 
 
 def _own_topic(name: str) -> str:
@@ -67,7 +61,7 @@ def _own_topic(name: str) -> str:
     "--no-encryption", is_flag=True, help="Use no key. Anyone who can read the store can read the records."
 )
 @click.option(
-    "--keep", type=_duration_ms, metavar="DURATION", help="Delete copies that are older, such as 30d."
+    "--keep", type=duration_ms, metavar="DURATION", help="Delete copies that are older, such as 30d."
 )
 @click.option(
     "--exclude", multiple=True, type=_own_topic, metavar="TOPIC", help="Leave out a topic. Can be repeated."

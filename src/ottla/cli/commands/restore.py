@@ -1,8 +1,8 @@
 """`ottla restore`: restore a cluster or some topics from a backup."""
 
 import json
-from collections.abc import Iterator, Sequence
-from contextlib import closing
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from dataclasses import asdict
 from pathlib import Path
 from secrets import token_hex
@@ -16,11 +16,14 @@ from ottla.backup.repository.points import find_point, find_predecessor, time_te
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.nodes import NodeToRestore, check_nodes, restore_nodes
+from ottla.backup.restoring.staged_logs import STAGING
+from ottla.backup.restoring.standby import Standby
 from ottla.backup.restoring.topic import RECORD_BYTES_MAX, RestoredTopic, TopicRestore
-from ottla.cli.toolkit.backup_access import key_option, run_on_backup, time_ms, warn_about_point
+from ottla.cli.toolkit.backup_access import duration_ms, key_option, run_on_backup, time_ms, warn_about_point
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.options import FILE, json_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, printable, progress_bar
+from ottla.cli.toolkit.standby import follow, lock_for_restore
 from ottla.client import Admin, Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.host.open_files import raise_open_files_limit
@@ -28,11 +31,12 @@ from ottla.ottla_command import ottla_command
 from ottla.server.node.configuration.files import file_properties
 from ottla.server.node.configuration.node_config import NodeConfig, node_config
 from ottla.server.node.first_start.quick_start import Ports, alone_properties
-from ottla.server.node.local_cluster.configuration import local_nodes, prepare
+from ottla.server.node.local_cluster.configuration import LocalNode, local_nodes, prepare
 from ottla.server.node.storage.directory_locks import DirectoryLocks
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.server.runtime.disk.local_disk import LocalDisk
+from ottla.web.listeners import Listener, parse_listener
 
 _QUORUM_OPTIONS: Final = ("standalone", "initial_controllers", "no_initial_controllers")
 _MODES: Final = (
@@ -53,6 +57,14 @@ class _Source(NamedTuple):
     keeps_expired: bool
 
 
+class _Target(NamedTuple):
+    configs: list[NodeConfig]
+    quorum: FormatOptions
+    brokers: list[int] | None
+    local_nodes: list[LocalNode]
+    """The nodes of a cluster for `ottla start --nodes`."""
+
+
 class _Report(NamedTuple):
     text: str
     fields: dict[str, Any]
@@ -63,6 +75,13 @@ def _broker_ids(text: str) -> list[int]:
     if not all(word.strip().isdecimal() for word in text.split(",")):
         raise click.BadParameter(f"{text!r} is no list of node ids, such as 4,5,6.")
     return list(map(int, text.split(",")))
+
+
+def _listener(text: str) -> Listener:
+    try:
+        return parse_listener(f"http://{text}")
+    except ValueError:
+        raise click.BadParameter(f"{text!r} is no address, such as localhost:9404.") from None
 
 
 @click.command()
@@ -76,6 +95,11 @@ def _broker_ids(text: str) -> list[int]:
 )
 @click.option("--keep-expired", is_flag=True, help="Set retention.ms=-1, so that brokers keep old records.")
 @click.option("--skip-damage", is_flag=True, help="Leave out damaged objects. The exit code is then 3.")
+@click.option(
+    "--follow", is_flag=True, help="Keep the directories up to date, as a standby. Promote it without this."
+)
+@click.option("--delay", type=duration_ms, metavar="DURATION", help="With --follow: stay behind, such as 1h.")
+@click.option("--metrics", type=_listener, metavar="HOST:PORT", help="With --follow: serve /metrics there.")
 @click.option(
     "--dir",
     "directory",
@@ -109,8 +133,13 @@ def command(
     """Restore a backup into the empty directories of a new cluster, or topics into a running cluster.
 
     With --config, run the command once on each node, with the same --at, --brokers and --label.
+    On the directories of a standby, the command stops the standby, and promotes it.
     """
     _check_modes(click.get_current_context())
+    _check_follow(options, at_ms=at_ms, as_json=as_json)
+    if options["follow"]:
+        run_on_backup(url, key_file, lambda repository: _follow(repository, options))
+        return 0
     topics = list(dict.fromkeys(options["topic"]))
     if options["new_name"] and len(topics) > 1:
         raise click.UsageError("--as names one topic. Restore the other topics with another command.")
@@ -120,7 +149,7 @@ def command(
         manifest = await find_point(repository, at_ms, topics)
         if options["skip_damage"]:
             repository.on_damage = lambda damage: damages.add(str(damage))
-        elif not topics:  # the restore of a topic reads all its objects before its first change
+        elif not (topics or _has_standby(options)):  # these need only some of the objects
             await repository.check_listing(manifest)
         source = _Source(repository, manifest, options["keep_expired"])
         warn_about_point(manifest, keeps_expired=source.keeps_expired, option="--keep-expired")
@@ -128,10 +157,8 @@ def command(
             report = await _restore_topics(
                 source, target, {topic: options["new_name"] or topic for topic in topics}
             )
-        elif options["config"]:
-            report = await _restore_node(source, options)
         else:
-            report = await _restore_local(source, options["directory"], options["nodes"])
+            report = await _restore_nodes(source, options)
         time = time_text(manifest.point_ms)
         text = printable(f"Restored the state of {time}.\n{report.text}", keep="\n")
         fields = {"time": time, **report.fields, "damages": sorted(damages)}
@@ -159,48 +186,78 @@ def _check_modes(context: click.Context) -> None:
             raise click.UsageError(f"{option} needs --{main}.")
 
 
-async def _restore_local(source: _Source, directory: str, count: int) -> _Report:
-    cluster = NewCluster(
-        source.manifest, range(1, count + 1), token_hex(), keeps_expired=source.keeps_expired
+def _check_follow(options: dict[str, Any], *, at_ms: int | None, as_json: bool) -> None:
+    of_promotion = {"--at": at_ms, "--json": as_json, "--topic": options["topic"]} | {
+        f"--{name.replace('_', '-')}": options[name] for name in ("keep_expired", "skip_damage")
+    }
+    for name, value in of_promotion.items():
+        if options["follow"] and value:
+            raise click.UsageError(f"--follow and {name} can't be combined.")
+    for name in ("delay", "metrics"):
+        if options[name] and not options["follow"]:
+            raise click.UsageError(f"--{name} needs --follow.")
+
+
+def _target(options: dict[str, Any]) -> _Target:
+    """Return the nodes that the options name."""
+    if options["config"]:
+        quorum = FormatOptions("", **{name: options[name] for name in _QUORUM_OPTIONS})
+        return _Target([node_config(file_properties(options["config"]))], quorum, options["brokers"], [])
+    brokers = list(range(1, options["nodes"] + 1))
+    if len(brokers) == 1:
+        config = node_config(alone_properties(options["directory"], Ports(9092, 9093)))
+        return _Target([config], FormatOptions("", standalone=True), brokers, [])
+    nodes = local_nodes(Path(options["directory"]), len(brokers), port=0, overrides=[])
+    return _Target([node_config(node.settings) for node in nodes], FormatOptions(""), brokers, nodes)
+
+
+def _has_standby(options: dict[str, Any]) -> bool:
+    return Path(_target(options).configs[0].log_dirs[0], STAGING).is_dir()
+
+
+async def _restore_nodes(source: _Source, options: dict[str, Any]) -> _Report:
+    target = _target(options)
+    brokers = target.brokers or source.manifest.restore_point.brokers
+    label = options["label"] if options["config"] else token_hex()
+    cluster = NewCluster(source.manifest, brokers, label, keeps_expired=source.keeps_expired)
+    with _writing(target) as (nodes, directories):
+        check_nodes(source.repository, cluster, nodes)
+        for directory in directories:
+            nodes[0].disk.make_dir(directory)
+        with await lock_for_restore(directories), progress_bar("Restoring") as progress:
+            await restore_nodes(source.repository, cluster, nodes, progress)
+    if options["config"]:
+        node_id = target.configs[0].node_id
+        text = f"Node {node_id} belongs to the new cluster {cluster.id}. All nodes must show this id."
+        return _Report(text, {"cluster_id": cluster.id})
+    if target.local_nodes:
+        prepare(target.local_nodes)
+    start = ottla_command(
+        "start", options["directory"], *(("--nodes", str(len(brokers))) if target.local_nodes else ())
     )
-    if count == 1:
-        config = node_config(alone_properties(directory, Ports(9092, 9093)))
-        await _write_directories(source, cluster, [config], FormatOptions("", standalone=True))
-    else:
-        nodes = local_nodes(Path(directory), count, port=0, overrides=[])
-        await _write_directories(
-            source, cluster, [node_config(node.settings) for node in nodes], FormatOptions("")
-        )
-        prepare(nodes)
-    start = ottla_command("start", directory, *(("--nodes", str(count)) if count > 1 else ()))
     return _Report(f"Start the new cluster: {start}", {"cluster_id": cluster.id})
 
 
-async def _restore_node(source: _Source, options: dict[str, Any]) -> _Report:
-    config = node_config(file_properties(options["config"]))
-    brokers = options["brokers"] or source.manifest.restore_point.brokers
-    cluster = NewCluster(source.manifest, brokers, options["label"], keeps_expired=source.keeps_expired)
-    quorum = FormatOptions("", **{name: options[name] for name in _QUORUM_OPTIONS})
-    await _write_directories(source, cluster, [config], quorum)
-    return _Report(
-        f"Node {config.node_id} belongs to the new cluster {cluster.id}. All nodes must show this id.",
-        {"cluster_id": cluster.id},
-    )
+async def _follow(repository: Repository, options: dict[str, Any]) -> None:
+    target = _target(options)
+    with _writing(target) as (nodes, directories):
+        for directory in directories:
+            nodes[0].disk.make_dir(directory)
+        with DirectoryLocks(directories):
+            standby = Standby(repository, nodes, target.brokers, options["delay"] or 0)
+            await follow(standby, directories[0], options["delay"] or 0, options["metrics"])
 
 
-async def _write_directories(
-    source: _Source, cluster: NewCluster, configs: Sequence[NodeConfig], quorum: FormatOptions
-) -> None:
+@contextmanager
+def _writing(target: _Target) -> Iterator[tuple[list[NodeToRestore], list[str]]]:
+    """Yield the nodes with their directories, and report the errors of the disks."""
     raise_open_files_limit()
     disk = LocalDisk(lambda path, error: click.echo(f"Can't remove {path}: {error}", err=True))
-    nodes = [NodeToRestore(config, disk, quorum) for config in configs]
+    nodes = [NodeToRestore(config, disk, target.quorum) for config in target.configs]
     directories = [directory for node in nodes for directory in node.directories]
     try:
-        check_nodes(cluster, nodes)
-        for directory in directories:
-            disk.make_dir(directory)
-        with closing(disk), DirectoryLocks(directories), progress_bar("Restoring") as progress:
-            await restore_nodes(source.repository, cluster, nodes, progress)
+        with closing(disk):
+            yield nodes, directories
     except StorageError as error:
         raise click.ClickException(str(error)) from None
     except OSError as error:

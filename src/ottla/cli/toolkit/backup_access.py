@@ -19,7 +19,7 @@ from ottla.client.runtime.ports import wall_ms
 from ottla.ottla_command import ottla_command
 from ottla.overview.phrases import duration_text
 from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.times import parse_time
+from ottla.overview.records.times import parse_duration, parse_time
 
 KEY_VARIABLE: Final = "OTTLA_BACKUP_KEY"
 _KEY_LENGTH_MIN: Final = 16
@@ -52,6 +52,13 @@ def time_ms(text: str) -> int:
         return parse_time(text, wall_ms(), None)
     except ReadRefused as error:
         raise click.BadParameter(str(error)) from None
+
+
+def duration_ms(text: str) -> int:
+    """Convert the value of `--keep` or `--delay`."""
+    if parsed_ms := parse_duration(text):
+        return parsed_ms
+    raise click.BadParameter(f"{text!r} is no duration, such as 30d or 12h.")
 
 
 def warn_about_point(manifest: Manifest, *, keeps_expired: bool, option: str) -> None:

@@ -6,10 +6,11 @@ from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import last_manifests, restore_points
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
-from ottla.backup.restoring.nodes import NodeToRestore, restore_nodes
+from ottla.backup.restoring.nodes import NodeToRestore
 from ottla.client.core.admin.features import Direction, update_features
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.backup.follower import FollowingBackup
+from ottla.sim.backup.standby import promote_standby
 from ottla.sim.backup.store import SimStore
 from ottla.sim.chain.levels import LevelReader
 from ottla.sim.chain.member import BROKER_SETTINGS, CopyingMember
@@ -71,14 +72,13 @@ class BackupRun(ClusterChainRun):
         return outcome
 
     async def _continue_at(self, manifest: Manifest, world: SimWorld) -> None:
-        """Restore a point, let the chain continue, and check each level. Most points get a small cluster."""
+        """Promote a standby, let the chain continue, and check each level. Most clusters are small."""
         size = (3, world.random.randint(2, 4)) if manifest is self._points[0] else (1, 1)
         members = add_machines(world, *size, BROKER_SETTINGS)
         cluster = NewCluster(manifest, [machine.config.node_id for machine in members.brokers], label="")
         for machine in members.machines:
-            await restore_nodes(
-                self._repository, cluster, [NodeToRestore(machine.config, Mount(machine.disk))]
-            )
+            node = NodeToRestore(machine.config, Mount(machine.disk))
+            await promote_standby(world, self._store, cluster, node, machine.disk)
         await asyncio.gather(*(machine.start() for machine in members.machines))
         reader = LevelReader(members.settings("reader"))
         await reader.start()

@@ -1,0 +1,80 @@
+"""A standby process follows a backup, and one command promotes it."""
+
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+import pytest
+
+from ottla.testing import broker
+from tests.support.nodes.ottla_node import OttlaNode
+from tests.support.oracle.ports import free_ports
+from tests.support.scraping import get
+from tests.support.waiting import wait_until
+from tests.system.backup.commands import committed, environment, ottla
+from tests.system.monitoring.prometheus import watching
+
+
+@contextmanager
+def standby(*arguments: object) -> Iterator[tuple["subprocess.Popen[str]", str]]:
+    """Yield a running standby, and the address of its metrics."""
+    address = f"127.0.0.1:{free_ports(1)[0]}"
+    command = [
+        sys.executable,
+        "-m",
+        "ottla",
+        "restore",
+        *map(str, arguments),
+        "--follow",
+        "--metrics",
+        address,
+    ]
+    with subprocess.Popen(command, env=environment(), stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield process, address
+        finally:
+            process.kill()
+
+
+def is_ready(address: str) -> bool:
+    with suppress(OSError):
+        return "\nottla_standby_ready 1" in get(address, "/metrics")[1]
+    return False
+
+
+def test_a_restore_stops_and_promotes_a_standby_that_was_killed_before(tmp_path: Path) -> None:
+    url = tmp_path / "backup"
+    node = OttlaNode(tmp_path / "second")
+    target = ("--dir", node.directory / "data")
+    with broker() as kafka:
+        kafka.produce("vitals", b"a")
+        ottla("backup", "run", url, kafka.bootstrap)
+        with standby(url, *target) as (_, address):
+            wait_until(lambda: is_ready(address))
+        kafka.produce("vitals", b"b")
+        ottla("backup", "run", url, kafka.bootstrap)
+    with standby(url, *target) as (process, address):
+        wait_until(lambda: is_ready(address))
+        for data_object in url.glob("*/data/*"):
+            data_object.unlink()
+        ottla("restore", url, *target)
+        assert process.wait(60) == 0
+    try:
+        node.start()
+        assert committed(node.bootstrap, "vitals") == [b"a", b"b"]
+    finally:
+        node.kill()
+
+
+@pytest.mark.slow
+@pytest.mark.needs("prometheus")
+def test_a_standby_without_a_restore_point_raises_an_alert(tmp_path: Path) -> None:
+    with broker() as kafka:
+        ottla("backup", "run", tmp_path / "backup", kafka.bootstrap)
+    with (
+        standby(tmp_path / "backup", "--dir", tmp_path / "second", "--delay", "1h") as (_, address),
+        watching(tmp_path, [], [address]) as prometheus,
+    ):
+        prometheus.expect("OttlaStandbyBehind")
