@@ -133,6 +133,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                 self._settings,
                 self._fetch_sender,
                 self._listener,
+                self._state,
                 joins=bool(self._subscription),
             )
             self._background.start(self._membership.run())

@@ -3,11 +3,12 @@
 import asyncio
 import threading
 from collections import Counter
+from collections.abc import Sequence
 from typing import Any
 
 import pytest
 
-from ottla.client import ApiError, Consumer, Producer, Topic, blocking
+from ottla.client import ApiError, Consumer, Producer, RebalanceListener, Topic, TopicPartition, blocking
 from ottla.testing import broker
 from tests.client.processing.test_processing import Record, a_consumer, write
 from tests.client.running import run
@@ -133,5 +134,44 @@ def test_transactions_finish_beside_a_rate_limit_and_repeat_a_call_once() -> Non
             consumer.stop()
         assert [value for _, value in await node.read(Topic("results", value=int))] == list(range(60))
         assert max(successes.values()) <= 2
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize(
+    ("cause", "group_id"), [("stored_offsets", "ward"), ("stored_offsets", None), ("listener", "ward")]
+)
+def test_a_consumer_is_not_ready_while_a_call_for_its_new_partitions_hangs(
+    cause: str, group_id: str | None
+) -> None:
+    released = asyncio.Event()
+
+    async def load(partitions: Sequence[TopicPartition]) -> dict[TopicPartition, int]:
+        await released.wait()
+        return {}
+
+    class Hanging(RebalanceListener):
+        async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
+            await released.wait()
+
+    async def check(node: SimulatedNode) -> None:
+        async with Producer(bootstrap_servers=SERVERS) as producer:
+            await producer.send(PULSES, 72, key="ana")
+        consumer = Consumer(PULSES, **MEMBER | {"group_id": group_id})
+        if cause == "listener":
+            consumer.rebalance_listener = Hanging()
+        else:
+            consumer.stored_offsets = load
+        await consumer.start(wait=False)
+        async with consumer:
+            polling = asyncio.create_task(consumer.poll(1, timeout_ms=100_000))
+            await asyncio.sleep(70)
+            health = consumer.health
+            released.set()
+            assert [record.value for record in await polling] == [72]
+            assert health.status == "waiting"
+            assert cause in health.reason
+            await consumer.poll(timeout_ms=7_000)
+            assert consumer.health.is_ready
 
     with_a_node(check)

@@ -8,6 +8,7 @@ from contextlib import suppress
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.fetch_sender import FetchSender
+from ottla.client.consuming.processing_state import ProcessingState
 from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.consuming.record_queue import Positions
 from ottla.client.consuming.user_code import Exit, call_in_loop
@@ -57,6 +58,7 @@ class Membership:
         settings: ConsumerSettings,
         fetch_sender: FetchSender,
         listener: RebalanceListener,
+        state: ProcessingState,
         *,
         joins: bool,
     ) -> None:
@@ -65,6 +67,7 @@ class Membership:
         self._fetch_sender = fetch_sender
         self._stream = fetch_sender.stream
         self._listener = listener
+        self._state = state
         self._joins = joins
         self._has_listener = type(listener) is not RebalanceListener
         self._instance_id = settings.group_instance_id if joins else None
@@ -296,7 +299,8 @@ class Membership:
             return
         await self._pause_application()
         task = self._start_listener(method, partitions)
-        await self._stay_member_during(task)
+        with self._state.calling("The rebalance listener"):
+            await self._stay_member_during(task)
         try:
             await call_in_loop(lambda: task)
         except Exit as carrier:

@@ -62,6 +62,8 @@ class ProcessingState:
         self._handler_timeout_ms = 0
         self._calls: dict[HandlerCall, RawRecord] = {}
         """The calls that wait for their result, and those that were given up and may not have ended."""
+        self._other_calls: list[tuple[int, str]] = []
+        """The start and the name of each running call of the application that is not for a record."""
         self._failure: Exception | None = None
         self._outages: set[Hashable] = set()
         """The records, partitions or transactions whose last error was an outage."""
@@ -157,6 +159,16 @@ class ProcessingState:
         """Called before each attempt to finish a record."""
         self.progress.begin(partition_of(record), record.offset, self._now_ms())
 
+    @contextmanager
+    def calling(self, name: str) -> Iterator[None]:
+        """Enclose a call of the application that all records wait for, so that the health shows a hang."""
+        call = self._now_ms(), name
+        self._other_calls.append(call)
+        try:
+            yield
+        finally:
+            self._other_calls.remove(call)
+
     def finish(self, record: RawRecord) -> None:
         self.progress.finish(partition_of(record), record.offset, self._now_ms())
 
@@ -225,9 +237,15 @@ class ProcessingState:
             if call.is_hung:
                 return Health("hung", f"{described(record)} has a handler that can't be cancelled.", waiting)
         connections = self._cluster.health(is_started=True)
-        if problem := connections.reason or self.start_problem:
+        if problem := connections.reason or self.start_problem or self._overdue_call():
             return Health("waiting", problem, waiting)
         return Health.of_reader(waiting)
+
+    def _overdue_call(self) -> str:
+        for began_ms, name in self._other_calls.copy():
+            if self._now_ms() >= began_ms + self._stall_timeout_ms:
+                return f"{name} has not returned within stall_timeout_ms={self._stall_timeout_ms}."
+        return ""
 
     def _count_stalls(self) -> int:
         return sum(record.stalls_partition for record in self.waiting_records())

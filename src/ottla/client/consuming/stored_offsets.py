@@ -56,7 +56,8 @@ async def _load(load: OffsetLoader, state: ProcessingState, partitions: Sequence
     decision = NOT_FAILED
     while True:
         try:
-            offsets: Offsets = await call_handler(None, load, partitions)
+            with state.calling("The function stored_offsets"):
+                offsets: Offsets = await call_handler(None, load, partitions)
             break
         except Exception as error:
             decision = policy.decide(error, decision)

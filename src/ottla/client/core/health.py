@@ -41,8 +41,9 @@ class Health:
     """
 
     status: Literal["starting", "running", "waiting", "stalled", "hung", "stopped", "failed"]
-    """With "waiting", the brokers are unavailable. With "stalled", a partition has records to handle, and
-    none was finished for `stall_timeout_ms`. With "hung", an overdue call can't be cancelled.
+    """With "waiting", the brokers, the stored offsets or a rebalance listener hold up all records. With
+    "stalled", a partition has records to handle, and none was finished for `stall_timeout_ms`. With "hung",
+    an overdue call can't be cancelled.
     """
     reason: str = ""
     """The cause of the status. It never has the content of a record."""
