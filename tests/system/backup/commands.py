@@ -3,11 +3,14 @@
 import os
 import subprocess
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 
+from tests.support.oracle.ports import free_ports
 from tests.support.paths import sources
+from tests.support.scraping import get
 
 
 def environment() -> dict[str, str]:
@@ -22,6 +25,33 @@ def ottla(*arguments: object, code: int = 0, variables: Mapping[str, str] | None
     assert done.returncode == code, f"exit code {done.returncode}: {done.stdout}{done.stderr}"
     assert "Traceback" not in done.stderr
     return done.stderr if code == 1 else done.stdout
+
+
+@contextmanager
+def standby(*arguments: object) -> Iterator[tuple["subprocess.Popen[str]", str]]:
+    """Yield a running standby, and the address of its metrics."""
+    address = f"127.0.0.1:{free_ports(1)[0]}"
+    command = [
+        sys.executable,
+        "-m",
+        "ottla",
+        "restore",
+        *map(str, arguments),
+        "--follow",
+        "--metrics",
+        address,
+    ]
+    with subprocess.Popen(command, env=environment(), stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield process, address
+        finally:
+            process.kill()
+
+
+def is_ready(address: str) -> bool:
+    with suppress(OSError):
+        return "\nottla_standby_ready 1" in get(address, "/metrics")[1]
+    return False
 
 
 def committed(bootstrap: str, topic: str, partition: int = 0) -> list[bytes | None]:

@@ -9,7 +9,7 @@ from ottla.client.blocking import Admin
 from ottla.protocol.ids import TopicPartition
 from tests.support.oracle.apache_kafka import ApacheKafka, apache_kafka
 from tests.support.waiting import wait_until
-from tests.system.backup.commands import committed, ottla
+from tests.system.backup.commands import committed, is_ready, ottla, standby
 
 pytestmark = pytest.mark.needs("kafka")
 VITALS = TopicPartition("vitals", 0)
@@ -62,5 +62,31 @@ def test_apache_kafka_continues_from_its_backup(is_static: bool, tmp_path: Path)
         wait_until(lambda: committed(new.bootstrap, "vitals"), equals=[b"committed", b"new"])
         with Admin(bootstrap_servers=new.bootstrap) as admin:
             assert state(admin) == before
+    finally:
+        new.kill()
+
+
+@pytest.mark.slow
+def test_apache_kafka_starts_on_a_promoted_standby_with_the_same_offsets(tmp_path: Path) -> None:
+    url = tmp_path / "backup"
+    new = ApacheKafka(tmp_path / "new")
+    target = ("--config", new.configure(), "--standalone")
+    with apache_kafka(tmp_path / "old") as old, Admin(bootstrap_servers=old.bootstrap) as admin:
+        write(old.bootstrap, b"early", commits=True)
+        ottla("backup", "run", url, old.bootstrap)
+        with standby(url, *target) as (_, address):
+            wait_until(lambda: is_ready(address))
+            write(old.bootstrap, b"late", commits=True)
+            wait_until(lambda: committed(old.bootstrap, "vitals"), equals=[b"early", b"late"])
+            admin.alter_group_offsets("ward", {VITALS: 2})
+            ottla("backup", "run", url, old.bootstrap)
+            ottla("restore", url, *target)
+        offsets = admin.fetch_group_offsets("ward")
+    try:
+        new.start()
+        write(new.bootstrap, b"new", commits=True)
+        wait_until(lambda: committed(new.bootstrap, "vitals"), equals=[b"early", b"late", b"new"])
+        with Admin(bootstrap_servers=new.bootstrap) as admin:
+            assert admin.fetch_group_offsets("ward") == offsets
     finally:
         new.kill()

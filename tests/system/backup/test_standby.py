@@ -1,47 +1,14 @@
 """A standby process follows a backup, and one command promotes it."""
 
-import subprocess
-import sys
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
 
 from ottla.testing import broker
 from tests.support.nodes.ottla_node import OttlaNode
-from tests.support.oracle.ports import free_ports
-from tests.support.scraping import get
 from tests.support.waiting import wait_until
-from tests.system.backup.commands import committed, environment, ottla
+from tests.system.backup.commands import committed, is_ready, ottla, standby
 from tests.system.monitoring.prometheus import watching
-
-
-@contextmanager
-def standby(*arguments: object) -> Iterator[tuple["subprocess.Popen[str]", str]]:
-    """Yield a running standby, and the address of its metrics."""
-    address = f"127.0.0.1:{free_ports(1)[0]}"
-    command = [
-        sys.executable,
-        "-m",
-        "ottla",
-        "restore",
-        *map(str, arguments),
-        "--follow",
-        "--metrics",
-        address,
-    ]
-    with subprocess.Popen(command, env=environment(), stdout=subprocess.PIPE, text=True) as process:
-        try:
-            yield process, address
-        finally:
-            process.kill()
-
-
-def is_ready(address: str) -> bool:
-    with suppress(OSError):
-        return "\nottla_standby_ready 1" in get(address, "/metrics")[1]
-    return False
 
 
 def test_a_restore_stops_and_promotes_a_standby_that_was_killed_before(tmp_path: Path) -> None:
