@@ -175,3 +175,24 @@ def test_a_consumer_is_not_ready_while_a_call_for_its_new_partitions_hangs(
             assert consumer.health.is_ready
 
     with_a_node(check)
+
+
+@pytest.mark.integration
+def test_large_records_behind_a_waiting_one_leave_memory_for_other_partitions() -> None:
+    async def check(node: SimulatedNode) -> None:
+        async def handle(record: Record) -> None:
+            if record.topic == "scans":
+                raise ConnectionError
+            consumer.stop()
+
+        await node.create(PULSES.name)
+        async with Producer(bootstrap_servers=SERVERS) as producer:
+            for _ in range(70):
+                await producer.send("scans", bytes(1_000_000), key=b"ana")
+        async with Consumer[Any, Any](["scans", PULSES.name], **MEMBER) as consumer:
+            processing = asyncio.create_task(consumer.process(handle))
+            await asyncio.sleep(30)
+            await node.send(PULSES, luis=80)
+            await asyncio.wait_for(processing, 30)
+
+    with_a_node(check)

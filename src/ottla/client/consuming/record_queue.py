@@ -1,6 +1,6 @@
 """The queue of fetched records, which also tracks the offsets that can be committed."""
 
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from itertools import islice, pairwise
@@ -49,6 +49,8 @@ class RecordQueue:
         """A cache: a value of `held`, and the first unhandled position of each partition in that value."""
         self._unfinished: dict[TopicPartition, dict[int, RawRecord]] = {}
         """Records between `begin` and `finish`, by offset."""
+        self.unfinished_bytes = Counter[TopicPartition]()
+        """The size of the values of these records."""
         self._handled_before: dict[TopicPartition, HandledRanges] = {}
         """Records that an earlier owner of the partition has handled, beyond its committed offset."""
         self.running_attempts = 0
@@ -127,7 +129,9 @@ class RecordQueue:
 
     def begin(self, record: RawRecord) -> None:
         """Count the held `record` as unhandled until `finish`, while the application continues."""
-        self._unfinished.setdefault(partition_of(record), {})[record.offset] = record
+        partition = partition_of(record)
+        self._unfinished.setdefault(partition, {})[record.offset] = record
+        self.unfinished_bytes[partition] += len(record.value or b"")
         self.held = None
 
     def was_handled_before(self, record: RawRecord) -> bool:
@@ -145,8 +149,10 @@ class RecordQueue:
         records = self._unfinished.get(partition, {})
         if records.get(record.offset) is record:
             del records[record.offset]
+            self.unfinished_bytes[partition] -= len(record.value or b"")
         if not records:
             self._unfinished.pop(partition, None)
+            self.unfinished_bytes.pop(partition, None)
 
     # --- for the consumer ------------------------------------------------------------------------
 
@@ -209,6 +215,7 @@ class RecordQueue:
         self._drop(partition)
         self._starts().pop(partition, None)
         self._unfinished.pop(partition, None)
+        self.unfinished_bytes.pop(partition, None)
         self._handled_before.pop(partition, None)
         if position is not None and (before := HandledRanges.of(position)).ranges:
             self._handled_before[partition] = before

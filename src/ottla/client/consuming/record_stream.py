@@ -26,6 +26,7 @@ _READ_AHEAD: Final = 500
 """How many records to queue for an iteration."""
 _UNFINISHED_PER_PARTITION_MAX: Final = 10_000
 """With this many waiting records, a partition is not read further, to leave memory for other partitions."""
+_UNFINISHED_BYTES_PER_PARTITION_MAX: Final = 16 * 2**20
 IN_LISTENER: Final = "A rebalance listener can't read from its consumer, or close it."
 
 
@@ -283,7 +284,10 @@ class RecordStream:
             raise failure.with_traceback(None)
 
     def _is_held_back(self, fetched: FetchedPartition) -> bool:
-        is_full = len(self.queue.unfinished(fetched.partition)) >= _UNFINISHED_PER_PARTITION_MAX
+        is_full = (
+            len(self.queue.unfinished(fetched.partition)) >= _UNFINISHED_PER_PARTITION_MAX
+            or self.queue.unfinished_bytes[fetched.partition] >= _UNFINISHED_BYTES_PER_PARTITION_MAX
+        )
         is_postponed = self._postponed.get(fetched.partition) == fetched.position
         return (is_full or is_postponed) and self._fetcher.is_current(fetched)
 
