@@ -132,9 +132,7 @@ class SupervisedTask:
 
         while not is_outdated():
             self._started_ms = now_ms()
-            if (
-                failure := await self._run_once(spec, is_outdated)
-            ) is None:
+            if (failure := await self._run_once(spec, is_outdated)) is None:
                 return
             self._has_failed = True
             failures = 1 if self._has_run_long else failures + 1
