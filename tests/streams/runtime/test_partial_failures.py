@@ -451,3 +451,43 @@ def test_a_record_that_chooses_a_topic_that_does_not_exist_becomes_a_dead_letter
         assert await values(node, FAILED) == [-2]
 
     with_a_node(check, {"auto.create.topics.enable": "false"})
+
+
+@pytest.mark.parametrize("name", ["ward 7/a", ""])
+def test_a_record_that_chooses_an_invalid_topic_name_becomes_a_dead_letter(name: str) -> None:
+    app = new_app(**DEAD_LETTERS)
+    app.stream(PULSES).to(lambda _, pulse: OUT if pulse > 0 else Topic(name, key=str, value=int))
+
+    async def check(node: SimulatedNode) -> None:
+        await prepare(node, [1, -2, 3])
+        await node.start(app)
+        assert await values(node) == [1, 3]
+        assert await values(node, FAILED) == [-2]
+
+    with_a_node(check)
+
+
+class PanicException(BaseException):
+    """Like the error with which an extension in Rust reports a panic."""
+
+
+@with_each_kind_of_step
+@pytest.mark.parametrize("error", [asyncio.CancelledError, PanicException])
+def test_a_record_whose_step_is_cancelled_or_panics_becomes_a_dead_letter(
+    error: type[BaseException], is_async: bool
+) -> None:
+    def service(pulse: int) -> int:
+        if pulse < 0:
+            raise error
+        return pulse
+
+    app = new_app(**DEAD_LETTERS)
+    calling(app, service, is_async).to(OUT)
+
+    async def check(node: SimulatedNode) -> None:
+        await prepare(node, [1, -2, 3])
+        await node.start(app)
+        assert await values(node) == [1, 3]
+        assert await values(node, FAILED) == [-2]
+
+    with_a_node(check)

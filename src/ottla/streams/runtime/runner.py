@@ -88,7 +88,11 @@ _ABORTED: Final = frozenset(
     }
 )
 """Errors after which the same records can be processed again, by this process or another one."""
-_NO_METADATA: Final = (ErrorCode.REQUEST_TIMED_OUT, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+_NO_METADATA: Final = (
+    ErrorCode.REQUEST_TIMED_OUT,
+    ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+    ErrorCode.INVALID_TOPIC_EXCEPTION,
+)
 _SAME_ID: Final = (
     "Another process of %s has the same id as this one, for example on a clone of this machine. This process "
     "continues with a new id."

@@ -29,7 +29,14 @@ from ottla.streams.tasks.sources import (
     restore_if_decodable,
 )
 from ottla.streams.tasks.task_context import TaskContext
-from ottla.streams.topology.failures import IN_EVENT_LOOP, Failure, SkipPolicy, place_of, refuses_event_loop
+from ottla.streams.topology.failures import (
+    IN_EVENT_LOOP,
+    Failure,
+    SkipPolicy,
+    place_of,
+    refuses_event_loop,
+    run_steps,
+)
 from ottla.streams.topology.graph import (
     ChoosingSink,
     Node,
@@ -346,7 +353,7 @@ class StreamTask:
         savepoint = self.state.savepoint()
         times = [(time, time.ms) for time in self.saved_times.values()]
         try:
-            work()
+            run_steps(work)
             self._skipper.check_results(self._outputs[outputs:], self._changes[changes:], self.now_ms)
         except Exception as error:
             del self._outputs[outputs:], self._changes[changes:], self.pipeline.queue[queued:]

@@ -100,6 +100,21 @@ def refuses_event_loop(error: BaseException) -> bool:
     return type(error).__name__ == "SynchronousOnlyOperation"
 
 
+def run_steps(work: Callable[[], object]) -> None:
+    """Call plain steps. Raises RuntimeError instead of the errors of a step that are no `Exception`.
+
+    Plain steps do not await, so `CancelledError` never means that the application is cancelled. Each
+    extension in Rust has its own class `PanicException`, so only the name identifies it.
+    """
+    try:
+        work()
+    except BaseException as error:
+        name = type(error).__name__
+        if isinstance(error, Exception) or name not in ("CancelledError", "PanicException"):
+            raise
+        raise RuntimeError(f"A function of a step has raised {name}.") from error
+
+
 def position_of(record: RawRecord) -> Position:
     return TopicPartition(record.topic, record.partition), record.offset
 
