@@ -216,22 +216,34 @@ groups:
             A promotion would take long, or lose data. Check that the backup runs, and read the log of the standby.
 
       - alert: OttlaReaderStalled
-        # Connect reports the same waits, and also those of sinks without a dead-letter topic.
+        # Connect reports the same waits, and also those of sinks without a dead-letter topic. The gauges
+        # of stalls name no record, so they count only for a reader that reports no wait.
         expr: >-
           max by (job, reader, consumergroup, topic, partition, offset, error_class) (
           ottla_reader_waiting_since_seconds or on (reader, topic, partition) label_replace(label_replace(
           ottla_connect_task_waiting_since_seconds,
-          "reader", "sink:$1", "connector", "(.*)"), "consumergroup", "connect-$1", "connector", "(.*)"))
+          "reader", "sink:$1", "connector", "(.*)"), "consumergroup", "connect-$1", "connector", "(.*)")
+          or on (reader) label_replace(kafka_streams_stream_metrics_processing_stalled > 0,
+          "reader", "streams:$1", "application_id", "(.*)")
+          or label_replace(ottla_connect_task_stalled > 0
+          unless on (connector, task) ottla_connect_task_waiting_since_seconds,
+          "reader", "connector:$1", "connector", "(.*)"))
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $labels.reader }} waits at offset {{ $labels.offset }} of {{ $labels.topic }}-{{ $labels.partition }}
-            since {{ $value | humanizeTimestamp }}, after {{ or $labels.error_class "a call that has not ended" }}.
+            {{ $labels.reader }} {{ if $labels.offset }}waits at offset {{ $labels.offset }} of
+            {{ $labels.topic }}-{{ $labels.partition }} since {{ $value | humanizeTimestamp }}, after
+            {{ or $labels.error_class "a call that has not ended" }}{{ else }}is stalled{{ end }}.
           description: >-
+            {{ if $labels.offset -}}
             Later records of its key or its partition wait too. Correct the cause, and the reader goes on. If the
             reader has a dead-letter topic, you can skip the record instead. Use the console, or run
             `ottla readers skip '{{ reReplaceAll "'" "'\\''" $labels.reader }}'
             --at={{ $labels.topic }}-{{ $labels.partition }}@{{ $labels.offset }}`.
+            {{- else -}}
+            It has work, and makes no progress. For a connector, `ottla connect` says what it waits for. For a
+            Streams application, read its log or `app.health`. Correct the cause, and the reader goes on.
+            {{- end }}
 
       - alert: OttlaDeadLettersOpen
         expr: max by (job, topic, reader) (ottla_dead_letters_open) > 0

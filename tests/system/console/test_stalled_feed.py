@@ -45,8 +45,11 @@ def test_an_operator_moves_a_blocked_feed_on_from_the_console(page: Page, tmp_pa
             "lab", "MllpSink", topics="adt", host="127.0.0.1", port=port, value_converter="ByteArrayConverter"
         )
         prometheus.expect("OttlaReaderStalled")
-        [summary] = prometheus.summaries("OttlaReaderStalled")
-        assert summary.startswith("sink:lab waits at offset 1 of adt-0 since 20")
+        wait_until(  # a slow start of the task can raise the alert before the message does
+            lambda: [text.partition(" since 20")[0] for text in prometheus.summaries("OttlaReaderStalled")],
+            equals=["sink:lab waits at offset 1 of adt-0"],
+            interval_s=0.3,
+        )
         command = [sys.executable, "-m", "ottla", "connect", "--url", deployment.worker.url]
         shown = subprocess.run(command, capture_output=True, text=True, check=False)
         assert (shown.returncode, "readers skip sink:lab --at=adt-0@1" in shown.stdout) == (3, True)
