@@ -74,3 +74,15 @@ def test_a_postponed_record_returns_with_all_later_records_of_its_partition() ->
     backlog = backlog_of([0] * 50)
     backlog.postpone(backlog.take(0), Retry(), 0)
     assert len(backlog.take(backlog.next_due_s)) == 50
+
+
+def test_a_record_whose_calls_hang_leaves_half_of_the_time_to_other_records() -> None:
+    backlog = backlog_of([0])
+    hanging_s = 0
+    now_s = 0.0
+    while (now_s := max(now_s, backlog.next_due_s)) < 3_600:
+        batch = backlog.take(now_s)
+        now_s += 30
+        hanging_s += 30
+        fail(backlog, batch, now_s)
+    assert 1_700 < hanging_s < 1_900

@@ -3,7 +3,8 @@
 1. A failed record holds its key, or its partition if the sink keeps that order.
 2. After a batch has failed, each of its records gets a `write` of its own. That finds the record that causes
    the error, and a record that the target has taken already is repeated only once.
-3. An outage slows all records down. After a failure, the next try goes to another key or partition.
+3. An outage slows all records down. After a failure, the next try goes to another key or partition. A record
+   that meets an outage again waits at least as long as its attempt took, so other records get half the time.
 4. A postponed record holds its partition until the next retry. The sink then gets all records of these
    partitions in one batch, because a record may need a later one.
 5. The position of a partition is the offset of its first unfinished record.
@@ -213,7 +214,10 @@ class SinkBacklog:
         """Let a record wait that has failed by itself."""
         assert decision.action is not Action.GIVE_UP, "a record that is given up is finished"
         previous = self.failure_of(record)
-        due_s = now_s + min(decision.delay_ms, self._settings.delay_ms_max) / 1000
+        delay_s = decision.delay_ms / 1000
+        if decision.outages > 1:  # no other record is written while a call runs into its timeout
+            delay_s = max(delay_s, now_s - self._taken_s)
+        due_s = now_s + min(delay_s, self._settings.delay_ms_max / 1000)
         self._queues[partition_of(record)].failures[record.offset] = Failure(
             error, decision, due_s, self._successes
         )
