@@ -31,6 +31,7 @@ class TaskStatus(Struct):
     trace: str | None = None
     records: int | None = None
     failed_records: int | None = None
+    duplicates: int | None = None
     lag: int | None = None
     last_error: str | None = None
     is_stalled: bool | None = None
@@ -38,6 +39,11 @@ class TaskStatus(Struct):
     @property
     def overall_state(self) -> str:
         return "STALLED" if self.is_stalled else self.state
+
+    @property
+    def has_further_error(self) -> bool:
+        """Whether `last_error` adds to `trace`. The trace of a running task says only where it waits."""
+        return self.last_error is not None and (self.state == "RUNNING" or not self.trace)
 
 
 class Connector(Struct):

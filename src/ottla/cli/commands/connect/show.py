@@ -1,7 +1,7 @@
 """`ottla connect`: all connectors on one screen."""
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from typing import Any, Final
 
 import click
@@ -70,12 +70,19 @@ def screen(overview: Json) -> Screen:
     for connector in connectors:
         notes += [f"{connector['name']}: {printable(connector['trace'])}"] if connector["trace"] else []
         for task in connector["tasks"]:
-            text = printable(task["trace"] or "") or (
-                task["last_error"] and f"last error: {printable(task['last_error'])}"
-            )
-            notes += [f"{connector['name']}, task {task['id']}: {text}"] if text else []
+            notes += (f"{connector['name']}, task {task['id']}: {note}" for note in _task_notes(task))
             notes += (_skip_hint(connector["name"], record) for record in task.get("waiting_records") or ())
     return [*lines, *([""] if notes else []), *notes]
+
+
+def _task_notes(task: Json) -> Iterator[str]:
+    if task["duplicates"]:
+        yield f"duplicates dropped: {task['duplicates']}"
+    # The trace of a running task says where it waits, but not why. That of a failed task is its error.
+    if task["last_error"] and (task["state"] == "RUNNING" or not task["trace"]):
+        yield f"last error: {printable(task['last_error'])}"
+    if task["trace"]:
+        yield printable(task["trace"])
 
 
 def _skip_hint(connector: str, record: Json) -> str:
