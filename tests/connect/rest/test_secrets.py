@@ -34,6 +34,8 @@ def test_settings_of_the_type_secret_and_jaas_lines_are_hidden() -> None:
         ("aws.secret.access.key", "a", True),
         ("ssl.keystore.key", "a", True),
         ("url", "postgresql://ana:tiger@db/lab", True),
+        *(("url", f"postgresql://ana:{password}@db/lab", True) for password in ("a b", "a/b", "@", "a?b")),
+        ("url", "postgresql://ana@ward:tiger@db/lab", True),
         ("url", "Server=db;Pwd=tiger", True),
         ("password", "${file:a:b}x", True),
         ("password", "${file:/run/secrets:lab}", False),

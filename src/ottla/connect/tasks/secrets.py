@@ -33,13 +33,16 @@ _SECRET_KEY: Final = re.compile(
     re.IGNORECASE,
 )
 _SECRET_IN_VALUE: Final = re.compile(
-    r"://[^/:@\s]{0,256}:([^/@\s]{1,1024})@"
+    r"://[^/:]{0,256}:(.{1,1024})@"
     r"|(?:(?:password|pwd|secret|token|api.?key|[?&](?:key|sig|signature))\s{0,9}="
     r"|api.?key:|:\s?(?:Bearer|Basic) )"
     r"\s{0,9}[\"']?([^\s\"';&]+)",
     re.IGNORECASE,
 )
-"""The password in a URL, a connection string, an HTTP header or a JAAS line."""
+"""The password in a URL, a connection string, an HTTP header or a JAAS line.
+
+Users often do not escape the password in a URL, so it counts up to the last `@`.
+"""
 _SALT_MARK: Final = ".with.salt."
 """In the name of one of Debezium's masks, this precedes the salt."""
 VARIABLE: Final = re.compile(r"\$\{[^{}:]+:[^{}]*\}")
