@@ -1,8 +1,9 @@
 """Options and error handling shared by all PostgreSQL connections."""
 
 import os
+import re
 from collections.abc import Mapping
-from typing import Final
+from typing import Any, Final
 
 from ottla.connect.api.errors import ConnectError, Retry
 
@@ -22,7 +23,10 @@ _DEFAULTS: Final = {
     "sslcert": _NO_FILE,
     "gssencmode": "disable",
 }
-_LASTING: Final = ("authentication failed", "does not exist", "pg_hba.conf", "no password", "certificate")
+_FROM_SERVER: Final = re.compile(r" failed: [^:]+:  ")
+"""libpq puts two spaces between the server's severity and its message. Both can be in any language."""
+_LASTING: Final = ("no password", "certificate", "invalid ")
+"""Parts of libpq's own messages, which are in English."""
 _RETRIABLE_STATES: Final = ("08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03")
 """Retriable SQLSTATEs: connections, deadlocks, resources, shutdowns, I/O, locks, failover, timeouts."""
 
@@ -35,12 +39,28 @@ def connection_options(options: Mapping[str, str]) -> dict[str, str]:
 
 def connection_error(error: BaseException) -> ConnectError:
     """Return the error for a failed connection attempt. Its message can't contain record content."""
-    reason = " ".join(str(error).partition("\n")[0].split())
-    if any(
-        fragment in reason for fragment in (*_LASTING, "invalid ", "permission denied", "must be superuser")
-    ):
+    line = str(error).partition("\n")[0]
+    attempt = getattr(error, "pgconn", None)
+    if attempt is not None and _FROM_SERVER.search(line):
+        is_lasting = _accepts_others(attempt)
+    else:
+        is_lasting = any(part in line for part in _LASTING)
+    reason = " ".join(line.split())
+    if is_lasting:
         return ConnectError(f"PostgreSQL refuses the connection: {reason}")
     return Retry(f"PostgreSQL is not available: {reason}")
+
+
+def _accepts_others(attempt: Any) -> bool:
+    """Return False if the server that has refused a connection accepts nobody, as during its start.
+
+    libpq hides the SQLSTATE of a refusal, but its ping reads it. The ping blocks for at most 2 s.
+    """
+    from psycopg import conninfo, pq  # an optional package
+
+    names = {"host": attempt.host, "port": attempt.port, "user": attempt.user, "dbname": attempt.db}
+    options = connection_options({name: value.decode() for name, value in names.items()})
+    return pq.PGconn.ping(conninfo.make_conninfo(**options | {"connect_timeout": "2"}).encode()) == pq.Ping.OK
 
 
 def is_retriable(sqlstate: str | None) -> bool:
