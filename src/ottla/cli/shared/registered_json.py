@@ -53,7 +53,7 @@ class RegisteredJson:
         subject = f"{topic}-{part}"
         with _as_failure(f"Error with the schema of the {part}"):
             if f"{part}.schema.id" in keys:
-                schema = self._registry.find_blocking(number := int(keys[f"{part}.schema.id"]))
+                schema = self._registry.find_to_write(number := int(keys[f"{part}.schema.id"]))
             elif text := keys.get(f"{part}.schema") or _read(keys.get(f"{part}.schema.file")):
                 number = self._registry.register_blocking(
                     subject, schema := ResolvedSchema(kind, text)

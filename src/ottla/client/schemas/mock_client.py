@@ -50,4 +50,6 @@ class MockClient:
                 found = work()
         except Refusal as refusal:
             raise RegistryError(f"The schema registry refused: {refusal}", error_code=refusal.code) from None
-        return Found(found.text, found.kind, found.references, found.id, found.guid, found.version)
+        return Found(
+            found.text, found.kind, found.references, found.id, found.guid, found.version, found.rule_set
+        )

@@ -7,6 +7,7 @@ from typing import Any, Self
 from ottla.client.schemas.mock_client import MockClient
 from ottla.client.schemas.references import with_references
 from ottla.client.schemas.rest_client import Found, Login, RestClient
+from ottla.client.schemas.rules import without_rules
 from ottla.client.schemas.schema import ResolvedSchema, SchemaId
 from ottla.client.schemas.tokens import configured_token
 from ottla.client.serdes.invalid_data import InvalidData
@@ -119,9 +120,18 @@ class SchemaRegistry:
             self._schemas[schema_id] = with_references(found, self._backend.version)
         return self._schemas[schema_id]
 
+    def find_to_write(self, schema_id: int) -> ResolvedSchema:
+        """Like `find_blocking`, but raise RegistryError if the schema has rules for writers."""
+        schema = self.find_blocking(schema_id)
+        without_rules(self._backend.find(schema_id))
+        return schema
+
     def latest_blocking(self, subject: str) -> tuple[SchemaId, ResolvedSchema]:
-        """Return the newest schema of a subject with its id. It is not cached. Raises RegistryError."""
-        found = self._backend.version(subject, LATEST)
+        """Return the newest schema of a subject with its id, for a writer. It is not cached.
+
+        Raises RegistryError.
+        """
+        found = without_rules(self._backend.version(subject, LATEST))
         return SchemaId(found.id, found.guid), with_references(found, self._backend.version)
 
     async def register(self, subject: str, schema: ResolvedSchema) -> SchemaId:
@@ -133,7 +143,7 @@ class SchemaRegistry:
         """Like `register`, but block the thread until the registry responds."""
         key = subject, schema
         if key not in self._ids:
-            found = self._register(subject, self._request_for(schema, {}))
+            found = without_rules(self._register(subject, self._request_for(schema, {})))
             self._ids[key] = SchemaId(found.id, found.guid)
             self._schemas.setdefault(found.id, schema)
             self._schemas.setdefault(found.guid or found.id, schema)

@@ -30,7 +30,7 @@ _BYTES_MAX: Final = 2**28
 _TEXT_MAX: Final = 5_000
 
 
-class Found(Struct, rename={"kind": "schemaType", "text": "schema"}):
+class Found(Struct, rename={"kind": "schemaType", "text": "schema", "rule_set": "ruleSet"}):
     """The fields of a response about a schema. Each path and each registry leaves some of them out."""
 
     text: str = ""
@@ -39,6 +39,7 @@ class Found(Struct, rename={"kind": "schemaType", "text": "schema"}):
     id: int = 0
     guid: str | None = None
     version: int = 0
+    rule_set: dict[str, Any] | None = None
 
 
 class Login(NamedTuple):

@@ -192,7 +192,7 @@ def _with_schema(text: bytes, name: str, schemas: Schemas) -> bytes:
 
     try:
         if (id_ := _as_id(name)) is not None:
-            schema = registry.find_blocking(id_)
+            schema = registry.find_to_write(id_)
         else:
             (id_, _), schema = registry.latest_blocking(name)
     except (RegistryError, ValueError) as error:
