@@ -7,7 +7,7 @@ from ottla.connect import ConnectError
 from ottla.connect.connectors.postgres import texts
 from ottla.connect.connectors.postgres.pgoutput import parse_copy_row
 from ottla.connect.connectors.postgres.progress import CaptureProgress, KeyPart, from_debezium
-from ottla.connect.connectors.sql.debezium import EPOCH
+from ottla.connect.connectors.typed_fields.debezium import EPOCH
 
 
 @given(strategies.datetimes())

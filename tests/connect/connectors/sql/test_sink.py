@@ -4,8 +4,8 @@ from typing import Any
 import pytest
 
 from ottla.connect import ConfigException, ConnectError, DataError, SinkRecord
-from ottla.connect.connectors.sql.debezium import PLACEHOLDER
 from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.connectors.typed_fields.debezium import PLACEHOLDER
 from ottla.protocol.ids import TopicPartition
 from ottla.testing import SinkDriver, check_sink
 from tests.connect.connectors.sql.conftest import Sqlite

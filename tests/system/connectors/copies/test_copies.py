@@ -15,8 +15,8 @@ import pytest
 from ottla.connect import ConnectError
 from ottla.connect.connectors.postgres import inventory, snapshot, stream
 from ottla.connect.connectors.postgres import source as capturing
-from ottla.connect.connectors.sql import logical_types
 from ottla.connect.connectors.sql.source import SqlSource
+from ottla.connect.connectors.typed_fields import logical_types
 from ottla.testing.brokers import broker
 from ottla.testing.registries import schema_registry
 from tests.connect.connectors.sql.conftest import Sqlite

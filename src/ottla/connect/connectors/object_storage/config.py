@@ -160,7 +160,7 @@ class StorageConfig(Configurable):
     timestamp_extractor: Literal["Wallclock", "Record", "RecordField"] = "Wallclock"
     """The time of a record: when the task gets it, its timestamp in Kafka, or a field of its value."""
     timestamp_field: str = "timestamp"
-    """For `RecordField`: a field such as `visit.start`, with milliseconds since 1970 or ISO 8601."""
+    """For `RecordField`: a field such as `visit.start`, with a logical type, milliseconds or ISO 8601."""
 
     @classmethod
     def configured(cls, properties: Mapping[str, str]) -> Self:

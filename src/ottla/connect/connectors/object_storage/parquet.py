@@ -6,8 +6,9 @@ from typing import Any, Final
 import pyarrow as pa
 from pyarrow import parquet
 
-from ottla.connect import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, DataError, Schema, Type
+from ottla.connect import DataError, Schema, Type
 from ottla.connect.api.schema import DECIMAL_NAME
+from ottla.connect.connectors.typed_fields.logical_types import logical_type
 from ottla.connect.converters.values.schema_cache import SchemaCache
 
 _CACHED_SCHEMAS_MAX: Final = 1_000
@@ -24,9 +25,11 @@ _PLAIN: Final = {
     Type.BYTES: pa.binary(),
 }
 _TEMPORAL: Final = {
-    DATE_SCHEMA.name: pa.date32(),
-    TIME_SCHEMA.name: pa.time32("ms"),
-    TIMESTAMP_SCHEMA.name: pa.timestamp("ms", "UTC"),
+    "date": pa.date32(),
+    "time-ms": pa.time32("ms"),
+    **{f"time-{unit}": pa.time64(unit) for unit in ("us", "ns")},
+    **{f"timestamp-{unit}": pa.timestamp(unit) for unit in ("ms", "us", "ns")},
+    **{f"instant-{unit}": pa.timestamp(unit, "UTC") for unit in ("ms", "us", "ns")},
 }
 _ERRORS: Final = (pa.ArrowException, OSError, ValueError, TypeError, OverflowError, KeyError, RecursionError)
 
@@ -79,4 +82,4 @@ def _arrow_type(schema: Schema | None) -> Any:
             return pa.list_(_arrow_type(schema.value_schema))
         case Type.MAP:
             return pa.map_(_arrow_type(schema.key_schema), _arrow_type(schema.value_schema))
-    return _TEMPORAL.get(schema.name, _PLAIN[schema.type])
+    return _TEMPORAL.get(logical_type(schema), _PLAIN[schema.type])

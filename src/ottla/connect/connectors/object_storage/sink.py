@@ -22,6 +22,7 @@ from ottla.connect.connectors.object_storage.config import StorageConfig
 from ottla.connect.connectors.object_storage.field_folders import field_folder
 from ottla.connect.connectors.object_storage.partition_writer import Limits, PartitionWriter, Run
 from ottla.connect.connectors.object_storage.time_folders import NAME_LENGTH_MAX, time_in_field
+from ottla.connect.connectors.typed_fields.type_header import type_of_field
 
 _COMMITS: Final = "_commits+"
 """The folder of the commit logs.
@@ -141,7 +142,8 @@ class S3SinkConnector(StorageConfig, Sink):
         if self.timestamp_extractor == "RecordField":
             if records[0].value is None:
                 return [0] * len(records)  # a tombstone has no time, and causes no rotation
-            return [time_in_field(record.value, self.timestamp_field) for record in records]
+            field = self.timestamp_field
+            return [time_in_field(record.value, field, type_of_field(record, field)) for record in records]
         if self.timestamp_extractor == "Wallclock":
             return [wall_ms()] * len(records)
         times_ms = [record.timestamp_ms for record in records if record.timestamp_ms is not None]

@@ -6,6 +6,7 @@ from functools import lru_cache
 from typing import Any, Final
 
 from ottla.connect import DataError
+from ottla.connect.connectors.typed_fields.logical_types import wall_ms_of
 
 _TOKEN: Final = re.compile(r"'([^']*)'|([A-Za-z])\2*|.", re.DOTALL)
 _UNITS: Final = {"Y": "year", "y": "year", "M": "month", "d": "day", "H": "hour", "m": "minute"}
@@ -72,18 +73,18 @@ class TimeFolders:
             raise DataError("The time of the record is not within the years 1 to 9999.") from None
 
 
-def time_in_field(value: Any, field: str) -> int:
+def time_in_field(value: Any, field: str, logical_type: str = "") -> int:
     """Return the time in a field such as `visit.start`. A time without a zone is in UTC. Raises DataError."""
     try:
         for name in field.split("."):
             value = value[name]
         if isinstance(value, int) and not isinstance(value, bool):
-            return value
+            return wall_ms_of(value, logical_type)
         if isinstance(value, str) and _NUMBER.match(value):
             raise ValueError
         time = datetime.fromisoformat(value.isoformat() if isinstance(value, date) else value)
         return (time.replace(tzinfo=time.tzinfo or UTC) - _EPOCH) // _MS
     except (KeyError, TypeError, ValueError):
         raise DataError(
-            f"The field {field} must have an integer with milliseconds since 1970, or a time in ISO 8601."
+            f"The field {field} must have a date, a timestamp, milliseconds since 1970, or ISO 8601."
         ) from None

@@ -10,7 +10,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Configurable, Secret, not_empty, setting
 from ottla.connect.connectors.postgres.column_masks import ColumnMask, parse_column_masks
 from ottla.connect.connectors.postgres.types import Codecs
-from ottla.connect.connectors.sql.debezium import PLACEHOLDER
+from ottla.connect.connectors.typed_fields.debezium import PLACEHOLDER
 from ottla.connect.transforms.shared.checks import are_regexes
 from ottla.java.regex import compile_java
 

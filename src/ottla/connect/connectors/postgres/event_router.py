@@ -16,7 +16,7 @@ from ottla.connect.api.java_worker import USE_JAVA
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.api.transformation import Transformation
-from ottla.connect.connectors.sql.debezium import is_event
+from ottla.connect.connectors.typed_fields.debezium import is_event
 from ottla.connect.converters.values.times import to_ms
 from ottla.connect.transforms.regex_router import RegexRouter
 from ottla.connect.transforms.shared.checks import is_regex

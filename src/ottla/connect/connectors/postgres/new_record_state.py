@@ -10,7 +10,7 @@ from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.connectors.sql.debezium import is_event
+from ottla.connect.connectors.typed_fields.debezium import is_event
 from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.transforms.shared.checks import has_no_empty_names
 from ottla.connect.transforms.shared.structs import ReadsFields

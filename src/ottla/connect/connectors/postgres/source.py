@@ -23,7 +23,7 @@ from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import Retention, check_no_gap, confirmed_lsn, create_slot
 from ottla.connect.connectors.postgres.snapshot import Snapshot
 from ottla.connect.connectors.postgres.stream import Stream
-from ottla.connect.connectors.sql.type_header import type_headers
+from ottla.connect.connectors.typed_fields.type_header import type_headers
 
 _Batches = AsyncGenerator[list[SourceRecord], None]
 _LISTING_INTERVAL_MS: Final = 60_000

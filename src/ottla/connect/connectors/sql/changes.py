@@ -6,8 +6,14 @@ from typing import Any, Final, Literal, NamedTuple
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import SinkRecord
-from ottla.connect.connectors.sql import debezium
-from ottla.connect.connectors.sql.type_header import KEY_HEADER, VALUE_HEADER, WHOLE, Types, field_types
+from ottla.connect.connectors.typed_fields import debezium
+from ottla.connect.connectors.typed_fields.type_header import (
+    KEY_HEADER,
+    VALUE_HEADER,
+    WHOLE,
+    Types,
+    field_types,
+)
 
 Action = Literal["insert", "upsert", "update", "patch", "delete", "truncate"]
 """The kind of write.

@@ -11,8 +11,8 @@ from sqlalchemy.dialects import postgresql
 
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
 from ottla.connect.connectors.sql.column_kinds import Kind, kind_of
-from ottla.connect.connectors.sql.debezium import EPOCH, time_of_day
-from ottla.connect.connectors.sql.logical_types import BITS, MICRO_INSTANT, NANO_INSTANT, unchanged
+from ottla.connect.connectors.typed_fields.debezium import EPOCH, time_of_day
+from ottla.connect.connectors.typed_fields.logical_types import BITS, MICRO_INSTANT, NANO_INSTANT, unchanged
 
 _DIGITS: Final = ((2, Type.INT8), (4, Type.INT16), (9, Type.INT32), (18, Type.INT64))
 

@@ -4,7 +4,7 @@ from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any, Final
 
-from ottla.connect.connectors.sql.logical_types import family
+from ottla.connect.connectors.typed_fields.logical_types import family
 
 _DIALECTS: Final = ("postgresql", "mysql", "sqlite")
 _TYPES: Final = {
@@ -26,6 +26,7 @@ _TYPES: Final = {
     "instant": ("TIMESTAMP", "DATETIME(6)", "DATETIME"),
     "zoned": ("TIMESTAMPTZ", "DATETIME(6)", "DATETIME"),
     "duration": ("INTERVAL", "VARCHAR(64)", "TEXT"),
+    "period": ("INTERVAL", "VARCHAR(64)", "TEXT"),
     "uuid": ("UUID", "VARCHAR(64)", "TEXT"),
     "json": ("JSONB", "JSON", "TEXT"),
 }

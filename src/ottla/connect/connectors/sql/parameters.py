@@ -17,8 +17,8 @@ import msgspec
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.connectors.sql.column_kinds import Kind, kind_of
-from ottla.connect.connectors.sql.debezium import EPOCH, NOT_FINITE
-from ottla.connect.connectors.sql.logical_types import Bits, Convert, Point, decoders, from_base64
+from ottla.connect.connectors.typed_fields.debezium import EPOCH, NOT_FINITE
+from ottla.connect.connectors.typed_fields.logical_types import Bits, Convert, Point, decoders, from_base64
 from ottla.connect.converters.values.invalid_value import InvalidValue
 from ottla.connect.converters.values.numbers import DIGITS_MAX, fits, scale_of
 from ottla.java.double import double_text, short_float32

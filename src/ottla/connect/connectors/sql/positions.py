@@ -9,8 +9,8 @@ import sqlalchemy as sa
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position
-from ottla.connect.connectors.sql.debezium import EPOCH
 from ottla.connect.connectors.sql.tables import find_column
+from ottla.connect.connectors.typed_fields.debezium import EPOCH
 
 Condition = sa.ColumnElement[bool]
 

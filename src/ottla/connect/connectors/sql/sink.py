@@ -17,7 +17,7 @@ from ottla.config.settings import not_empty, setting
 from ottla.connect.api.connector import Sink
 from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.api.records import SinkRecord
-from ottla.connect.connectors.sql import debezium, foreign_settings
+from ottla.connect.connectors.sql import foreign_settings
 from ottla.connect.connectors.sql.cascades import Cascade, find_cascades
 from ottla.connect.connectors.sql.changes import KAFKA_COLUMNS, Planner, RowChange
 from ottla.connect.connectors.sql.database import Database, DatabaseConfig, time_zone
@@ -27,6 +27,7 @@ from ottla.connect.connectors.sql.offset_table import OffsetTable
 from ottla.connect.connectors.sql.parameters import Binding
 from ottla.connect.connectors.sql.statements import Statement, Write, execute
 from ottla.connect.connectors.sql.tables import Columns, TableName, Tables, find_column, reflect
+from ottla.connect.connectors.typed_fields import debezium
 from ottla.protocol.ids import TopicPartition
 
 _BINDINGS_MAX: Final = 10_000

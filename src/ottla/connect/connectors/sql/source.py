@@ -18,7 +18,7 @@ from ottla.connect.connectors.sql.fields import Fields
 from ottla.connect.connectors.sql.source_config import SourceConfig
 from ottla.connect.connectors.sql.table_reader import TableReader
 from ottla.connect.connectors.sql.tables import TableName
-from ottla.connect.connectors.sql.type_header import type_headers
+from ottla.connect.connectors.typed_fields.type_header import type_headers
 
 
 class SqlSource(Source, SourceConfig):

@@ -40,6 +40,17 @@ _TYPES: Final = {
     "record": Type.STRUCT,
 }
 _LOGICAL: Final = {"date": DATE_SCHEMA, "time-millis": TIME_SCHEMA, "timestamp-millis": TIMESTAMP_SCHEMA}
+_NAMED_PREFIX: Final = "org.apache.avro."
+_NAMED: Final = {
+    "long": (
+        "time-micros",
+        *("timestamp-micros", "timestamp-nanos"),
+        *("local-timestamp-millis", "local-timestamp-micros", "local-timestamp-nanos"),
+    ),
+    "string": ("uuid",),
+    "fixed": ("uuid", "duration"),
+}
+"""The logical types that Connect lacks, by kind. Values stay plain, and the schema's name has the type."""
 _PRECISION: Final = "connect.decimal.precision"
 _TYPES_MAX: Final = 100_000
 """Limits the expanded size of a schema, in which a named type is repeated wherever it is used."""
@@ -111,6 +122,8 @@ class AvroWriter:
         logical = {DECIMAL_NAME: "decimal", **{logical.name: name for name, logical in _LOGICAL.items()}}.get(
             schema.name
         )
+        named = {_NAMED_PREFIX + name: name for name in _NAMED.get(json["type"], ())}
+        logical = logical or named.get(schema.name or "")
         small = schema.type.lower() if schema.type in (Type.INT8, Type.INT16) else None
         json |= _given({**_attributes(schema), "connect.type": small, "logicalType": logical})
         return json if len(json) > 1 else json["type"]
@@ -189,6 +202,8 @@ class AvroReader:
         elif type_.kind == "int" and attributes.get("connect.type") in ("int8", "int16"):
             kind = Type(attributes["connect.type"].upper())
         own_name = None if type_.name.startswith(f"{_NAMESPACE}.ConnectDefault") else type_.name or None
+        if attributes.get("logicalType") in _NAMED.get(type_.kind, ()):
+            own_name = f"{_NAMED_PREFIX}{attributes['logicalType']}"
         expected = {"name": str, "version": int, "doc": str, "parameters": dict}
         found = {key: attributes.get(f"connect.{key}") for key in expected}
         given: dict[str, Any] = {

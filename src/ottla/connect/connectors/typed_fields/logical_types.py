@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from datetime import UTC, time, timedelta
 from decimal import Decimal
 from typing import Any, Final
+from uuid import UUID
 
 from ottla.connect.api.schema import (
     DATE_SCHEMA,
@@ -19,8 +20,14 @@ from ottla.connect.api.schema import (
     Type,
     decimal_schema,
 )
-from ottla.connect.connectors.sql.debezium import EPOCH, INFINITE_DATES, INFINITE_TIMESTAMPS, time_of_day
+from ottla.connect.connectors.typed_fields.debezium import (
+    EPOCH,
+    INFINITE_DATES,
+    INFINITE_TIMESTAMPS,
+    time_of_day,
+)
 from ottla.connect.converters.values.numbers import decimal_from_bytes
+from ottla.connect.converters.values.times import DAY_MS
 from ottla.java.double import short_float32
 
 Convert = Callable[[Any], Any]
@@ -43,10 +50,19 @@ _BY_SCHEMA_NAME: Final = {
     "io.debezium.time.NanoTimestamp": "timestamp-ns",
     "io.debezium.time.ZonedTimestamp": "zoned",
     "io.debezium.time.MicroDuration": "duration-us",
+    "io.debezium.time.NanoDuration": "duration-ns",
     "io.debezium.data.VariableScaleDecimal": "decimal",
     "io.debezium.data.Json": "json",
     "io.debezium.data.Uuid": "uuid",
     "io.debezium.data.geometry.Point": "point",
+    "org.apache.avro.time-micros": "time-us",
+    "org.apache.avro.timestamp-micros": "instant-us",
+    "org.apache.avro.timestamp-nanos": "instant-ns",
+    "org.apache.avro.local-timestamp-millis": "timestamp-ms",
+    "org.apache.avro.local-timestamp-micros": "timestamp-us",
+    "org.apache.avro.local-timestamp-nanos": "timestamp-ns",
+    "org.apache.avro.uuid": "uuid",
+    "org.apache.avro.duration": "period",
 }
 _NANOSECONDS: Final = {"ms": 1_000_000, "us": 1000, "ns": 1}
 
@@ -92,6 +108,17 @@ def decoders(logical: str) -> Mapping[type, Convert]:
     return _WITHOUT_UNIT.get(name, {})
 
 
+def wall_ms_of(number: int, logical: str) -> int:
+    """Return the time that a number means, in milliseconds since 1970. That is the unit of a plain number.
+
+    Raises ValueError for a time of day or a duration.
+    """
+    name, _, unit = logical.partition("-")
+    if name in ("time", "duration"):
+        raise ValueError("It has no date.")
+    return number * (DAY_MS * 1_000_000 if name == "date" else _NANOSECONDS.get(unit, 1_000_000)) // 1_000_000
+
+
 def unchanged(value: Any) -> Any:
     return value
 
@@ -108,6 +135,12 @@ def _span(nanoseconds: int) -> timedelta:
 
 def _time(since_midnight: timedelta) -> time | str:
     return "24:00:00" if since_midnight == timedelta(days=1) else time_of_day(since_midnight)
+
+
+def _period(data: bytes) -> str:
+    """Convert Avro's `duration`, which has months, days and milliseconds, to ISO 8601."""
+    months, days, ms = (int.from_bytes(data[start : start + 4], "little") for start in (0, 4, 8))
+    return f"P{months}M{days}DT{ms // 1000}.{ms % 1000:03}S"
 
 
 def _variable_decimal(struct: Mapping[str, Any]) -> Decimal:
@@ -130,4 +163,6 @@ _WITHOUT_UNIT: Final[Mapping[str, Mapping[type, Convert]]] = {
     "bits": {bytes: Bits, str: lambda text: Bits(from_base64(text))},
     "date": {int: lambda days: INFINITE_DATES.get(days) or EPOCH.date() + timedelta(days)},
     "point": {dict: Point},
+    "uuid": {bytes: lambda data: str(UUID(bytes=data))},
+    "period": {bytes: _period},
 }

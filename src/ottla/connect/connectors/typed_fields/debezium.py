@@ -1,4 +1,4 @@
-"""What the sink knows about Debezium's events: the envelope, the placeholder, and special values."""
+"""What sinks know about Debezium's events: the envelope, the placeholder, and special values."""
 
 from base64 import b64encode
 from collections.abc import Mapping

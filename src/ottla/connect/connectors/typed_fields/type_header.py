@@ -1,9 +1,10 @@
 """The header that keeps the logical types of a row when JSON without schemas drops them.
 
 In such JSON, 1772323200000 could count milliseconds or microseconds, and "1234" could be a number or Base64.
-So the database sources add a header such as `id=int32&seen=timestamp-ms`, which the SQL sink reads.
+So the database sources add a header such as `id=int32&seen=timestamp-ms`, which sinks read.
 """
 
+import re
 from collections.abc import Mapping
 from functools import lru_cache, partial
 from typing import Final
@@ -11,8 +12,8 @@ from urllib.parse import parse_qsl, urlencode
 
 from ottla.connect.api.records import Header, Record
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.connectors.sql.debezium import ENVELOPE
-from ottla.connect.connectors.sql.logical_types import logical_type
+from ottla.connect.connectors.typed_fields.debezium import ENVELOPE
+from ottla.connect.connectors.typed_fields.logical_types import logical_type
 from ottla.connect.converters.values.schema_cache import SchemaCache
 
 Types = Mapping[str, str]
@@ -38,6 +39,16 @@ def field_types(record: Record, schema: Schema | None, header_name: str) -> Type
         if name == header_name and isinstance(text, str):
             return _parse(text)
     return {}
+
+
+def type_of_field(record: Record, path: str) -> str:
+    """Return the type of a field of the value, such as `after.seen`. It is empty if nothing names it."""
+    schema = record.value_schema
+    if schema is None:
+        return field_types(record, None, VALUE_HEADER).get(re.sub(r"^(before|after)\.", "", path), "")
+    for name in path.split("."):
+        schema = schema and schema.fields.get(name)
+    return "" if schema is None else logical_type(schema)
 
 
 def _of_schema(schema: Schema) -> Types:

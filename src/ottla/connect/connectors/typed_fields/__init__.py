@@ -1,0 +1,1 @@
+"""What the numbers and strings in fields mean, for all sinks and database sources."""
