@@ -186,6 +186,28 @@ def test_a_truncate_event_deletes_the_earlier_rows(db: Sqlite) -> None:
     assert db.execute("select * from test") == [(2,)]
 
 
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {"table_name_format": "patients"},
+        {
+            "transforms": "r",
+            "transforms_r_type": "RegexRouter",
+            "transforms_r_regex": ".*[.](.*)",
+            "transforms_r_replacement": "$1",
+        },
+    ],
+)
+def test_a_truncate_event_is_invalid_if_two_topics_may_share_its_table(
+    db: Sqlite, keys: dict[str, str]
+) -> None:
+    db.execute("create table patients (id integer primary key)", "insert into patients values (1)")
+    config = db.config(**BY_KEY, **keys, topics="north.public.patients,south.public.patients")
+    with SinkDriver(SqlSink, config) as sink, pytest.raises(DataError, match="other topics"):
+        sink.write(event("t", None) | {"source": {"table": "patients"}})
+    assert db.execute("select * from patients") == [(1,)]
+
+
 def test_delete_events_and_their_tombstones_need_one_statement(
     db: Sqlite, caplog: pytest.LogCaptureFixture
 ) -> None:

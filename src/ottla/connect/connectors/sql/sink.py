@@ -3,10 +3,11 @@
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import field
 from functools import cache, lru_cache, partial
 from itertools import filterfalse, groupby
 from math import inf
-from typing import Final, Literal, TypeVar
+from typing import Final, Literal, Self, TypeVar
 
 import sqlalchemy as sa
 
@@ -90,6 +91,14 @@ class SqlSink(Sink, DatabaseConfig):
     )
     """The placeholder that change capture sends for an unchanged large value. The column is not updated."""
 
+    has_one_topic: bool = field(init=False, default=False)
+
+    @classmethod
+    def configured(cls, properties: Mapping[str, str]) -> Self:
+        sink = super().configured(properties)
+        sink.has_one_topic = len(properties.get("topics", "").replace(",", " ").split()) == 1
+        return sink
+
     def __post_init__(self) -> None:
         self.address()
         if self.insert_mode != "insert" and self.pk_mode == "none":
@@ -111,7 +120,6 @@ class SqlSink(Sink, DatabaseConfig):
         self._binding = lru_cache(_BINDINGS_MAX)(
             partial(Binding, dialect=self._database.dialect, zone=time_zone(self.db_timezone))
         )
-        self._topics: set[str] = set()
         self._tables = Tables(
             self._database,
             creates=self.auto_create,
@@ -133,7 +141,6 @@ class SqlSink(Sink, DatabaseConfig):
             pass  # report invalid credentials before the first record
 
     def stored_offsets(self, partitions: Sequence[TopicPartition]) -> Mapping[TopicPartition, StoredOffset]:
-        self._topics.update(partition.topic for partition in partitions)
         return {} if self._offsets is None else self._offsets.load(partitions)
 
     def offsets_in_keys(self, records: Sequence[SinkRecord]) -> Mapping[TopicPartition, int]:
@@ -231,9 +238,8 @@ class SqlSink(Sink, DatabaseConfig):
                 f"The truncate event could delete newer rows of {table}, because it is replayed or its topic "
                 f"has several partitions. {remedy}"
             )
-        names = (record.original_topic, str(record.value["source"].get("table")))
-        is_own_table = any(name.lower() in table.name.lower() for name in names)
-        if not is_own_table and (len(self._topics) > 1 or self.task.count > 1):
+        is_own_table = "${topic}" in self.table_name_format and record.topic == record.original_topic
+        if not is_own_table and not self.has_one_topic:
             raise DataError(f"The truncate event could delete rows of other topics from {table}. {remedy}")
 
     def _write(self, records: Sequence[SinkRecord], writes: list[Write]) -> None:
