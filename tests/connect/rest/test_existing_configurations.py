@@ -98,6 +98,11 @@ def test_a_key_that_would_change_the_result_is_refused_with_a_remedy(
     assert remedy in errors(base, entry)[key][0]
 
 
+@pytest.mark.parametrize("entry", ["column.mask.with.3.chars=a", "column.exclude.list=a"])
+def test_hiding_a_column_needs_a_list_of_the_captured_tables(entry: str) -> None:
+    assert "table.include.list" in str(errors("capture", entry))
+
+
 def test_a_former_name_yields_to_the_current_name(caplog: pytest.LogCaptureFixture) -> None:
     assert not errors("capture", "topic.prefix=b database.server.name=?")
     assert "['database.server.name']" in caplog.text

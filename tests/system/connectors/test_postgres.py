@@ -53,6 +53,8 @@ def _without_slots(database: Database) -> Iterator[None]:
 def capture(database: Database, **keys: object) -> SourceDriver:
     config = {"topic.prefix": "db", "slot.name": database.name, "status.update.interval.ms": 20}
     config |= {**database.capture_keys(), **{key.replace("_", "."): value for key, value in keys.items()}}
+    if any(key.startswith("column.") for key in config):
+        config.setdefault("table.include.list", ".*")
     return SourceDriver(PostgresSource, config, timeout_ms=60_000)
 
 
@@ -157,7 +159,7 @@ def test_a_mask_that_loses_the_old_name_does_not_expose_the_backlog(
     database.execute(f"insert into beds values (2, 60); alter table beds {rename}")
 
     async def start(columns: str) -> None:
-        keys = {"topic.prefix": "db", "column.mask.with.2.chars": columns}
+        keys = {"topic.prefix": "db", "table.include.list": ".*", "column.mask.with.2.chars": columns}
         config = CaptureConfig.configured(database.capture_keys() | keys)
         async with aclosing(await Session.connect(config.libpq_options())) as session:
             await plan_snapshot(session, config, progress)

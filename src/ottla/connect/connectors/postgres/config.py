@@ -180,6 +180,11 @@ class CaptureConfig(Configurable):
     def configured(cls, properties: Mapping[str, str]) -> Self:
         config = super().configured(properties)
         config.masks = parse_column_masks(properties)
+        if (config.masks or config.column_exclude_list) and not config.table_include_list:
+            raise ConfigException(
+                "Masks and column.exclude.list need table.include.list. Otherwise a copy of a table, such as "
+                "patients_new, would be captured with all its values."
+            )
         return config
 
     def __post_init__(self) -> None:
