@@ -2,8 +2,12 @@
 
 import time
 from collections.abc import Iterator
+from urllib.parse import parse_qsl
 
+import jwt
 import pytest
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from ottla.connect import ConfigException, ConnectError
 from ottla.connect.connectors.http.sink import HttpSink
@@ -134,9 +138,54 @@ def test_a_token_is_reused_until_the_server_refuses_it(server: WebServer) -> Non
     assert server.calls[-1].headers["Content-Type"] == "a/b"
 
 
+@pytest.mark.parametrize("algorithm", ["RS384", "ES384"])
+@pytest.mark.parametrize("audience", [None, "https://login.example"])
+def test_a_signed_assertion_gets_a_token(server: WebServer, algorithm: str, audience: str | None) -> None:
+    key = (
+        rsa.generate_private_key(65_537, 2_048)
+        if algorithm == "RS384"
+        else ec.generate_private_key(ec.SECP384R1())
+    )
+    pem = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
+    server.answer = lambda _: Reply(body=b'{"access_token": "t"}')
+    login = {
+        "oauth2_token_url": f"{server.url}/token",
+        "oauth2_client_id": "ward",
+        "oauth2_client_key_id": "1",
+    }
+    login |= {"oauth2_assertion_audience": audience} if audience else {}
+    with sink(
+        server, "/", auth_type="OAUTH2", oauth2_client_key=pem, oauth2_audience="fhir", **login
+    ) as driver:
+        driver.write(1)
+    request, call = server.calls
+    form = dict(parse_qsl(request.body.decode()))
+    assertion = form.pop("client_assertion")
+    claims = jwt.decode(
+        assertion, key.public_key(), [algorithm], audience=audience or f"{server.url}/token", issuer="ward"
+    )
+    assert (claims["sub"], jwt.get_unverified_header(assertion)["kid"]) == ("ward", "1")
+    assert claims["jti"]
+    assert claims["exp"] - claims["iat"] <= 300
+    assert form == {
+        "grant_type": "client_credentials",
+        "audience": "fhir",
+        "client_assertion_type": "urn:ietf:params:oauth:client-assertion-type:jwt-bearer",
+    }
+    assert ("Authorization" in request.headers, call.headers["Authorization"]) == (False, "Bearer t")
+
+
 @pytest.mark.parametrize(
     "named",
     [
+        {"auth_type": "OAUTH2", "oauth2_token_url": "http://a", "oauth2_client_id": "a"},
+        {
+            "auth_type": "OAUTH2",
+            "oauth2_token_url": "http://a",
+            "oauth2_client_id": "a",
+            "oauth2_client_key": "private",
+        },
+        {"oauth2_client_secret": "private"},
         {"http_api_url": "http://a:private@b/"},
         {"http_api_url": "file:///private"},
         {"http_api_url": "http://${key}/"},

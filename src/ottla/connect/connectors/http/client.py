@@ -11,6 +11,7 @@ from urllib.parse import quote_plus, urlencode
 
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import ConnectError, DataError, Retry, WriteRefused
+from ottla.connect.connectors.http.assertions import ASSERTION_TYPE
 from ottla.connect.connectors.http.bodies import field_of, parse_json
 from ottla.connect.connectors.http.client_config import ClientConfig, status_codes
 from ottla.connect.connectors.http.urls import Url, escaped, parse_url
@@ -57,6 +58,7 @@ class Client:
         self._failures = Counter[str]()
         """Failures in a row by method, so that a read before each attempt does not hide a failing write."""
         self._method = ""
+        self._signer = config.signer()
         self._token = ""
         self._renewal_s = 0.0
 
@@ -152,7 +154,13 @@ class Client:
         headers = {"Content-Type": "application/x-www-form-urlencoded", "Accept": "application/json"}
         if config.oauth2_client_scope:
             form["scope"] = config.oauth2_client_scope
-        if config.oauth2_client_auth_mode == "url":
+        if config.oauth2_audience:
+            form["audience"] = config.oauth2_audience
+        if self._signer is not None:
+            audience = config.oauth2_assertion_audience or config.oauth2_token_url or ""
+            assertion = self._signer.assertion(name, audience, config.oauth2_client_key_id)
+            form |= {"client_assertion_type": ASSERTION_TYPE, "client_assertion": assertion}
+        elif config.oauth2_client_auth_mode == "url":
             form |= {"client_id": name, "client_secret": secret}
         else:
             headers["Authorization"] = Credentials(quote_plus(name), quote_plus(secret)).authorization or ""

@@ -3,8 +3,9 @@
 import re
 from typing import Final, Literal
 
-from ottla.config.config_exception import ConfigException
-from ottla.config.settings import Secret, not_empty, setting
+from ottla.config.config_exception import ConfigException, invalid
+from ottla.config.settings import HIDDEN, Secret, not_empty, setting
+from ottla.connect.connectors.http.assertions import Signer
 from ottla.connect.connectors.http.urls import parse_url
 from ottla.connect.connectors.tls_config import TlsClientConfig
 
@@ -12,7 +13,7 @@ _HEADER: Final = re.compile(r"\s*([\w!#$%&'*+.^`|~-]+)\s*:\s*([ -~]*?)\s*", re.A
 _LOGIN_KEYS: Final = {
     "BASIC": ("connection_user", "connection_password"),
     "BEARER": ("bearer_token",),
-    "OAUTH2": ("oauth2_token_url", "oauth2_client_id", "oauth2_client_secret"),
+    "OAUTH2": ("oauth2_token_url", "oauth2_client_id"),
 }
 
 
@@ -54,6 +55,16 @@ class ClientConfig(TlsClientConfig):
     """The client id for `OAUTH2`."""
     oauth2_client_secret: Secret | None = None
     """The client secret for `OAUTH2`."""
+    oauth2_client_key: Secret | None = None
+    """Instead of the secret: the private key that signs assertions (RFC 7523), as PEM."""
+    oauth2_client_key_id: str | None = None
+    """The `kid` under which the server knows the public key."""
+    oauth2_assertion_algorithm: Literal["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"] = "RS384"
+    """The signature with an RSA key. With an EC key, the curve decides."""
+    oauth2_assertion_audience: str | None = None
+    """The claim `aud` of an assertion. Default: `oauth2.token.url`."""
+    oauth2_audience: str | None = None
+    """The parameter `audience` of the request for a token, which some servers need."""
     oauth2_client_scope: str | None = None
     """The scopes to ask for, separated by spaces."""
     oauth2_client_auth_mode: Literal["header", "url"] = "header"
@@ -87,9 +98,26 @@ class ClientConfig(TlsClientConfig):
                     raise ConfigException(
                         f"{key} needs auth.type={kind}." if is_set else f"auth.type={kind} needs {key}."
                     )
+        proofs = [
+            proof for proof in (self.oauth2_client_secret, self.oauth2_client_key) if proof and proof.value
+        ]
+        if len(proofs) != (self.auth_type == "OAUTH2"):
+            raise ConfigException(
+                "auth.type=OAUTH2 needs either oauth2.client.secret or oauth2.client.key, and they need it."
+            )
+        self.signer()
         if self.oauth2_token_url:
             parse_url("oauth2.token.url", self.oauth2_token_url)
         self.extra_headers()
+
+    def signer(self) -> Signer | None:
+        """Parse `oauth2.client.key`. Raises ConfigException."""
+        if not (self.oauth2_client_key and self.oauth2_client_key.value):
+            return None
+        try:
+            return Signer(self.oauth2_client_key.value, self.oauth2_assertion_algorithm)
+        except ValueError as error:
+            raise invalid("oauth2.client.key", HIDDEN, str(error)) from None
 
     def extra_headers(self) -> dict[str, str]:
         """Parse `headers` and `sensitive.headers`. Raises ConfigException."""

@@ -27,11 +27,11 @@ REFUSED: Final = {
     "https.host.verifier.enabled": "Set ssl.endpoint.identification.algorithm to an empty string.",
     "regex.patterns": "Change values with a transformation, such as MaskField or a Python function.",
     "batch.key.pattern": "Records with the same URL share a batch. Put ${key} or ${topic} into http.api.url.",
+    "oauth2.jwt.enabled": "To sign assertions, set oauth2.client.key.",
     "report.errors.as": "Read the headers status_code and response_content of the report.",
     **refused(
         USE_JAVA,
         "http.proxy.host",
-        "oauth2.jwt.enabled",
         "oauth2.client.headers",
         "reporter.*.value.format.schemas.enable",
     ),
