@@ -1,5 +1,6 @@
 """Each patient keeps exactly their own resources. The judges are HAPI's server and client."""
 
+import json
 import signal
 import subprocess
 from collections.abc import Iterator
@@ -70,6 +71,11 @@ def conditional_update(number: str) -> dict[str, object]:
     return entry(patient(number), f"Patient?identifier=urn:mrn|{number}", "PUT", fullUrl=uuid4().urn)
 
 
+def matched(number: str, id_: str) -> dict[str, object]:
+    """Return a request with which the sender asks for the patient with this number."""
+    return bundle(conditional_update(number) | {"resource": patient(number, id=id_)})
+
+
 def donor(reference: str) -> list[dict[str, object]]:
     """Return extensions with a reference, which HAPI does not index."""
     return [{"url": "https://fhir.example/donor", "valueReference": {"reference": reference}}]
@@ -94,7 +100,9 @@ def charts(server: FhirClient) -> list[tuple[str, list[str]]]:
 
 
 def sink(target: FhirClient, **named: object) -> SinkDriver:
-    config = keys(fhir_url=target.url, identifier_systems="urn:mrn", default_origin=uuid4().urn)
+    config = keys(
+        fhir_url=target.url, default_origin=uuid4().urn, behavior_on_unknown_references="placeholder"
+    )
     return SinkDriver(FhirSink, config | keys(**named), timeout_ms=120_000)
 
 
@@ -137,8 +145,6 @@ def test_each_patient_has_exactly_their_own_resources_after_a_copy_with_restarts
         target.create(result("own", reference))
     own_charts = charts(target)
     own_resources = target.resources("Patient", "Observation")
-    for number in range(2):
-        target.create(patient(f"doe-{number}"))
 
     def expect_copy() -> None:
         wait_until(
@@ -159,7 +165,7 @@ def test_each_patient_has_exactly_their_own_resources_after_a_copy_with_restarts
         poll_interval_ms=300,
         timestamp_delay_interval_ms=1_500,
     )
-    writing = keys(topics=topic, fhir_url=target.url, identifier_systems="urn:mrn", tasks_max=2)
+    writing = keys(topics=topic, fhir_url=target.url, behavior_on_unknown_references="placeholder")
     worker.put("read", "FhirSource", topic=topic, fhir_url=origin.url, **reading, **JSON)
     worker.put("write", "FhirSink", **writing, **JSON)
     worker.expect(lambda: len(target.resources("Observation")) > len(own_charts))
@@ -226,7 +232,7 @@ def test_a_result_follows_its_patient_and_not_the_id(target: FhirClient, order: 
     if exists:
         target.create(patient("doe"))
     with sink(target) as driver:
-        driver.write(*[patient("doe", id=smith.partition("/")[2]), result("potassium", smith)][::order])
+        driver.write(*[matched("doe", smith.partition("/")[2]), result("potassium", smith)][::order])
     assert charts(target) == [("doe", ["potassium"]), ("smith", [])]
 
 
@@ -240,7 +246,7 @@ def test_a_reference_that_the_server_does_not_index_follows_its_patient(
         driver.write(patient("smith", id="4"))
         driver.write(*(result("graft", "Patient/4", id=id_, extension=donor("Patient/5")) for id_ in "123"))
         driver.write(result("corrected", "Patient/4", id="2"), None, key="Observation/3")
-        driver.write(patient("doe", id="5"))
+        driver.write(matched("doe", "5"))
     assert charts(target) == [("doe", []), ("smith", ["corrected", "graft from doe"])]
     assert len(target.resources("Basic")) == int(exists), "only the alias stays"
 
@@ -248,7 +254,9 @@ def test_a_reference_that_the_server_does_not_index_follows_its_patient(
 def test_a_match_in_a_partly_refused_batch_gets_its_later_results(target: FhirClient) -> None:
     target.create(patient("doe"))
     refused = entry(result("sodium", "Patient?identifier=urn:mrn|unknown"), "Observation")
-    batch = bundle(entry(patient("doe", id="5"), "Patient/5", "PUT"), refused) | {"type": "batch"}
+    batch = bundle(conditional_update("doe") | {"resource": patient("doe", id="5")}, refused) | {
+        "type": "batch"
+    }
     with sink(target, errors_tolerance="all") as driver:
         driver.write(batch, result("potassium", "Patient/5"))
     assert (driver.failed_offsets, charts(target)) == ([0], [("doe", ["potassium"])])
@@ -293,9 +301,9 @@ def test_a_transaction_that_replaces_several_pages_of_results_keeps_what_it_writ
 
 def test_repeats_change_nothing(target: FhirClient) -> None:
     with sink(target, errors_tolerance="all") as driver:
-        driver.write(patient("1"), patient("1,2 &ü"), patient("3", birthDate="private"), transaction(3))
+        driver.write(matched("1", "1"), patient("1,2 &ü"), patient("3", birthDate="private"), transaction(3))
         driver.restart()
-        driver.write(patient("1", active=True))
+        driver.write(patient("1", id="1", active=True))
     stored = target.resources("Patient", "Observation").values()
     assert sorted(resource["meta"]["versionId"] for resource in stored) == ["1"] * 5 + ["2"]
     assert set(driver.failed_offsets) == {2}
@@ -317,30 +325,55 @@ def test_the_deletion_of_a_patient_may_overtake_their_results(
 def test_a_patient_of_the_target_is_neither_deleted_nor_turned_into_another(target: FhirClient) -> None:
     target.create(patient("smith"))
     with sink(target, behavior_on_null_values="delete", errors_tolerance="all") as driver:
-        driver.write(patient("smith", id="5"), patient("doe", id="5"), None, key="Patient/5")
+        driver.write(matched("smith", "5"), matched("doe", "5"), None, key="Patient/5")
     assert (driver.failed_offsets, charts(target)) == ([1], [("smith", [])])
 
 
-@pytest.mark.parametrize("second_origin", ["north", "south"])
-def test_the_deletion_of_a_duplicate_leaves_the_patient(target: FhirClient, second_origin: str) -> None:
+def test_a_patient_that_another_origin_has_matched_is_not_deleted(target: FhirClient) -> None:
     name = uuid4().urn
     with (
         sink(target, default_origin=f"{name}:north", behavior_on_null_values="delete") as first,
-        sink(target, default_origin=f"{name}:{second_origin}") as second,
+        sink(target, default_origin=f"{name}:south") as second,
     ):
         first.write(patient("doe", id="5"))
-        second.write(patient("doe", id="9"), result("potassium", "Patient/9"))
+        second.write(matched("doe", "9"), result("potassium", "Patient/9"))
         first.write(None, key="Patient/5")
         first.write(bundle({"request": {"method": "DELETE", "url": "Patient/5"}}))
     assert charts(target) == [("doe", ["potassium"])]
 
 
-def test_neither_a_condition_nor_a_deleted_duplicate_prevents_a_deletion(target: FhirClient) -> None:
+def test_a_condition_of_the_same_origin_does_not_prevent_a_deletion(target: FhirClient) -> None:
     with sink(target, behavior_on_null_values="delete") as driver:
-        driver.write(patient("doe", id="5"), patient("doe", id="9"), bundle(conditional_update("doe")))
-        driver.write(None, key="Patient/9")
+        driver.write(patient("doe", id="5"), matched("doe", "9"))
         driver.write(None, key="Patient/5")
     assert charts(target) == []
+
+
+def test_merged_patients_and_corrected_numbers_keep_their_own_results(target: FhirClient) -> None:
+    numbers = [{"system": "urn:mrn", "value": "M1"}, {"system": "urn:mrn", "value": "M2", "use": "old"}]
+    link = {"other": {"reference": "Patient/1"}, "type": "replaced-by"}
+    with sink(target, behavior_on_unknown_references="wait") as driver:
+        driver.write(result("potassium", "Patient/1"), result("sodium", "Patient/3"))
+        assert charts(target) == []
+        driver.write(
+            patient("M1", id="1", identifier=numbers), patient("M2", id="2", active=False, link=[link])
+        )
+        driver.write(patient("M1", id="3"), patient("M3", id="3"))
+        driver.write()
+    assert charts(target) == [("M1", ["potassium"]), ("M2", []), ("M3", ["sodium"])]
+
+
+def test_a_running_sink_reads_on_to_the_patient_and_names_the_setting_if_none_arrives(
+    deployment: Deployment, target: FhirClient
+) -> None:
+    worker = deployment.worker
+    topic = deployment.kafka.topic(1)
+    values = [result("potassium", "Patient/1"), result("sodium", "Patient/2"), patient("doe", id="1")]
+    deployment.kafka.produce(topic, *(json.dumps(value).encode() for value in values))
+    worker.put(topic, "FhirSink", topics=topic, fhir_url=target.url, default_origin=uuid4().urn, **JSON)
+    wait_until(lambda: charts(target), equals=[("doe", ["potassium"])], timeout_s=120, interval_s=0.5)
+    worker.expect(lambda: "behavior.on.unknown.references" in str(worker.request("GET", "/ottla/overview")))
+    worker.request("DELETE", f"/connectors/{topic}")
 
 
 @pytest.mark.parametrize("exists", [True, False])
@@ -361,10 +394,10 @@ def test_the_id_of_a_later_conditional_update_deletes_a_copy_but_no_patient_of_t
 def test_a_patient_is_matched_again_after_the_target_has_deleted_the_match(target: FhirClient) -> None:
     match = target.create(patient("doe"))
     with sink(target) as driver:
-        driver.write(patient("doe", id="5"))
+        driver.write(matched("doe", "5"))
         target.call("DELETE", match)
         target.create(patient("doe"))
-        driver.write(patient("doe", id="5"), result("potassium", "Patient/5"))
+        driver.write(matched("doe", "5"), result("potassium", "Patient/5"))
     assert charts(target) == [("doe", ["potassium"])]
 
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ottla.connect import ConnectError, DataError
+from ottla.connect import ConfigException, ConnectError, DataError
 from ottla.connect.connectors.fhir.bundles import split
 from ottla.connect.connectors.fhir.sink import FhirSink
 from ottla.testing import SinkDriver
@@ -54,10 +54,62 @@ def flag(reference: str) -> dict[str, object]:
     return {"resourceType": "Flag", "subject": {"reference": reference}}
 
 
-def test_an_identifier_of_a_chosen_system_is_searched(server: SmallServer) -> None:
-    identifiers = [{"system": "other", "value": "1"}, {"system": "mrn", "value": "1,2&"}]
-    sent(server, {**PATIENT, "id": "7", "identifier": identifiers}, identifier_systems="mrn")
-    assert server.calls[-2].path == "/Patient?identifier=mrn%7C1%5C%2C2%26"
+def test_patients_are_not_matched_by_their_identifiers(server: SmallServer) -> None:
+    with pytest.raises(ConfigException, match="MDM"):
+        sink(server, identifier_systems="mrn")
+
+
+@pytest.mark.parametrize(
+    ("condition", "is_met"),
+    [
+        ("identifier=mrn|a%2Bb", True),
+        ("identifier=a%2Bb", True),
+        ("identifier=mrn|x,mrn|a%2Bb", True),
+        (r"identifier=mrn|1\,2&phone=%2B34", True),
+        ("identifier=mrn|a+b", False),
+        ("identifier=other|a%2Bb", False),
+        ("phone=+34", False),
+    ],
+)
+def test_a_resource_must_meet_its_own_condition(server: SmallServer, condition: str, *, is_met: bool) -> None:
+    identifiers = [{"system": "mrn", "value": value} for value in ("a+b", "1,2")]
+    patient = {**PATIENT, "identifier": identifiers, "telecom": [{"system": "phone", "value": "+34"}]}
+    request = {"method": "POST", "url": "Patient", "ifNoneExist": condition}
+    with sink(server, errors_tolerance="all") as driver:
+        driver.write(bundle({"resource": patient, "request": request}))
+    assert (driver.failed_offsets, len(writes(server))) == (([], 1) if is_met else ([0], 0))
+
+
+def test_a_result_waits_for_its_patient_and_its_later_version_stays_behind_it(server: SmallServer) -> None:
+    first = flag("Patient/5") | {"id": "1", "status": "active"}
+    second = {"resourceType": "Flag", "id": "1", "status": "inactive"}
+    with sink(server, default_origin="a") as driver:
+        driver.write(first, second)
+        driver.write()
+        assert writes(server) == []
+        driver.write({**PATIENT, "id": "5"})
+        driver.write()
+    assert [json.loads(call.body).get("status") for call in writes(server)] == [None, "active", "inactive"]
+
+
+def test_an_invalid_record_does_not_hide_the_patient_that_a_result_waits_for(server: SmallServer) -> None:
+    with sink(server, default_origin="a", errors_tolerance="all") as driver:
+        driver.write(flag("Patient/5"), {"resourceType": "../a"}, {**PATIENT, "id": "5"})
+        driver.write()
+        driver.write()
+    assert ([call.path.split("/")[1] for call in writes(server)][:2], driver.failed_offsets) == (
+        ["Patient", "Flag"],
+        [1],
+    )
+
+
+def test_the_deletion_of_a_patient_with_results_waits_and_empties_nothing(server: SmallServer) -> None:
+    with sink(server, behavior_on_null_values="delete") as driver:
+        driver.write({**PATIENT, "id": "5"})
+        answer_writes(server, Reply(409), Reply())
+        driver.write(None, key="Patient/5")
+        driver.write()
+    assert [call.method for call in writes(server)] == ["PUT", "DELETE", "DELETE"]
 
 
 def test_only_an_id_of_the_server_itself_is_kept(server: SmallServer) -> None:
@@ -67,7 +119,7 @@ def test_only_an_id_of_the_server_itself_is_kept(server: SmallServer) -> None:
 
 @pytest.mark.parametrize("name", ["Patient/5", "/Patient/5", "Patient/5/_history/2", "http://a/Patient/5"])
 def test_a_reference_leads_to_the_copy_of_a_later_patient(server: SmallServer, name: str) -> None:
-    early = sent(server, flag(name), default_origin="http://a")
+    early = sent(server, flag(name), default_origin="http://a", behavior_on_unknown_references="placeholder")
     copy = sent(server, {**PATIENT, "id": "5"}, default_origin="http://a")
     assert early["subject"]["reference"] == f"Patient/{copy['id']}" != "Patient/5"
 

@@ -1,15 +1,15 @@
 """Maps the ids of one origin to the ids of the target server.
 
 The *copy* of `Patient/5` has a UUID derived from the origin and `Patient/5`, so it collides with nothing.
-If an identifier shows that the target already has that patient, an *alias* leads to the target's patient
-instead. A *placeholder* is an empty copy, which lets a result be stored before its patient has arrived.
+If a condition of the sender finds that patient on the target, an *alias* leads to the target's patient
+instead. A *placeholder* is an empty copy, which on request lets a result be stored before its patient.
 
 All three are resources on the target. So tasks share them, and a restart loses nothing.
 """
 
 import logging
 from http import HTTPStatus
-from typing import Final, NamedTuple
+from typing import Final
 
 from ottla.connect.connectors.fhir.references import references_in
 from ottla.connect.connectors.fhir.referrers import move_referrers
@@ -32,14 +32,6 @@ _CONFLICTS: Final = (409, 412)
 _ALIAS: Final = "urn:ottla:alias"
 _SUFFIX_LENGTH: Final = 8
 _log = logging.getLogger("ottla.connect")
-
-
-class Alias(NamedTuple):
-    """Leads from a reference of the origin to a resource that the target already had."""
-
-    match: str
-    is_conditional: bool
-    """Whether the sender asked for the match with a condition, and so knows that both are one resource."""
 
 
 class IdMap:
@@ -68,16 +60,15 @@ class IdMap:
         match = child(alias, "identifier").get("value")
         return match if is_reference(match) else None, copy is not None
 
-    async def add_alias(self, reference: str, alias: Alias) -> None:
-        code = self._conditional_code() if alias.is_conditional else "identifier"
+    async def add_alias(self, reference: str, match: str) -> None:
         # An identifier, because a reference would keep the owner of the match from deleting it.
         basic = _resource(
             self._alias_of(reference),
             code={
-                "coding": [{"system": _ALIAS, "code": code}],
+                "coding": [{"system": _ALIAS, "code": self._origin_code()}],
                 "text": f"Alias of {self.origin}/{reference}",
             },
-            identifier=[{"system": _ALIAS, "value": alias.match}],
+            identifier=[{"system": _ALIAS, "value": match}],
         )
         await self._target.call("PUT", self._alias_of(reference), basic)
 
@@ -110,39 +101,34 @@ class IdMap:
         """Return the copy that a deletion by id means.
 
         The webhook answers each conditional request with a new id, so a sender can have several ids for
-        one copy. All but the first are conditional aliases.
+        one copy. All but the first are aliases.
         """
-        alias = None if self.keeps_ids else await self._target.read(self._alias_of(reference))
-        if child(child(alias, "code"), "coding").get("code") == self._conditional_code():
-            location, _ = await self.locate(reference)
-            if location and location.endswith(self._suffix):
-                return location
-        return self.copy_of(reference)
+        location, _ = (None, False) if self.keeps_ids else await self.locate(reference)
+        return location if location and location.endswith(self._suffix) else self.copy_of(reference)
 
     async def may_delete(self, copy: str) -> bool:
-        """Return False, with a warning, if the copy also stands for a resource that was not deleted.
-
-        That resource belongs to another origin, or is a duplicate with the same identifier in this origin.
-        """
-        aliases = f"Basic?identifier={_ALIAS}%7C{copy}&code:not={self._conditional_code()}&_count=1"
+        """Return False, with a warning, if a condition of another origin has matched the copy."""
+        aliases = f"Basic?identifier={_ALIAS}%7C{copy}&code:not={self._origin_code()}&_count=1"
         if self.keeps_ids or not await self._target.search(aliases):
             return True
         _log.warning("%s is not deleted, because it is also the match of another record.", copy)
         return False
 
-    async def delete(self, reference: str) -> None:
+    async def delete(self, reference: str, *, may_empty: bool) -> bool:
         """Delete a copy or an alias. A match that the origin does not own stays.
 
-        The deletion of a patient can overtake the deletions of the patient's results. The copy is then
-        emptied, and is deleted together with its last referrer.
+        The deletion of a patient can overtake the deletions of the patient's results. With `may_empty`, the
+        copy then becomes a placeholder, which is deleted with its last referrer. Otherwise returns False.
         """
         copy = await self.copy_to_delete(reference)
         if (resource := await self._target.read(copy)) is None:
             await self._target.call("DELETE", self._alias_of(reference), tolerated=GONE)
-            return
+            return True
         if not await self.may_delete(copy):
-            return
+            return True
         response = await self._target.call("DELETE", copy, tolerated=(*GONE, HTTPStatus.CONFLICT))
+        if not may_empty:
+            return response.status != HTTPStatus.CONFLICT
         if response.status == HTTPStatus.CONFLICT:
             await self._target.call("PUT", copy, _resource(copy, extension=[_DELETED]))
         # Includes the copy, because another task may just have deleted its last referrer.
@@ -152,8 +138,9 @@ class IdMap:
                 await self._target.call(
                     "DELETE", candidate, headers=if_unchanged(found), tolerated=(*GONE, *_CONFLICTS)
                 )
+        return True
 
-    def _conditional_code(self) -> str:
+    def _origin_code(self) -> str:
         return f"condition-{derived_id(self.origin)}"
 
     def _alias_of(self, reference: str) -> str:

@@ -1,15 +1,14 @@
 """Translates the interactions of one record to idempotent requests with the ids of the target server."""
 
 import re
-from collections.abc import Sequence
 from typing import Any, Final
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.connectors.fhir.bundles import dependency_order
-from ottla.connect.connectors.fhir.id_map import Alias, IdMap
+from ottla.connect.connectors.fhir.id_map import IdMap
 from ottla.connect.connectors.fhir.interactions import Interaction
 from ottla.connect.connectors.fhir.references import (
-    identifier_condition,
+    check_condition,
     is_condition,
     references_in,
     references_in_condition,
@@ -26,10 +25,9 @@ _ABSOLUTE_OR_CONTAINED: Final = re.compile("#|https?://|urn:")
 class Plan:
     """The requests for one record. Planning only reads from the target."""
 
-    def __init__(self, target: FhirServer, ids: IdMap, systems: Sequence[str]) -> None:
+    def __init__(self, target: FhirServer, ids: IdMap) -> None:
         self._target = target
         self._ids = ids
-        self._systems = systems
         self._locations: dict[str, str] = {}
         """The target's reference for each reference of the origin."""
         self._matches: dict[str, str] = {}
@@ -38,8 +36,8 @@ class Plan:
         """The target's references that a deletion removes, by its URL, if the plan writes that type."""
         self.entries: list[dict[str, Any]] = []
         """The requests, as entries of a bundle."""
-        self.aliases: dict[str, Alias] = {}
-        """The resources that the target has under its own ids, by the references of the origin."""
+        self.aliases: dict[str, str] = {}
+        """The target's references that conditions have matched, by the references of the origin."""
         self.awaited: set[str] = set()
         """The origin's references to resources that have not arrived."""
         self.filled: set[str] = set()
@@ -95,31 +93,36 @@ class Plan:
             copy = await self._ids.copy_to_delete(reference)
             return copy if await self._ids.may_delete(copy) else None
         copy = self._ids.copy_of(reference)
-        condition = condition or identifier_condition(interaction.resource, self._systems)
         if not condition and interaction.method == "POST":
             self._locations[reference] = copy
             return copy
         known, has_placeholder = await self._ids.locate(reference)
         match = known = self._unless_deleted(known)
         if condition:
-            match = self._matches.get(condition) or self._unless_deleted(await self._target.match(condition))
+            match = await self._match(condition, interaction.resource)
         # An origin may change the identifier of its own copy, but never turn one patient into another.
         if known and known != (match or copy) and await self._target.read(known) is not None:
             raise DataError(
-                "The resource was stored before, and its identifier or condition no longer leads to the same "
-                "resource of the server. Correct the identifier on one side, and replay the record."
+                "The resource was stored before, and its condition no longer leads to the same resource of "
+                "the server. Correct the identifier on one side, and replay the record."
             )
         location = self._locations[reference] = match or copy
         if condition:
             self._matches[condition] = location
         if location == copy and has_placeholder:
             self.filled.add(copy)
-        # An update by id leaves a stored alias as it is, so that a conditional alias stays conditional.
-        if location != copy and (location != known or interaction.condition or has_placeholder):
-            self.aliases[reference] = Alias(location, is_conditional=bool(interaction.condition))
+        if location != copy and (condition or has_placeholder):
+            self.aliases[reference] = location
         if interaction.method == "POST" and interaction.condition and (match or known == copy):
             return None
         return location
+
+    async def _match(self, condition: str, resource: Resource) -> str | None:
+        """Return the target's match. Without one, `resource` will be created and must meet the condition."""
+        match = self._matches.get(condition) or self._unless_deleted(await self._target.match(condition))
+        if match is None:
+            check_condition(resource, condition)
+        return match
 
     def _unless_deleted(self, location: str | None) -> str | None:
         """Return a reference of the target, or None if an earlier request of this plan deletes it."""

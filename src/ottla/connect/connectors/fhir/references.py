@@ -1,15 +1,14 @@
 """Finds and replaces the references in resources and in conditions."""
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 from urllib.parse import parse_qsl, quote, urlencode
 
 from ottla.connect.api.errors import DataError
-from ottla.connect.connectors.fhir.resources import TYPE, Resource, is_reference, objects
+from ottla.connect.connectors.fhir.resources import TYPE, Resource, is_reference
 
-_SPECIAL: Final = str.maketrans({character: f"\\{character}" for character in "\\|,$"})
-"""Escapes for search parameters. An unescaped comma means `or`, and could match another patient."""
+_TOKEN_PARAMETERS: Final = ("identifier", "phone", "email", "telecom")
 _PARAMETER_WITHOUT_IDS: Final = re.compile(
     r"(.*[.:])?(identifier|url|version|name|family|given|birthdate|gender|email|phone|telecom|address[a-z-]*"
     r"|active|status|code|category|type|date|_tag)(:exact|:of-type)?"
@@ -84,12 +83,39 @@ def references_in_condition(condition: str) -> list[str]:
     return list(found)
 
 
-def identifier_condition(resource: Resource, systems: Sequence[str]) -> str | None:
-    """Return the search for the resource's identifier in the first of `systems` in which it has one."""
-    for system in systems:
-        for identifier in objects(resource, "identifier"):
-            value = identifier.get("value")
-            if identifier.get("system") == system and isinstance(value, str) and value.strip():
-                token = f"{system.translate(_SPECIAL)}|{value.translate(_SPECIAL)}"
-                return f"{resource['resourceType']}?identifier={quote(token, safe='', errors='replace')}"
-    return None
+def check_condition(resource: Resource, condition: str) -> None:
+    """Raise DataError if a resource lacks an identifier or a contact that its own condition searches.
+
+    The condition would never find the resource, so each repeat of the request would create another one.
+    """
+    known = set(_tokens_in(resource))
+    for name, values in parse_qsl(condition.partition("?")[2]):
+        if name in _TOKEN_PARAMETERS:
+            tokens = (_split(token, "|") for token in _split(values, ","))
+            # In a contact, the part before the bar is no system.
+            wanted = {
+                tuple(map(_unescaped, token if name == "identifier" else token[-1:])) for token in tokens
+            }
+            if not wanted & known:
+                raise DataError(
+                    f"The resource does not meet the parameter {name} of its own condition. In a condition, "
+                    "write + as %2B."
+                )
+
+
+def _tokens_in(value: object) -> Iterator[tuple[str, ...]]:
+    """Yield each identifier and contact in lower case, with and without its system."""
+    stack = [value]
+    while stack:
+        item = stack.pop()
+        if isinstance(item, dict) and isinstance(text := item.get("value"), str):
+            yield from ((text.lower(),), (str(item.get("system", "")).lower(), text.lower()))
+        stack += item.values() if isinstance(item, dict) else item if isinstance(item, list) else ()
+
+
+def _split(text: str, separator: str) -> list[str]:
+    return re.split(rf"(?<!\\)[{separator}]", text)
+
+
+def _unescaped(text: str) -> str:
+    return re.sub(r"\\(.)", r"\1", text).lower()

@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final, Literal
 
 from ottla import __version__
+from ottla.config.key_rules import refused
 from ottla.config.settings import not_empty, setting
 from ottla.connect.api.connector import Sink
 from ottla.connect.api.errors import DataError, RefusedByReceiver, Retry
@@ -12,6 +13,7 @@ from ottla.connect.api.records import SinkRecord
 from ottla.connect.connectors.fhir.bundles import interactions_of, is_request
 from ottla.connect.connectors.fhir.id_map import IdMap
 from ottla.connect.connectors.fhir.interactions import CONDITION, IF_MATCH, METHOD, ORIGIN, SEED, Interaction
+from ottla.connect.connectors.fhir.overtaking import Held
 from ottla.connect.connectors.fhir.plan import Plan
 from ottla.connect.connectors.fhir.referrers import add_backlinks, delete_backlinks
 from ottla.connect.connectors.fhir.resources import (
@@ -35,6 +37,12 @@ _CONFLICTS_MAX: Final = 3
 
 That status can be temporary (a concurrent write) or permanent (a rule forbids the change).
 """
+_REMEDY: Final = "skip the record, or set behavior.on.unknown.references=placeholder."
+_Place = tuple[str, int, int]
+
+
+class _MustWait(Exception):
+    """A record needs another record first. The argument is the reason, or None if it only keeps its order."""
 
 
 class FhirSink(Sink, ServerConfig):
@@ -46,13 +54,11 @@ class FhirSink(Sink, ServerConfig):
     commits_each_write = True
     keeps_partition_order = True
     ignored_keys = JAVA_TLS_KEYS
+    refused_keys = refused(
+        "Let the sender write a condition, or the server link its patients, as HAPI's MDM does.",
+        "identifier.systems",
+    )
 
-    identifier_systems: list[str] = setting(default=[], importance="HIGH")
-    """The identifier systems by which resources are matched.
-
-    A resource with such an identifier replaces the server's resource with the same identifier. List only
-    systems whose identifiers are unique within a resource type.
-    """
     behavior_on_null_values: Literal["ignore", "delete", "fail"] = "ignore"
     """How to handle a null value without the header `fhir.method=DELETE`, which always deletes.
 
@@ -64,11 +70,12 @@ class FhirSink(Sink, ServerConfig):
 
     If it equals `fhir.url`, the ids are the server's own, and are kept. Default: each topic is an origin.
     """
-    behavior_on_unknown_references: Literal["placeholder", "fail"] = "placeholder"
+    behavior_on_unknown_references: Literal["wait", "placeholder", "fail"] = "wait"
     """How to handle a reference to a resource that has not arrived.
 
-    `placeholder` creates an empty resource, which is filled when the resource arrives. `fail` treats the
-    record as invalid. A record without a named origin always fails.
+    With `wait`, the record waits for the resource, and the sink reads on. `placeholder` creates an empty
+    resource, which is filled when the resource arrives. `fail` treats the record as invalid. A record without
+    a named origin always fails.
     """
 
     def split(self, tasks_max: int) -> Sequence[Mapping[str, str]]:
@@ -78,13 +85,57 @@ class FhirSink(Sink, ServerConfig):
     async def open(self) -> None:
         self._server = Server(self, self.task.count)
         self._target = FhirServer(self._server)
-        self._conflicts = Counter[tuple[str, int, int]]()
+        self._conflicts = Counter[_Place]()
+        self._postponed: set[_Place] = set()
+
+    def batches(self, records: Sequence[SinkRecord]) -> Sequence[Sequence[SinkRecord]]:
+        """Commit after each record. But a record that waits may need any later one."""
+        return [records] if _place(records[0]) in self._postponed else [[record] for record in records]
 
     async def write(self, records: Sequence[SinkRecord]) -> None:
-        [record] = records
-        place = record.original_topic, record.original_partition, record.offset
+        postponed: set[_Place] = set()
+        held: dict[tuple[str, int], Held] = {}
+        for record in records:
+            earlier = held.get(_place(record)[:2])
+            interactions: list[Interaction] = []
+            try:
+                interactions, bundle = self._interactions(record)
+                if earlier is not None and earlier.overlaps(interactions):
+                    raise _MustWait(None)
+                await self._write_despite_conflicts(record, interactions, bundle)
+            except (_MustWait, DataError) as error:
+                if earlier is None and isinstance(error, DataError):
+                    raise  # behind a waiting record, it fails when its turn has come
+                self.task.postpone(record, error.args[0] if isinstance(error, _MustWait) else None)
+                postponed.add(_place(record))
+                held.setdefault(_place(record)[:2], Held()).add(interactions)
+        if postponed or len(records) > 1:
+            self._postponed = postponed
+
+    async def close(self) -> None:
+        await self._server.aclose()
+
+    def _interactions(self, record: SinkRecord) -> tuple[list[Interaction], Resource | None]:
+        """Return the interactions of a record, and their transaction or batch, if any. Raises DataError."""
+        if record.value is not None:
+            return _of_value(record)
+        behavior = "delete" if _header(record, METHOD) == "DELETE" else self.behavior_on_null_values
+        if behavior == "fail":
+            raise DataError("The value is null, and behavior.on.null.values is fail.")
+        if behavior == "ignore":
+            return [], None
+        condition = _header(record, CONDITION)
+        key = None if condition else _text(record.key)
+        if not condition and not is_reference(key):
+            raise DataError("The value is null, and the key does not have the form Patient/7.")
+        return [Interaction("DELETE", key, condition=condition, if_match=_header(record, IF_MATCH))], None
+
+    async def _write_despite_conflicts(
+        self, record: SinkRecord, interactions: list[Interaction], bundle: Resource | None
+    ) -> None:
+        place = _place(record)
         try:
-            await self._write(record)
+            await self._write(record, interactions, bundle)
         except RefusedByReceiver as refusal:
             if refusal.code == "409" and self._conflicts[place] < _CONFLICTS_MAX:
                 self._conflicts[place] += 1
@@ -93,23 +144,19 @@ class FhirSink(Sink, ServerConfig):
             raise
         del self._conflicts[place]
 
-    async def close(self) -> None:
-        await self._server.aclose()
-
-    async def _write(self, record: SinkRecord) -> None:
+    async def _write(
+        self, record: SinkRecord, interactions: list[Interaction], bundle: Resource | None
+    ) -> None:
         named_origin = _header(record, ORIGIN) or self.default_origin
         origin = (named_origin or f"urn:ottla:topic:{record.original_topic}").rstrip("/")
         ids = IdMap(self._target, origin, keeps_ids=origin == self.fhir_url.rstrip("/"))
         if record.value is None:
-            await self._delete(record, ids)
+            for deletion in interactions:
+                await self._delete(deletion, ids)
             return
-        interactions, bundle = _interactions(record)
         plan = await self._plan(interactions, ids)
-        if plan.awaited and (not named_origin or self.behavior_on_unknown_references == "fail"):
-            advice = (
-                "" if named_origin else " If it is in another topic or on the server, set default.origin."
-            )
-            raise DataError(f"The record refers to a resource that has not arrived from its origin.{advice}")
+        if plan.awaited:
+            self._check_unknown_references(plan, has_named_origin=bool(named_origin))
         try:
             await self._execute(plan, ids, bundle)
         except RefusedByReceiver:
@@ -117,26 +164,30 @@ class FhirSink(Sink, ServerConfig):
             new_plan = await self._plan(interactions, ids)
             if new_plan.entries == plan.entries:
                 raise
+            if new_plan.awaited:
+                self._check_unknown_references(new_plan, has_named_origin=bool(named_origin))
             await self._execute(new_plan, ids, bundle)
 
-    async def _delete(self, record: SinkRecord, ids: IdMap) -> None:
-        behavior = "delete" if _header(record, METHOD) == "DELETE" else self.behavior_on_null_values
-        if behavior == "fail":
-            raise DataError("The value is null, and behavior.on.null.values is fail.")
-        if behavior == "ignore":
-            return
-        condition = _header(record, CONDITION)
-        key = None if condition else _text(record.key)
-        if not condition and not is_reference(key):
-            raise DataError("The value is null, and the key does not have the form Patient/7.")
-        if key and not ids.keeps_ids:
-            await ids.delete(key)
-        else:
-            deletion = Interaction("DELETE", key, condition=condition, if_match=_header(record, IF_MATCH))
+    def _check_unknown_references(self, plan: Plan, *, has_named_origin: bool) -> None:
+        """Raise DataError or _MustWait, unless placeholders are wanted."""
+        types = ", ".join(sorted({reference.partition("/")[0] for reference in plan.awaited}))
+        problem = f"It refers to a resource that has not arrived from its origin ({types})."
+        if not has_named_origin:
+            raise DataError(f"{problem} If that is in another topic or on the server, set default.origin.")
+        if self.behavior_on_unknown_references == "fail":
+            raise DataError(problem)
+        if self.behavior_on_unknown_references == "wait":
+            raise _MustWait(f"{problem} If that never arrives, {_REMEDY}")
+
+    async def _delete(self, deletion: Interaction, ids: IdMap) -> None:
+        may_empty = self.behavior_on_unknown_references == "placeholder"
+        if deletion.reference is None or ids.keeps_ids:
             await self._send(await self._plan([deletion], ids), bundle=None)
+        elif not await ids.delete(deletion.reference, may_empty=may_empty):
+            raise _MustWait(f"It deletes a resource to which others still refer. If they stay, {_REMEDY}")
 
     async def _plan(self, interactions: list[Interaction], ids: IdMap) -> Plan:
-        plan = Plan(self._target, ids, self.identifier_systems)
+        plan = Plan(self._target, ids)
         await plan.add(interactions)
         return plan
 
@@ -194,8 +245,11 @@ class FhirSink(Sink, ServerConfig):
             raise RefusedByReceiver(summary, code=str(code), response=as_bytes(response))
 
 
-def _interactions(record: SinkRecord) -> tuple[list[Interaction], Resource | None]:
-    """Return the interactions of a record with a value, and their transaction or batch, if any."""
+def _place(record: SinkRecord) -> _Place:
+    return record.original_topic, record.original_partition, record.offset
+
+
+def _of_value(record: SinkRecord) -> tuple[list[Interaction], Resource | None]:
     value = parse_json(as_bytes(record.value)) if isinstance(record.value, str | bytes) else record.value
     resource = checked(value)
     method = _header(record, METHOD)

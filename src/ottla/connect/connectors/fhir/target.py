@@ -67,7 +67,7 @@ class FhirServer:
         """Return the reference to the one resource that meets a condition, or None."""
         matches = await self.search(condition)
         if len(matches) > 1:
-            raise DataError("Several resources of the server match the identifier or condition. Merge them.")
+            raise DataError("Several resources of the server match the condition. Merge them.")
         return reference_to(matches[0]) if matches else None
 
     async def _check_server(self) -> None:
