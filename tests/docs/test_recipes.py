@@ -33,6 +33,7 @@ import asyncio, sys
 from ottla.client import Consumer
 
 class LaboratoryClosed(Exception): ...
+class UnknownPatient(Exception): ...
 errors = [LaboratoryClosed]
 consumer = Consumer("admissions", bootstrap_servers=sys.argv[1], group_id="a", auto_offset_reset="earliest")
 
