@@ -2,6 +2,7 @@
 
 import errno
 import socket
+import ssl
 from typing import Any
 from urllib.error import URLError
 
@@ -36,6 +37,8 @@ def error_of(path: str, *args: object, cause: Exception | None = None, **attribu
         error_of("sqlite3.OperationalError", sqlite_errorname="SQLITE_BUSY"),
         error_of("redis.exceptions.ConnectionError"),
         error_of("aiohttp.ClientResponseError", status=503),
+        URLError(ssl.SSLEOFError()),
+        error_of("requests.exceptions.RetryError", "ResponseError('too many 503 error responses')"),
     ],
     ids=repr,
 )
@@ -56,6 +59,7 @@ def test_an_unavailable_system_is_an_outage(error: Exception) -> None:
         error_of("sqlalchemy.exc.PendingRollbackError", "UniqueViolation (sqlalche.me/e/21/gkpj)"),
         error_of("pymysql.err.OperationalError", 1054),
         error_of("aiohttp.ClientResponseError", status=500),
+        error_of("requests.exceptions.RetryError", "ResponseError('too many 500 error responses')"),
     ],
     ids=repr,
 )

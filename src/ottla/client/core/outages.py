@@ -24,6 +24,7 @@ _CONNECTION_ERRORS: Final = {
     "smtplib": {"SMTPConnectError", "SMTPServerDisconnected"},
     "socket": {"gaierror"},
     "sqlalchemy": {"DisconnectionError", "TimeoutError"},
+    "ssl": {"SSLEOFError"},
     "urllib": {"ConnectTimeoutError"},
 }
 """Class names by package. Django and SQLAlchemy raise their errors from those of the database driver."""
@@ -31,6 +32,7 @@ _OUTAGE_MESSAGES: Final = {
     ("asyncpg", "InterfaceError"): "^connection is closed",
     ("psycopg", "InterfaceError"): "^connection (already|is) closed",
     ("psycopg", "OperationalError"): "^(?!.*number of parameters)",  # all but a query that is too large
+    ("requests", "RetryError"): "too many (429|502|503) error responses",  # it has no response
     ("sqlalchemy", "PendingRollbackError"): "/(8s2b|e3q8)",  # after a lost connection or an OperationalError
 }
 """The classes that mean an outage only if their message matches a pattern."""
