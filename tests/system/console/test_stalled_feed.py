@@ -52,7 +52,8 @@ def test_an_operator_moves_a_blocked_feed_on_from_the_console(page: Page, tmp_pa
         )
         command = [sys.executable, "-m", "ottla", "connect", "--url", deployment.worker.url]
         shown = subprocess.run(command, capture_output=True, text=True, check=False)
-        assert (shown.returncode, "readers skip sink:lab --at=adt-0@1" in shown.stdout) == (3, True)
+        skip = f"readers skip sink:lab --at=adt-0@1 --bootstrap-server {deployment.node.bootstrap}"
+        assert (shown.returncode, skip in shown.stdout) == (3, True)
 
         page.goto(visitor.url)
         expect(page.get_by_text("sink:lab waits at offset 1 of adt-0")).to_be_visible()

@@ -37,7 +37,8 @@ async def get_overview(context: Context, request: Request) -> Response:
         for url, (_, error) in zip(urls, responses, strict=True)
     ]
     connectors = [_connector(context, name, progress) for name in sorted(context.state.configs.connectors)]
-    return json_response({"workers": workers, "connectors": connectors})
+    brokers = ",".join(context.state.config.bootstrap_servers)
+    return json_response({"workers": workers, "connectors": connectors, "bootstrap_servers": brokers})
 
 
 def _connector(context: Context, name: str, progress: _Progress) -> dict[str, Any]:

@@ -71,7 +71,8 @@ def screen(overview: Json) -> Screen:
         notes += [f"{connector['name']}: {printable(connector['trace'])}"] if connector["trace"] else []
         for task in connector["tasks"]:
             notes += (f"{connector['name']}, task {task['id']}: {note}" for note in _task_notes(task))
-            notes += (_skip_hint(connector["name"], record) for record in task.get("waiting_records") or ())
+            for record in task.get("waiting_records") or ():
+                notes.append(_skip_hint(connector["name"], record, overview["bootstrap_servers"]))
     return [*lines, *([""] if notes else []), *notes]
 
 
@@ -85,9 +86,10 @@ def _task_notes(task: Json) -> Iterator[str]:
         yield printable(task["trace"])
 
 
-def _skip_hint(connector: str, record: Json) -> str:
+def _skip_hint(connector: str, record: Json, brokers: str) -> str:
     position = f"{record['topic']}-{record['partition']}@{record['offset']}"
-    command = ottla_command("readers", "skip", reader_name("sink", connector), f"--at={position}")
+    reader = reader_name("sink", connector)
+    command = ottla_command("readers", "skip", reader, f"--at={position}", "--bootstrap-server", brokers)
     return f"  If the sink has a dead-letter topic, you can skip that record: {command}"
 
 
