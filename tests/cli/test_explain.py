@@ -82,7 +82,7 @@ def test_a_group_may_be_called_like_an_address(node: Kafka, capsys: pytest.Captu
     [
         ("ward", 2, "Unexpected argument 'ward'."),
         ("partition orders", 2, "such as orders-0."),
-        ("group nobody", 1, "There is no group nobody."),
+        ("group nobody", 1, "There is no group nobody, or you may not see it."),
         ("topic nothing", 1, "There is no topic nothing."),
     ],
 )

@@ -189,7 +189,8 @@ def _not_found(name: str, gap: Text | None, bootstrap: str) -> NotFound:
             Suggestion(Text("To see what is wrong:"), ("cluster", bootstrap)),
         )
     return NotFound(
-        Text("There is no group {name}.", name=name), Suggestion(Text("To list all:"), ("groups", bootstrap))
+        Text("There is no group {name}, or you may not see it.", name=name),
+        Suggestion(Text("To list all:"), ("groups", bootstrap)),
     )
 
 
