@@ -10,7 +10,15 @@ from typing import Any
 
 import pytest
 
-from ottla.client import Admin, Consumer, Producer, Supervisor, TopicPartition, blocking
+from ottla.client import (
+    Admin,
+    Consumer,
+    OffsetOutOfRange,
+    Producer,
+    Supervisor,
+    TopicPartition,
+    blocking,
+)
 from ottla.sim.programs.program import SETTINGS
 from ottla.sim.single_node import HOST, single_node
 from ottla.sim.world import SimWorld
@@ -71,6 +79,53 @@ def test_a_blocking_service_continues_at_the_offset_in_its_own_sqlite_connection
         database.execute("CREATE TABLE seen AS SELECT 0 AS at")
         consumer.process(handle, retry_delays_ms=())
         assert database.execute("SELECT at FROM seen").fetchall() == [(0,), (1,)]
+
+
+def storing_consumer(servers: str, topic: str, stored_offset: int) -> Consumer[Any, Any]:
+    consumer: Consumer[Any, Any] = Consumer(topic, bootstrap_servers=servers, auto_offset_reset="earliest")
+    consumer.stored_offsets = lambda partitions: dict.fromkeys(partitions, stored_offset)
+    return consumer
+
+
+def test_a_stored_offset_after_the_end_of_its_partition_ends_the_consumer(
+    ottla_servers: str, topic: str
+) -> None:
+    async def work() -> None:
+        await write(ottla_servers, topic, b"new")
+        async with storing_consumer(ottla_servers, topic, 2) as consumer:
+            with pytest.raises(OffsetOutOfRange, match="Delete its stored offsets"):
+                await consumer.poll()
+
+    run(work)
+
+
+def test_a_recreated_topic_ends_a_consumer_with_stored_offsets(ottla_servers: str, topic: str) -> None:
+    async def work() -> None:
+        await write(ottla_servers, topic, b"old")
+        async with (
+            Admin(bootstrap_servers=ottla_servers) as admin,
+            storing_consumer(ottla_servers, topic, 0) as consumer,
+        ):
+            await consumer.poll()
+            await admin.delete_topics([topic])
+            await write(ottla_servers, topic, b"new")
+            with pytest.raises(OffsetOutOfRange, match="Delete its stored offsets"):
+                await consumer.poll()
+
+    run(work)
+
+
+def test_a_stored_offset_of_a_deleted_record_continues_at_the_next_one(
+    ottla_servers: str, topic: str
+) -> None:
+    async def work() -> None:
+        await write(ottla_servers, topic, b"0", b"1", b"2")
+        async with Admin(bootstrap_servers=ottla_servers) as admin:
+            await admin.delete_records({TopicPartition(topic, 0): 2})
+        async with storing_consumer(ottla_servers, topic, 1) as consumer:
+            assert [record.value for record in await consumer.poll()] == [b"2"]
+
+    run(work)
 
 
 def test_a_failed_consumer_stops_the_others_and_the_process(ottla_servers: str, topic: str) -> None:

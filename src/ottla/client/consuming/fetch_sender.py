@@ -14,7 +14,7 @@ from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.admin.offsets import list_offsets
 from ottla.client.core.call import Node, RetriableError
 from ottla.client.core.cluster_view import NO_LEADER
-from ottla.client.core.consumer.fetcher import Fetch, Fetcher
+from ottla.client.core.consumer.fetcher import Fetch, Fetcher, OffsetOutOfRange
 from ottla.client.core.consumer.settings import LATEST, ConsumerSettings
 from ottla.client.runtime.background import Background, ignore_outcome
 from ottla.client.runtime.ports import current_ports
@@ -209,12 +209,21 @@ class FetchSender:
             if result.error is ErrorCode.NONE and result.offset < 0:
                 self._fetcher.seek_to_time(partition, LATEST)  # all records are older
             elif result.error is ErrorCode.NONE:
+                self._check_reset(partition, result.offset)
                 if self._fetcher.set_looked_up(partition, result.offset, self._now_ms()):
                     self.stream.queue.set_position(partition, CommittedOffset(result.offset))
             elif result.error.retriable:
                 self.metadata_is_stale.set()
             else:
                 raise ApiError(result.error)
+
+    def _check_reset(self, partition: TopicPartition, offset: int) -> None:
+        """Refuse to go back before a stored offset: the application would take new records for duplicates."""
+        if self.load_positions is not None and self._fetcher.is_reset_backwards(partition, offset):
+            raise OffsetOutOfRange(
+                f"The stored offset of {partition} counts records that the partition does not have. Was the "
+                "topic created again? Delete its stored offsets, and restart the consumer."
+            )
 
     def _now_ms(self) -> int:
         return int(asyncio.get_running_loop().time() * 1000)

@@ -18,6 +18,8 @@ class FetchPosition:
     """Epoch of the record before `offset`, or -1 if unknown."""
     reset_to: int | None = None
     """The timestamp by which to look up the offset. None means that `auto.offset.reset` applies."""
+    reset_from: int = 0
+    """The offset that `auto.offset.reset` replaces, because it is out of range or its topic is deleted."""
     is_in_flight: bool = False
     """Whether a fetch is in flight."""
     unread: FetchedPartition | None = None

@@ -45,7 +45,7 @@ class NoOffsetForPartition(KafkaError):
 
 
 class OffsetOutOfRange(KafkaError):
-    """The position is outside the log, and `auto.offset.reset` is `none`."""
+    """The position is outside the log, and `auto.offset.reset` is `none`. Or a stored offset is too high."""
 
 
 class LogTruncation(OffsetOutOfRange):
@@ -184,7 +184,11 @@ class Fetcher:
                 position.topic_id = topic_id
             else:
                 self._deleted_topic_ids.add(position.topic_id)
-                self._positions[partition] = FetchPosition(is_paused=position.is_paused, topic_id=topic_id)
+                self._positions[partition] = FetchPosition(
+                    reset_from=position.offset or position.reset_from,
+                    is_paused=position.is_paused,
+                    topic_id=topic_id,
+                )
                 recreated.append(partition)
         return recreated
 
@@ -218,6 +222,10 @@ class Fetcher:
         """Return whether a look-up of `timestamp` is still wanted: no seek has replaced it."""
         position = self._positions.get(partition)
         return position is not None and position.offset is None and position.reset_to in (None, timestamp)
+
+    def is_reset_backwards(self, partition: TopicPartition, offset: int) -> bool:
+        """Return whether `offset`, which was looked up, is before the offset that it replaces."""
+        return offset < self._positions[partition].reset_from
 
     def set_looked_up(self, partition: TopicPartition, offset: int | None, now_ms: int) -> bool:
         """Set the offset that was found. If `offset` is None, retry the lookup after a back-off.
@@ -405,6 +413,7 @@ class Fetcher:
                 text = f"Fetch position {position.offset} is out of range for partition {partition}"
                 position.failure = OffsetOutOfRange(text)
             else:
+                position.reset_from = position.offset or 0
                 position.offset = None
                 position.leader_epoch = -1
         elif code in _STALE_METADATA:
