@@ -159,6 +159,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                 await self._close(leave=leave)
 
     async def _close(self, *, leave: bool) -> None:
+        self._state.is_closing = True
         self._stream.fail(RuntimeError("The consumer is closed. Create another one."))
         self._reader.close()
         async with closing(self._telemetry.close, self._cluster.close) as stack:

@@ -110,6 +110,7 @@ class ShareConsumer(Generic[Key, Value]):
         """
         async with self._starting:  # a second call waits for the first one
             if not self._cluster.is_closed:
+                self._state.is_closing = True
                 async with closing(self._deliveries.close, self._telemetry.close, self._cluster.close):
                     await self._replays.close()
 

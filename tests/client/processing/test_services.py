@@ -15,6 +15,7 @@ from ottla.client import (
     Consumer,
     OffsetOutOfRange,
     Producer,
+    ShareConsumer,
     Supervisor,
     TopicPartition,
     blocking,
@@ -124,6 +125,18 @@ def test_a_stored_offset_of_a_deleted_record_continues_at_the_next_one(
             await admin.delete_records({TopicPartition(topic, 0): 2})
         async with storing_consumer(ottla_servers, topic, 1) as consumer:
             assert [record.value for record in await consumer.poll()] == [b"2"]
+
+    run(work)
+
+
+@pytest.mark.parametrize("kind", [Consumer, ShareConsumer])
+def test_a_consumer_that_closes_has_not_failed(ottla_servers: str, topic: str, kind: Any) -> None:
+    async def work() -> None:
+        async with kind(topic, bootstrap_servers=ottla_servers, group_id=topic) as consumer:
+            closed = asyncio.create_task(consumer.close())
+            while not closed.done():
+                assert consumer.health.status != "failed"
+                await asyncio.sleep(0)
 
     run(work)
 

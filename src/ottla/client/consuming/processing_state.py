@@ -50,6 +50,7 @@ class ProcessingState:
         self._stall_timeout_ms = stall_timeout_ms
         self.stopped = asyncio.Event()
         self.is_active = False
+        self.is_closing = False
         self.caller_thread: Executor | None = None
         """Set by a blocking consumer: the thread that has called `process`."""
         self.progress = ProgressWatch(stall_timeout_ms)
@@ -226,12 +227,12 @@ class ProcessingState:
 
     def health(self, failure: BaseException | None, *, is_started: bool) -> Health:
         """Return the health of the consumer. `failure` is the error that its next poll would raise."""
-        is_open = is_started and not self._cluster.is_closed
+        is_open = is_started and not (self.is_closing or self._cluster.is_closed)
         error = self._failure or (failure if is_open else None)
         if isinstance(error, Exception):
             return Health("failed", loggable(error))
         if not is_open:
-            return self._cluster.health(is_started=is_started)
+            return Health("stopped") if self.is_closing else self._cluster.health(is_started=is_started)
         waiting = self.waiting_records()
         for call, record in self._calls.copy().items():  # other threads read the health
             if call.is_hung:
