@@ -263,6 +263,32 @@ def test_an_overdue_call_that_is_not_skipped_ends_the_application(settings: Any)
     with_a_node(check)
 
 
+@with_each_guarantee
+@pytest.mark.parametrize(("call_s", "results"), [(15, [1]), (200, [])])
+def test_a_stop_waits_20_seconds_for_a_call_and_leaves_a_longer_one_to_the_next_start(
+    guarantee: str, call_s: int, results: list[int]
+) -> None:
+    durations_s = [call_s]
+
+    async def service(pulse: int) -> int:
+        await asyncio.sleep(durations_s.pop() if durations_s else 0)
+        return pulse
+
+    app = new_app(processing_guarantee=guarantee, **DEAD_LETTERS)
+    app.stream(PULSES).map_values_async(service).to(OUT)
+
+    async def check(node: SimulatedNode) -> None:
+        await prepare(node, [1])
+        process = await node.start(app)
+        await asyncio.wait_for(process.stop(), 22)
+        assert await values(node) == results
+        process.start()
+        assert await values(node) == [1]
+        assert await values(node, FAILED) == []
+
+    with_a_node(check)
+
+
 def test_a_call_that_ignores_its_cancellation_holds_its_task_and_the_application_is_not_alive() -> None:
     async def check(node: SimulatedNode) -> None:
         response = asyncio.Event()

@@ -13,6 +13,12 @@ from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.failures import SKIPPED, Failure
 
 _CHECK_INTERVAL_MS: Final = 100
+_STOPPING_MS: Final = 20_000
+"""How long a stop waits for the calls of a stage. Kubernetes kills a process 30 seconds after SIGTERM."""
+
+
+class CallsAbandoned(Exception):
+    """The application stops, and its calls have not ended in time. This is no failure of their records."""
 
 
 class Supervision(NamedTuple):
@@ -21,13 +27,14 @@ class Supervision(NamedTuple):
     timeout_ms: int
     progress: Progress
     keep_membership: Callable[[], None]
+    stopped: asyncio.Event
 
 
 async def finish_calls(task: StreamTask, supervision: Supervision | None = None) -> float:
     """Run the calls and later stages of a task, until all started records are processed.
 
     Returns the latency of one record in seconds: the sum of the longest call of each stage. Raises like
-    `StreamTask.process`.
+    `StreamTask.process`, and CallsAbandoned.
     """
     latency_s = 0.0
     while task.pipeline.queue:
@@ -60,6 +67,7 @@ class _StageCalls:
         """By the index of the call, its start time and the number of `_checks` until then."""
         self._checks = 0
         """The clock for timeouts. It stands still while the process is suspended, or its loop is blocked."""
+        self._checks_since_stop = 0
 
     async def run(self) -> float:
         """Return the duration of the longest call in seconds, or raise the error that halts the stage."""
@@ -112,7 +120,10 @@ class _StageCalls:
         """Report the call that has run longest. Cancel the calls that are overdue, or were skipped."""
         if self._supervision is None:
             return
-        timeout_ms, progress, keep_membership = self._supervision
+        timeout_ms, progress, keep_membership, stopped = self._supervision
+        self._checks_since_stop += stopped.is_set()
+        if self._checks_since_stop * _CHECK_INTERVAL_MS > _STOPPING_MS:
+            raise CallsAbandoned(f"Calls of task {self._task.id} have not ended within {_STOPPING_MS} ms.")
         keep_membership()
         self._checks += 1
         for at, (began_s, checks) in reversed(self._running.items()):

@@ -35,9 +35,9 @@ from ottla.streams.queries.locator import Locator
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.queries.router import Router
 from ottla.streams.queries.server import QueryServer
-from ottla.streams.runtime.async_calls import Supervision
+from ottla.streams.runtime.async_calls import CallsAbandoned, Supervision
 from ottla.streams.runtime.global_tables import GlobalTables
-from ottla.streams.runtime.limit_fetching import fetch_limits, note_missing_topics, refresh_limits
+from ottla.streams.runtime.limit_fetching import fetch_limits, note_unusable_topics, refresh_limits
 from ottla.streams.runtime.metrics import StreamsMetrics
 from ottla.streams.runtime.progress import Progress
 from ottla.streams.runtime.purging import purge_repartition_topics
@@ -396,7 +396,9 @@ class Runner:
                     metrics=self.metrics,
                     retries=self._retries,
                     replays=self.replays,
-                    supervision=Supervision(self._settings.call_timeout_ms, self._progress, membership.keep),
+                    supervision=Supervision(
+                        self._settings.call_timeout_ms, self._progress, membership.keep, self.stopped
+                    ),
                     background=background,
                     follows_abort=self._executor is not None,
                 )
@@ -406,6 +408,9 @@ class Runner:
                 raise
             raise RuntimeError("A function of a step has raised CancelledError.") from error
         except MustAbort:
+            self._manager.restart()
+        except CallsAbandoned as error:
+            _log.warning("The application stops, and leaves its last records to the next start. %s", error)
             self._manager.restart()
         except POSITION_LOST as error:
             _log.warning("An input has changed, so the tasks start again at their last commit: %s", error)
