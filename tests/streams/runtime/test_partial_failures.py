@@ -8,12 +8,15 @@ from typing import Any
 
 import pytest
 
-from ottla.client import MetricName
+from ottla.client import Admin, MetricName
+from ottla.client.admin import Acl, Operation, PatternType, PermissionType, ResourceType
 from ottla.client.core.failure_policy import CallOverdue
 from ottla.client.serdes.serde import RegistryError
+from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
+from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
 from ottla.sim.streams.process import ProcessFault, SimProcess
-from ottla.streams import App, Stream, Topic
+from ottla.streams import App, Stream, TimeWindows, Topic
 from tests.streams.runtime.test_outages import DEAD_LETTERS, FAILED, OUT, PULSES
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
@@ -479,7 +482,7 @@ def test_a_record_that_chooses_a_topic_that_does_not_exist_becomes_a_dead_letter
     with_a_node(check, {"auto.create.topics.enable": "false"})
 
 
-@pytest.mark.parametrize("name", ["ward 7/a", ""])
+@pytest.mark.parametrize("name", ["ward 7/a", "", "__consumer_offsets"])
 def test_a_record_that_chooses_an_invalid_topic_name_becomes_a_dead_letter(name: str) -> None:
     app = new_app(**DEAD_LETTERS)
     app.stream(PULSES).to(lambda _, pulse: OUT if pulse > 0 else Topic(name, key=str, value=int))
@@ -491,6 +494,46 @@ def test_a_record_that_chooses_an_invalid_topic_name_becomes_a_dead_letter(name:
         assert await values(node, FAILED) == [-2]
 
     with_a_node(check)
+
+
+@with_each_guarantee
+@pytest.mark.parametrize("is_chosen", [False, True])
+def test_a_record_for_a_read_only_topic_is_skipped_only_if_it_has_chosen_the_topic(
+    guarantee: str, is_chosen: bool
+) -> None:
+    archive = Topic("archive", key=str, value=int)
+    app = new_app(processing_guarantee=guarantee, **DEAD_LETTERS)
+    pulses = app.stream(PULSES)
+    pulses.to(lambda _, pulse: OUT if pulse > 0 else archive)
+    if not is_chosen:
+        pulses.to(archive)
+    reading = Acl(
+        ResourceType.TOPIC,
+        archive.name,
+        PatternType.LITERAL,
+        "User:*",
+        "*",
+        Operation.READ,
+        PermissionType.ALLOW,
+    )
+
+    async def check(node: SimulatedNode) -> None:
+        await prepare(node, [1, -2, 3])
+        await node.create(archive.name)
+        async with Admin(bootstrap_servers=SERVERS) as admin:
+            await admin.create_acls([reading])
+        await node.settle()
+        if is_chosen:
+            await node.start(app)
+            assert set(await values(node)) == {1, 3}
+            assert await values(node, FAILED) == [-2]
+        else:
+            with pytest.raises(ApiError, match="archive"):
+                await node.start(app)
+
+    with_a_node(
+        check, {"authorizer.class.name": STANDARD_AUTHORIZER, "allow.everyone.if.no.acl.found": "true"}
+    )
 
 
 class PanicException(BaseException):

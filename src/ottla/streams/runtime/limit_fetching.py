@@ -6,9 +6,12 @@ from collections.abc import Iterable
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import describe_configs
+from ottla.client.core.admin.permissions import permissions_by_topic
 from ottla.client.core.cluster_view import ClusterView
+from ottla.protocol.authorization import Operation
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
-from ottla.protocol.errors import ApiError
+from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.topics import is_internal
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.runtime.topic_limits import Limits, configured_limits
 from ottla.streams.topology.graph import ChoosingSink, Sink, Topology
@@ -31,10 +34,13 @@ async def fetch_limits(cluster: Cluster, skipper: Skipper, topics: Iterable[str]
     return has_changed
 
 
-def note_missing_topics(view: ClusterView, topology: Topology, skipper: Skipper) -> bool:
-    """Let tasks skip the records that choose a topic which the producer's `view` lacks.
+async def note_unusable_topics(
+    cluster: Cluster, view: ClusterView, topology: Topology, skipper: Skipper, code: ErrorCode
+) -> bool:
+    """Let tasks skip the records that choose a topic to which the producer can't write.
 
-    Returns whether there is such a topic. A missing topic that the application names is no record's fault.
+    The producer has this `view`, and has failed with `code`. Returns whether there is such a topic. A topic
+    that the application names is no record's fault. Raises ApiError and CallTimedOut.
     """
     if not any(isinstance(node, ChoosingSink) for node in topology.nodes.values()):
         return False
@@ -42,9 +48,13 @@ def note_missing_topics(view: ClusterView, topology: Topology, skipper: Skipper)
         topology.topic(node.topic) for node in topology.nodes.values() if isinstance(node, Sink)
     }
     named |= {*topology.internal_topics(), skipper.topic}
-    missing = [topic for topic in view.topics if topic not in named and not view.partitions_of(topic)]
-    skipper.limits |= dict.fromkeys(missing, Limits(skipper.max_request_size, is_missing=True))
-    return bool(missing)
+    chosen = [topic for topic in view.topics if topic not in named]
+    unusable = [topic for topic in chosen if is_internal(topic) or not view.partitions_of(topic)]
+    if code is ErrorCode.TOPIC_AUTHORIZATION_FAILED and chosen and not unusable:
+        permissions = await cluster.call(permissions_by_topic(chosen))
+        unusable = [topic for topic in chosen if Operation.WRITE not in permissions[topic]]
+    skipper.limits |= dict.fromkeys(unusable, Limits(skipper.max_request_size, is_missing=True))
+    return bool(unusable)
 
 
 async def refresh_limits(cluster: Cluster, skipper: Skipper, interval_ms: int) -> None:

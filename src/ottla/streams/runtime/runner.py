@@ -88,7 +88,7 @@ _ABORTED: Final = frozenset(
     }
 )
 """Errors after which the same records can be processed again, by this process or another one."""
-_NO_METADATA: Final = (
+_UNUSABLE_TOPIC: Final = (
     ErrorCode.REQUEST_TIMED_OUT,
     ErrorCode.TOPIC_AUTHORIZATION_FAILED,
     ErrorCode.INVALID_TOPIC_EXCEPTION,
@@ -435,8 +435,8 @@ class Runner:
             return skipper is not None and await fetch_limits(cluster_of(consumer), skipper, view.topics)
         if (
             skipper is not None
-            and error.code in _NO_METADATA
-            and note_missing_topics(view, self._topology, skipper)
+            and error.code in _UNUSABLE_TOPIC
+            and await note_unusable_topics(cluster_of(consumer), view, self._topology, skipper, error.code)
         ):
             return True
         if error.code is ErrorCode.REQUEST_TIMED_OUT:  # brokers are unavailable, or a topic does not exist
