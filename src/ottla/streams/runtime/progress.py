@@ -111,15 +111,16 @@ class Progress:
 
     def fail(self, task: StreamTask, failure: Failure) -> None:
         """Called while a step runs, if it has failed and its task must start again."""
-        self._first.pop(task.id, None)
+        first = self._first.pop(task.id, None)
         record = failure.record if failure.record.offset >= 0 else task.record  # its time triggers a timer
-        position = position_of(record)
+        # After an asynchronous call, that record is unknown. But all records of the transaction wait.
+        position = position_of(record) if record.offset >= 0 else first
         now_ms = self._now_ms()
-        if record.offset >= 0:
+        if position is not None:
             expires_ms = now_ms + _REPLAY_EXPIRY_MS if is_replay(record) else None
             self._failed[position] = _Failed(task.id, expires_ms)
         self._forget_others()
-        if record.offset >= 0:
+        if position is not None:
             self._watch.begin(*position, now_ms if self._step is None else self._step.began_ms)
             self._watch.fail(*position, failure.error)
 
