@@ -54,6 +54,15 @@ def test_the_examples_of_the_page_work(deployment: Deployment, database: Databas
         deployment.worker.request("DELETE", f"/connectors/example_{number}")
 
 
+def test_the_status_of_a_running_task_has_its_warning(deployment: Deployment, database: Database) -> None:
+    database.execute("create table doses (id int primary key, twice int generated always as (2 * id) stored)")
+    worker = deployment.worker
+    worker.put("doses", CONNECTOR, topic_prefix="doses", slot_name="doses", **database.capture_keys(), **JSON)
+    worker.expect(lambda: any("public.doses" in task.get("trace", "") for task in worker.tasks("doses")))
+    assert worker.tasks("doses")[0]["state"] == "RUNNING"
+    worker.request("DELETE", "/connectors/doses")
+
+
 def change_until(stop: threading.Event, database: Database) -> None:
     for turn in count():
         if stop.wait(0.05):

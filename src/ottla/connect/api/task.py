@@ -76,6 +76,9 @@ class SourceTask(ConnectorTask, Protocol):
     def count_duplicate(self) -> None:
         """Show in the task's status and metrics that the source has dropped a duplicate."""
 
+    def warn(self, text: str | None) -> None:
+        """Show a lasting problem in the task's status and metrics, with its remedy. None ends the warning."""
+
     async def advance(self, partition: Position, offset: Position | None) -> None:
         """Set the offset of a source partition without writing a record.
 

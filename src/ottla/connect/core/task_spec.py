@@ -50,6 +50,8 @@ class TaskProgress:
     """The number of records that a sink has not processed yet, or None if unknown."""
     last_error: str | None = None
     """The last non-fatal error, without record content."""
+    warning: str | None = None
+    """A problem that lasts until an operator acts, although the task runs."""
     step: str | None = None
     """What the task waits for, such as "the sink's write". None while it only waits for new records."""
     step_since_s: float = 0.0

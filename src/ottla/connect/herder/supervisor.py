@@ -192,7 +192,7 @@ class SupervisedTask:
 
         A stalled task stays RUNNING, with the reason in its trace, because Kafka's tools know no other state.
         """
-        trace = self.stall
+        trace = self.stall or self.progress.warning
         if trace and (self.status is None or self.status.trace != trace):
             _log.warning("Task %s: %s", self._id, trace)
         if trace is None and self.waiting_records:

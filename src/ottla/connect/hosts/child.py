@@ -104,8 +104,10 @@ class _Worker:
 
     def report(self, report: Report) -> None:
         """Send a report. Exit if the worker is frozen, because its group then starts this task elsewhere."""
-        error = report.progress.last_error
-        progress = replace(report.progress, last_error=error and self.scrub(error))
+        error, warning = (
+            text and self.scrub(text) for text in (report.progress.last_error, report.progress.warning)
+        )
+        progress = replace(report.progress, last_error=error, warning=warning)
         self.pipe.send("report", report._replace(progress=progress))
         self._unseen += report.progress.is_started
         if self._unseen > self._unseen_max:

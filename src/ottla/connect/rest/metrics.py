@@ -97,6 +97,7 @@ def _tasks(context: Context) -> Iterator[Family]:
     stalls: list[_Sample] = []
     waits: list[_Sample] = []
     duplicates: list[_Sample] = []
+    warnings: list[_Sample] = []
     lags: list[_Sample] = []
     records: dict[str, list[_Sample]] = {"source": [], "sink": [], "unknown": []}
     for task, supervised in context.herder.supervisor.tasks.items():
@@ -107,6 +108,7 @@ def _tasks(context: Context) -> Iterator[Family]:
         outages.append((labels, int(supervised.progress.outage is not None)))
         if context.type_of(task.connector) == "source":
             duplicates.append((labels, supervised.progress.duplicates))
+        warnings.append((labels, int(supervised.progress.warning is not None)))
         stalls.append((labels, int(supervised.stall is not None)))
         for (topic, partition), offset, since_ms, error_class, _ in supervised.waiting_records:
             place: Labels = {"topic": topic, "partition": partition, "offset": offset}
@@ -134,6 +136,7 @@ def _tasks(context: Context) -> Iterator[Family]:
     )
     yield counter("ottla_connect_source_task_duplicates_total", "Duplicates that were dropped.", duplicates)
     yield gauge("ottla_connect_task_outage", "1 while the task repeats a call after Retry.", outages)
+    yield gauge("ottla_connect_task_warning", "1 while a running task needs an operator.", warnings)
     yield gauge("ottla_connect_task_stalled", "1 while the task has work, and makes no progress.", stalls)
     yield gauge("ottla_connect_task_waiting_since_seconds", "When a waiting record was first tried.", waits)
     yield gauge("ottla_connect_sink_task_lag", "Records that wait for a sink.", lags)

@@ -107,6 +107,9 @@ class SourceRunner(BaseRunner, ReplayTarget):
     def count_duplicate(self) -> None:
         self.progress.duplicates += 1
 
+    def warn(self, text: str | None) -> None:
+        self.progress.warning = text
+
     async def _send(self, record: SourceRecord, *, is_offered: bool) -> bool:
         self._check_running()
         if self._writer.is_in_block:

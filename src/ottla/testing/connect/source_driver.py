@@ -58,6 +58,8 @@ class SourceDriver(Driver):
         """The records that `errors.tolerance=all` has skipped."""
         self.duplicates = 0
         """The number of duplicates that the source has dropped."""
+        self.warning: str | None = None
+        """The lasting problem that the source has reported with `warn`."""
         self._stored: dict[bytes, SourceOffset] = {}
         super().__init__(source, config, plugins, timeout_ms / 1000)
 
@@ -109,6 +111,9 @@ class SourceDriver(Driver):
 
     def count_duplicate(self) -> None:
         self.duplicates += 1
+
+    def warn(self, text: str | None) -> None:
+        self.warning = text
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         self._buffer.append(_Buffered(None, self._note(SourceOffset(partition, offset))))

@@ -7,6 +7,7 @@ catalog from time to time.
 
 import zlib
 from base64 import b64decode, b64encode
+from collections import defaultdict
 from collections.abc import Iterable
 from functools import lru_cache
 from itertools import product
@@ -33,8 +34,16 @@ PARENTS: Final = """ARRAY(
 # written only when its table is created. A partitioned table is represented by its oldest partition.
 # A rename writes the row of the table's type again, in a later transaction or a later command (`cmin`).
 _TABLES: Final = f"""
-    SELECT c.oid, leaf.relfilenode, coalesce(m.oid, 0), coalesce(NOT m.xmin = born.xmin, false),
-        c.relreplident = 'i' OR EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary),
+    SELECT c.oid, leaf.relfilenode, concat_ws(' ', m.oid, publication.xmin),
+        coalesce(NOT m.xmin = born.xmin, false),
+        coalesce((
+            SELECT indkey::int2[] FROM pg_index WHERE indrelid = c.oid AND (indisreplident OR indisprimary)
+            ORDER BY indisreplident DESC LIMIT 1
+        ), '{{}}'),
+        ARRAY(
+            SELECT attname::text FROM pg_attribute
+            WHERE attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped
+        ),
         NOT (row_type.xmin = born.xmin AND row_type.cmin = born.cmin),
         {PARENTS},
         CASE WHEN c.oid = ANY(%s::oid[]) THEN (
@@ -56,10 +65,16 @@ _TABLES: Final = f"""
             SELECT min(oid) FROM pg_class
             WHERE relispartition AND relkind = 'r' AND pg_partition_root(oid) = c.oid
         ) END, c.oid)
+        LEFT JOIN pg_publication publication ON pubname = %s
         LEFT JOIN pg_publication_rel m ON m.prrelid = coalesce(pg_partition_root(c.oid), c.oid)
-            AND m.prpubid = (SELECT oid FROM pg_publication WHERE pubname = %s)
+            AND m.prpubid = publication.oid
     WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND c.oid >= 16384
 """  # noqa: S608
+_PARTITIONS: Final = """
+    SELECT pg_partition_root(oid)::oid, oid, relfilenode FROM pg_class
+    WHERE relispartition AND relkind = 'r' AND pg_partition_root(oid)::oid = ANY(%s::oid[])
+"""
+_HAS_PAGES: Final = "SELECT 1 FROM unnest(%s::oid[]) part WHERE pg_relation_size(part) > 0"
 
 
 class ColumnState(msgspec.Struct, array_like=True):
@@ -83,11 +98,16 @@ class TableState(msgspec.Struct, array_like=True, kw_only=True):
     name: str
     file: int
     """The number of the table's file, which changes when PostgreSQL rewrites all rows."""
-    membership: int
-    """The oid of the table's entry in the publication, or 0 if it needs no entry."""
+    membership: str
+    """Changes with the options of the publication, and with the table's entry in it."""
     has_joined_late: bool
     """Whether the table was added to the publication after its creation."""
-    has_key: bool
+    key: list[int]
+    """The numbers of the columns of its primary key or replica identity."""
+    generated: list[str]
+    """The generated columns that the settings would capture. PostgreSQL's log lacks them."""
+    partitions: dict[int, int]
+    """The file of each partition by its oid, if the table is published as a whole."""
     is_renamed: bool
     """Whether the name, the schema or the owner has changed since the creation."""
     columns: dict[int, ColumnState]
@@ -125,8 +145,11 @@ async def read_inventory(session: Session, config: CaptureConfig, earlier: Inven
     published = await published_tables(session, config)
     captured = {table.oid: table for table in published if config.captures_table(table.schema, table.name)}
     rows = await session.query(f"{_TABLES} ORDER BY 1", list(captured), config.publication_name)
+    partitions: dict[int, dict[int, int]] = defaultdict(dict)
+    for root, partition, file in await session.query(_PARTITIONS, list(captured)):
+        partitions[root][partition] = file
     inventory: Inventory = {}
-    for oid, file, membership, has_joined_late, has_key, is_renamed, ancestors, found in rows:
+    for oid, file, membership, has_joined_late, key, generated, is_renamed, ancestors, found in rows:
         inventory[oid] = None
         if table := captured.get(oid):
             name = f"{table.schema}.{table.name}"
@@ -149,7 +172,9 @@ async def read_inventory(session: Session, config: CaptureConfig, earlier: Inven
                 file=file,
                 membership=membership,
                 has_joined_late=has_joined_late,
-                has_key=has_key,
+                key=key,
+                generated=[column for column in generated if config.captures_column(f"{name}.{column}")],
+                partitions=partitions[oid],
                 is_renamed=is_renamed,
                 columns=columns,
                 parents=parents,
@@ -225,6 +250,12 @@ def unmatched_patterns(tables: Inventory, config: CaptureConfig) -> list[str]:
     return unmatched
 
 
+async def has_attached_rows(session: Session, table: TableState, old: TableState | None) -> bool:
+    """Return whether a new partition is not empty. The log lacks its rows from before it was attached."""
+    new = [] if old is None else list(table.partitions.keys() - old.partitions.keys())
+    return bool(new and await session.query(_HAS_PAGES, new))
+
+
 def what_happened(oid: int, table: TableState, earlier: Inventory) -> Literal["joined", "migrated"] | None:
     """Return why Kafka lacks rows or values of a table, or None if the log has all of them."""
     if oid not in earlier:
@@ -234,11 +265,12 @@ def what_happened(oid: int, table: TableState, earlier: Inventory) -> Literal["j
     if old is None:
         return "joined"
     is_moved = (old.name, old.membership) != (table.name, table.membership)
-    has_new_values = any(_has_new_values(number, table, old) for number in table.columns)
-    return "migrated" if is_moved or has_new_values else None
+    is_changed = table.key != old.key or any(has_new_values(number, table, old) for number in table.columns)
+    return "migrated" if is_moved or is_changed else None
 
 
-def _has_new_values(number: int, table: TableState, old_table: TableState) -> bool:
+def has_new_values(number: int, table: TableState, old_table: TableState) -> bool:
+    """Return whether a column of the existing rows may look different, although the log has no events."""
     column = table.columns[number]
     old = old_table.columns.get(number)
     is_rewritten = table.file != old_table.file
@@ -248,4 +280,5 @@ def _has_new_values(number: int, table: TableState, old_table: TableState) -> bo
         is_name_reused = any(other.name == column.name for other in old_table.columns.values())
         return column.is_filled or is_rewritten or is_name_reused
     is_renamed = old.name != column.name or not set(old.labels) <= set(column.labels)
-    return not old.is_captured or is_renamed or (is_rewritten and old.version != column.version)
+    is_shown_anew = not old.is_captured or old.is_hidden != column.is_hidden
+    return is_shown_anew or is_renamed or (is_rewritten and old.version != column.version)

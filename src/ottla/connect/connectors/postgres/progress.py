@@ -1,11 +1,13 @@
 """The offset of change capture."""
 
+from functools import lru_cache
 from typing import Any, Final, NamedTuple, Self
 
 import msgspec
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position
+from ottla.connect.connectors.postgres.gaps import Gap
 from ottla.connect.connectors.postgres.inventory import decode
 
 _LISTS: Final = ("only", "repeated", "requested")
@@ -42,6 +44,8 @@ class CaptureProgress(NamedTuple):
     """The tables that signals have requested for the next snapshot."""
     inventory: str = ""
     """The encoded tables and columns that earlier snapshots account for. See `inventory.py`."""
+    gaps: tuple[Gap, ...] = ()
+    """The warnings that no signal has ended yet."""
 
     @classmethod
     def of(cls, offset: Position) -> Self:
@@ -49,6 +53,7 @@ class CaptureProgress(NamedTuple):
         numbers = [offset.get("position"), offset.get("changes", 0), offset.get("snapshot_table", 0)]
         try:
             last_key = msgspec.json.decode(offset.get("_last_key", "[]"), type=tuple[KeyPart, ...])
+            gaps = msgspec.json.decode(offset.get("_gaps", "[]"), type=tuple[Gap, ...])
             only, repeated, requested = (
                 tuple(map(int, str(offset.get(f"snapshot_{name}", "")).split())) for name in _LISTS
             )
@@ -68,6 +73,7 @@ class CaptureProgress(NamedTuple):
             repeated=repeated,
             requested=requested,
             inventory=inventory,
+            gaps=gaps,
         )
 
     def has_passed(self, oid: int) -> bool:
@@ -80,7 +86,7 @@ class CaptureProgress(NamedTuple):
         return self._replace(table_oid=0, only=(*self.only, oid), repeated=repeated)
 
     def after_snapshot(self, position: int) -> "CaptureProgress":
-        return CaptureProgress(position, requested=self.requested, inventory=self.inventory)
+        return CaptureProgress(position, requested=self.requested, inventory=self.inventory, gaps=self.gaps)
 
     def offset(self) -> Position:
         offset: dict[str, Any] = {
@@ -92,10 +98,17 @@ class CaptureProgress(NamedTuple):
             offset["snapshot_table"] = self.table_oid
         if self.last_key:
             offset["_last_key"] = msgspec.json.encode(self.last_key).decode()
+        if self.gaps:
+            offset["_gaps"] = _encoded(self.gaps)
         for name in _LISTS:
             if oids := getattr(self, name):
                 offset[f"snapshot_{name}"] = " ".join(map(str, oids))
         return offset
+
+
+@lru_cache(1)
+def _encoded(gaps: tuple[Gap, ...]) -> str:
+    return msgspec.json.encode(gaps).decode()
 
 
 def from_debezium(offset: Position, confirmed_lsn: int) -> CaptureProgress:

@@ -16,6 +16,7 @@ from ottla.connect.connectors.postgres.catalog import Catalog
 from ottla.connect.connectors.postgres.column_masks import MASK_PREFIXES
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.events import Events
+from ottla.connect.connectors.postgres.gaps import warning_of
 from ottla.connect.connectors.postgres.later_snapshots import plan_snapshot
 from ottla.connect.connectors.postgres.progress import CaptureProgress, from_debezium
 from ottla.connect.connectors.postgres.publication import add_new_tables, ensure_publication
@@ -85,6 +86,7 @@ class PostgresSource(Source, CaptureConfig):
             await ensure_publication(session, self, has_offset=has_offset)
             first = CaptureProgress(0, table_oid=0 if self.snapshot_mode == "initial" else None)
             progress = await plan_snapshot(session, self, stored or first)
+            self.task.warn(warning_of(progress.gaps))
             if patterns := inventory.unmatched_patterns(inventory.decode(progress.inventory), self):
                 _log.warning(
                     "These masks or exclusions hide nothing, because they match no SCHEMA.TABLE.COLUMN of a "

@@ -1,7 +1,6 @@
 """Streams changes from the replication slot, and confirms the stored offsets to the server."""
 
 import asyncio
-import logging
 from collections.abc import AsyncGenerator
 from contextlib import AsyncExitStack, aclosing, suppress
 from struct import Struct
@@ -15,8 +14,9 @@ from ottla.connect.connectors.postgres import inventory
 from ottla.connect.connectors.postgres.catalog import Catalog
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.events import Events, Place, completed
+from ottla.connect.connectors.postgres.gaps import Gap, warning_of, with_gaps
 from ottla.connect.connectors.postgres.large_values import lacks_values, with_current_values
-from ottla.connect.connectors.postgres.later_snapshots import requested_tables
+from ottla.connect.connectors.postgres.later_snapshots import after_signal
 from ottla.connect.connectors.postgres.pgoutput import (
     Begin,
     Commit,
@@ -32,7 +32,6 @@ from ottla.connect.connectors.postgres.slot import Retention
 from ottla.connect.connectors.postgres.snapshot import Snapshot
 from ottla.connect.connectors.postgres.tables import Table
 
-_log: Final = logging.getLogger("ottla.connect")
 _HEAD: Final = Struct(">cQ")
 _DATA_AT: Final = 25
 _STATUS: Final = Struct(">cQQQq?")
@@ -73,6 +72,7 @@ class Stream:
         self._catalog = Catalog(config)
         self._start = self.progress = start
         self._tables: dict[int, Table | None] = {}
+        self._names: dict[int, str] = {}
         self._transaction: Begin | None = None
         self._origin: Origin | None = None
         self._previous_commit_lsn: int | None = None
@@ -169,6 +169,7 @@ class Stream:
 
     async def _on_relation(self, relation: Relation) -> None:
         oid = relation.oid
+        self._names[oid] = f"{relation.schema}.{relation.name}"
         if self._config.is_signal_table(relation.schema, relation.name):
             self._signal_oid = oid
         if self._config.captures_table(relation.schema, relation.name):
@@ -206,12 +207,12 @@ class Stream:
             return []
         self.progress = CaptureProgress(commit_lsn, self._changes, *self.progress[2:])
         if change.oid == self._signal_oid and change.op == "c":
-            oids = {*self.progress.requested, *requested_tables(change.new or [], self.progress)}
-            self.progress = self.progress._replace(requested=tuple(oids))
+            self.progress = after_signal(change.new or [], self.progress)
         if (table := self._tables[change.oid]) is None:
             return []
         if change.op == "t" and "t" in self._config.skipped_operations:
-            _log.warning("A TRUNCATE is not sent to %s, because of skipped.operations.", table.topic)
+            gap = Gap(self._names[change.oid], "it was truncated, and skipped.operations has t", commit_lsn)
+            self.progress = self.progress._replace(gaps=with_gaps(self.progress.gaps, [gap]))
         change = completed(change)
         if lacks_values(table, change):
             change = await with_current_values(await self._query_session(), table, change, xid)
@@ -225,6 +226,7 @@ class Stream:
 
     async def _with_progress(self, records: list[SourceRecord], now_ms: int) -> list[SourceRecord]:
         """Advance the offset even while no captured table changes, so the server can delete old WAL."""
+        self._task.warn(warning_of(self.progress.gaps))
         offset = self.progress.offset()
         partition = self._events.partition
         if records:

@@ -1,0 +1,72 @@
+"""Finds the changes of a table that neither the log nor a snapshot can bring to a copy.
+
+A snapshot deletes no rows. So a copy stays wrong where keys have changed or gone, until an operator acts.
+A needless warning is fine, and a missed one is not.
+"""
+
+from collections.abc import Iterator, Sequence
+from itertools import filterfalse
+from typing import Final, NamedTuple
+
+from ottla.connect.connectors.postgres.config import CaptureConfig
+from ottla.connect.connectors.postgres.inventory import Inventory, TableState, has_new_values
+
+_SHOWN_MAX: Final = 5
+
+
+class Gap(NamedTuple):
+    """A reason why the copy of a table may differ from it."""
+
+    table: str
+    reason: str
+    found_lsn: int
+    """Only a signal after this position ends the warning."""
+
+
+def find_gaps(earlier: Inventory, current: Inventory, config: CaptureConfig) -> Iterator[tuple[str, str]]:
+    """Yield the name of a table with each reason."""
+    for oid, old in earlier.items():
+        if old is None or not config.captures_table(*old.name.split(".", 1)):
+            continue
+        table = current.get(oid)
+        if table is None or table.name != old.name:
+            yield old.name, "it was dropped or renamed, or has left the publication"
+        else:
+            yield from ((old.name, reason) for reason in _reasons(old, table, config))
+    for oid, table in current.items():
+        if table is not None:
+            known = old.generated if (old := earlier.get(oid)) else []
+            for column in filterfalse(known.__contains__, table.generated):
+                yield table.name, f"PostgreSQL does not send its generated column {column}"
+
+
+def _reasons(old: TableState, table: TableState, config: CaptureConfig) -> Iterator[str]:
+    if table.membership != old.membership:
+        yield "the publication has changed, so deletes may be missing"
+    if not old.partitions.items() <= table.partitions.items():
+        yield "a partition was detached, dropped, truncated or rewritten"
+    key = table.columns if config.key_patterns(table.name) else table.key
+    if table.key != old.key or any(has_new_values(number, table, old) for number in key):
+        yield "its key has changed, so a copy may have each row twice"
+    if any(
+        column.is_captured and not column.is_hidden and table.columns[number].is_hidden
+        for number, column in old.columns.items()
+    ):
+        yield "a column is now hidden, but earlier records have its clear values"
+
+
+def with_gaps(gaps: Sequence[Gap], new: Sequence[Gap]) -> tuple[Gap, ...]:
+    """Add gaps. One that is found again gets its new position."""
+    return tuple({(gap.table, gap.reason): gap for gap in (*gaps, *new)}.values())
+
+
+def warning_of(gaps: Sequence[Gap]) -> str | None:
+    """Return the text for the task's status."""
+    if not gaps:
+        return None
+    shown = "; ".join(f"{gap.table} ({gap.reason})" for gap in gaps[:_SHOWN_MAX])
+    more = f"; and {len(gaps) - _SHOWN_MAX} more" if len(gaps) > _SHOWN_MAX else ""
+    return (
+        f"Copies of these tables may be wrong: {shown}{more}. Empty or correct each copy, and then request a "
+        "snapshot of its table with a signal. That ends this warning. See docs/connectors/postgres.md."
+    )
