@@ -33,7 +33,7 @@ class PeerUnreachable(Exception):
 
 
 class HttpClient:
-    """An HTTP client with a connection pool. It follows no redirects, and uses no proxy."""
+    """An HTTP client with a connection pool. It follows no redirects, and ignores `HTTP_PROXY`."""
 
     def __init__(
         self,
@@ -42,9 +42,11 @@ class HttpClient:
         allows_plain: bool = True,
         response_bytes_max: int | None = None,
         kept_headers: Sequence[str] = _KEPT,
+        proxy: str | None = None,
     ) -> None:
         """Without `allows_plain`, requests leave this machine only with TLS."""
         self._tls = tls
+        self._proxy = proxy
         self._allows_plain = allows_plain
         self._response_bytes_max = response_bytes_max
         self._kept_headers = kept_headers
@@ -61,7 +63,13 @@ class HttpClient:
         body: bytes = b"",
     ) -> Response:
         """Return the response, whatever its status. Raises PeerUnreachable."""
-        from aiohttp import ClientConnectorError, ClientError, ClientSession, DummyCookieJar
+        from aiohttp import (
+            ClientConnectorError,
+            ClientError,
+            ClientHttpProxyError,
+            ClientSession,
+            DummyCookieJar,
+        )
         from yarl import URL
 
         url = urlsplit(base_url)
@@ -80,6 +88,7 @@ class HttpClient:
                     headers=headers,
                     data=body or None,
                     allow_redirects=False,
+                    proxy=self._proxy,
                     ssl=self._tls() if self._tls is not None and url.scheme == "https" else True,
                 ) as response,
             ):
@@ -91,7 +100,10 @@ class HttpClient:
         except TimeoutError:
             reason = "timed out"
         except ClientConnectorError as error:  # its message has the repr of the TLS context
-            reason = _reason(error.__cause__ or error)
+            reason = _reason(error.__cause__ or error) + (" (through the proxy)" if self._proxy else "")
+            may_have_arrived = False
+        except ClientHttpProxyError as error:
+            reason = f"the proxy has returned {error.status}"
             may_have_arrived = False
         except TlsError as error:
             reason = str(error)

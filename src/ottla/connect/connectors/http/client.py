@@ -48,6 +48,7 @@ class Client:
             None if context is None else lambda: context,
             response_bytes_max=_RESPONSE_BYTES_MAX,
             kept_headers=("Date", "Retry-After"),
+            proxy=config.proxy(),
         )
         self._retried = status_codes(config.retry_on_status_codes)
         self._interval_s = (

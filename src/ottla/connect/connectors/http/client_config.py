@@ -7,6 +7,7 @@ from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.settings import HIDDEN, Secret, not_empty, setting
 from ottla.connect.connectors.http.assertions import Signer
 from ottla.connect.connectors.http.urls import parse_url
+from ottla.connect.connectors.proxies import proxy_url
 from ottla.connect.connectors.tls_config import TlsClientConfig
 
 _HEADER: Final = re.compile(r"\s*([\w!#$%&'*+.^`|~-]+)\s*:\s*([ -~]*?)\s*", re.ASCII)
@@ -77,6 +78,14 @@ class ClientConfig(TlsClientConfig):
     """More headers, as in Confluent's connector."""
     header_separator: str = setting(default="|", check=not_empty)
     """The text between two headers."""
+    http_proxy_host: str | None = None
+    """The host of an HTTP proxy for all requests, also those for tokens."""
+    http_proxy_port: int = setting(default=0, type="INT", at_least=0, at_most=65_535)
+    """The port of the proxy. Default: that of its scheme."""
+    http_proxy_user: str | None = None
+    """The user name for the proxy."""
+    http_proxy_password: Secret | None = None
+    """The password for the proxy."""
     http_request_timeout_ms: int = setting(default=30_000, at_least=1)
     """The timeout of a request, including the time to connect and to read the response."""
     retry_on_status_codes: list[str] = setting(default=["408", "425", "429", "500-"], check=status_codes)
@@ -106,9 +115,16 @@ class ClientConfig(TlsClientConfig):
                 "auth.type=OAUTH2 needs either oauth2.client.secret or oauth2.client.key, and they need it."
             )
         self.signer()
+        self.proxy()
         if self.oauth2_token_url:
             parse_url("oauth2.token.url", self.oauth2_token_url)
         self.extra_headers()
+
+    def proxy(self) -> str | None:
+        """Return the URL of the proxy, with its credentials. Raises ConfigException."""
+        port = f":{self.http_proxy_port}" if self.http_proxy_port else ""
+        address = self.http_proxy_host and f"{self.http_proxy_host}{port}"
+        return proxy_url("http.proxy", address, self.http_proxy_user, self.http_proxy_password)
 
     def signer(self) -> Signer | None:
         """Parse `oauth2.client.key`. Raises ConfigException."""

@@ -31,7 +31,6 @@ REFUSED: Final = {
     "report.errors.as": "Read the headers status_code and response_content of the report.",
     **refused(
         USE_JAVA,
-        "http.proxy.host",
         "oauth2.client.headers",
         "reporter.*.value.format.schemas.enable",
     ),

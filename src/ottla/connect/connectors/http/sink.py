@@ -35,6 +35,8 @@ class HttpSink(ReportingSink, ClientConfig):
 
     http_api_url: str = setting(importance="HIGH")
     """The address. Its path and query can have `${topic}`, `${key}`, and fields such as `${patient.id}`."""
+    ssl_enabled: bool = setting(default=False, importance="LOW")
+    """With `true`, `http.api.url` must begin with `https://`. That URL alone turns TLS on."""
     request_method: Literal["POST", "PUT", "PATCH"] = "POST"
     """The method of the requests."""
     request_body_format: Literal["string", "json"] = "string"
@@ -73,6 +75,8 @@ class HttpSink(ReportingSink, ClientConfig):
     def __post_init__(self) -> None:
         super().__post_init__()
         self._url = parse_url("http.api.url", self.http_api_url)
+        if self.ssl_enabled and not self._url.origin.startswith("https:"):
+            raise ConfigException("ssl.enabled=true needs https:// in http.api.url.")
         if self.behavior_on_null_values == "delete" and "${key}" not in self._url.target:
             raise ConfigException("behavior.on.null.values=delete needs ${key} in http.api.url.")
         if self.request_body_format == "json" and self.batch_max_size > 1 and not self.batch_json_as_array:

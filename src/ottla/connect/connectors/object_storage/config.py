@@ -17,6 +17,7 @@ from ottla.connect.connectors.object_storage.formats import ByteLines, Format, J
 from ottla.connect.connectors.object_storage.store import Store
 from ottla.connect.connectors.object_storage.time_folders import TimeFolders, check_path, check_pattern
 from ottla.connect.connectors.object_storage.views import Part, View
+from ottla.connect.connectors.proxies import proxy_url
 from ottla.ottla_command import install_command
 
 FormatClass = Literal[
@@ -86,6 +87,12 @@ class StorageConfig(Configurable):
     """The secret of the access key."""
     ssl_truststore_location: Path | None = None
     """A PEM file with certificates to trust, besides those of the system."""
+    s3_proxy_url: str | None = None
+    """The address of an HTTP proxy, such as `http://proxy.example.org:3128`."""
+    s3_proxy_user: str | None = None
+    """The user name for the proxy."""
+    s3_proxy_password: Secret | None = None
+    """The password for the proxy."""
     s3_ssea_name: Literal["", "AES256", "aws:kms"] = ""
     """The server-side encryption of objects. Default: that of the bucket."""
     s3_sse_kms_key_id: str = ""
@@ -177,6 +184,7 @@ class StorageConfig(Configurable):
             "headers": self.headers_format_class if self.store_kafka_headers else "",
         }
         self._formats = {part: name.rpartition(".")[2] for part, name in classes.items() if name}
+        self._proxy = proxy_url("s3.proxy", self.s3_proxy_url, self.s3_proxy_user, self.s3_proxy_password)
         is_time_based = self._partitioner == "TimeBasedPartitioner"
         secret = self.aws_secret_access_key.value if self.aws_secret_access_key else ""
         refusals = {
@@ -265,6 +273,8 @@ class StorageConfig(Configurable):
         if self.store_url:
             config["endpoint"] = self.store_url.rstrip("/")
             client["allow_http"] = self.store_url.startswith("http:")
+        if self._proxy:
+            client["proxy_url"] = self._proxy
         if self.ssl_truststore_location is not None:
             client["root_certificate"] = self.ssl_truststore_location.read_bytes()
             if b"BEGIN CERTIFICATE" not in client["root_certificate"]:

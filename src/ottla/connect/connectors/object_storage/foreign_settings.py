@@ -30,7 +30,6 @@ REFUSED: Final = {
     **refused(
         USE_JAVA,
         "s3.object.tagging",
-        "s3.proxy.url",
         "s3.schema.partition.affix.type",
         "directory.delim",
         "file.delim",
