@@ -63,3 +63,10 @@ def test_a_share_group_needs_no_reset_after_records_were_deleted() -> None:
     (found,) = explain_progress(GroupFacts(group, 0, "a:9092", None, frozenset(), (), {}, None))
     assert found.answer.endswith("It continues with the oldest record.")
     assert all("--reset-offsets" not in each.command for each in found.suggestions)
+
+
+def test_the_empty_group_of_a_sink_needs_its_connector_and_no_consumers() -> None:
+    listing = GroupListing("connect-lab", "consumer", GroupType.CLASSIC, GroupState.EMPTY)
+    group = GroupProgress(listing, (), {ORDERS: PartitionProgress(1, 5, 4, (), 0)})
+    (found,) = explain_progress(GroupFacts(group, 0, "a:9092", None, frozenset(), (), {}, None))
+    assert "the sink connector lab" in found.suggestions[0].text

@@ -15,7 +15,7 @@ from ottla.overview.explanations.rebalances import is_rebalancing
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.groups import PartitionProgress
 from ottla.overview.phrases import duration_text, listed
-from ottla.overview.readers import NEEDS_DEAD_LETTERS, wait_finding, wait_text
+from ottla.overview.readers import NEEDS_DEAD_LETTERS, reader_of, wait_finding, wait_text
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
@@ -48,6 +48,15 @@ def explain_no_members(facts: GroupFacts, names: Partitions) -> Explanation:
             names[0].topic,
         ),
     )
+    kind, _, connector = reader_of(facts.group.listing).partition(":")
+    if kind == "sink":
+        text = Text(
+            "If this is the group of the sink connector {connector}, check that the connector and its worker "
+            "run. A deleted connector leaves its group behind: delete the group if you don't need its "
+            "offsets.",
+            connector=connector,
+        )
+        check = Suggestion(text)
     evidence = position_texts(facts, names)
     if not facts.group.listing.protocol_type:
         evidence.append(Text("Consumers that assign partitions themselves can read without being members."))
