@@ -175,6 +175,21 @@ async def test_a_sink_gets_the_records_again_that_its_failed_write_may_have_drop
     assert (flushed, await values(kafka, f"{kafka_topic}.failed")) == (list("abcd"), ["bad", "bad"])
 
 
+@in_loop
+async def test_a_stop_iteration_of_a_plain_write_is_an_error_of_its_record(
+    kafka: Kafka, kafka_topic: str
+) -> None:
+    class Searching(Sink):
+        def write(self, records: Sequence[SinkRecord]) -> None:
+            next(record for record in records if record.value == "good")
+
+    kafka.produce(kafka_topic, b"bad")
+    async with running(task_of(kafka, Searching(), kafka_topic, {"errors.tolerance": "all"})) as task:
+        await until(lambda: task.progress.failed_records)
+    [letter] = await read(kafka, f"{kafka_topic}.failed")
+    assert "StopIteration" in context(letter)["exception.class.name"]
+
+
 @pytest.mark.parametrize("is_skipped", [False, True])
 @in_loop
 async def test_a_write_that_cannot_be_cancelled_fails_the_task(

@@ -14,6 +14,10 @@ from ottla.connect.api.records import SourceRecord
 Result = TypeVar("Result")
 
 
+class UncaughtStopIteration(RuntimeError):
+    """A plain method has raised StopIteration, which a future can't hold."""
+
+
 class Caller:
     """Calls a connector's methods.
 
@@ -107,8 +111,10 @@ def _is_cancellation(error: BaseException) -> bool:
 def _call_plain(method: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
     try:
         return method(*arguments)
+    except StopIteration as error:
+        raise UncaughtStopIteration().with_traceback(error.__traceback__) from error
     except BaseException as error:
-        if isinstance(error, Exception) and not isinstance(error, StopIteration):
+        if isinstance(error, Exception):
             raise
-        # The original error would stop the event loop, or a future would reject it.
+        # The original error would stop the event loop.
         raise ConnectError(explain(error)) from error
