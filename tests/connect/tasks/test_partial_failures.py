@@ -176,6 +176,35 @@ async def test_a_sink_gets_the_records_again_that_its_failed_write_may_have_drop
 
 
 @in_loop
+async def test_a_dead_letter_is_not_repeated_with_the_records_of_a_buffer(
+    kafka: Kafka, kafka_topic: str
+) -> None:
+    flushed: list[str] = []
+
+    class Buffering(Target):
+        async def write(self, records: Sequence[SinkRecord]) -> None:
+            for record in records:
+                if record.value == "invalid":
+                    self.task.reject(record, "No bed.")
+                else:
+                    await super().write([record])
+
+        async def flush(self) -> None:
+            flushed.extend(self.stored)
+            self.stored.clear()
+
+        async def release(self, partitions: Sequence[TopicPartition]) -> None:
+            self.stored.clear()
+
+    kafka.produce(kafka_topic, b"a", b"b", b"invalid", b"c", b"bad", b"d")
+    sink = Buffering().of(raising(KeyError()))
+    keys = {"errors.tolerance": "all", "consumer.override.max.poll.records": "1"}
+    async with running(task_of(kafka, sink, kafka_topic, keys)):
+        await until(lambda: "d" in sink.stored + flushed)
+    assert (flushed, await values(kafka, f"{kafka_topic}.failed")) == (list("abcd"), ["invalid", "bad"])
+
+
+@in_loop
 async def test_a_stop_iteration_of_a_plain_write_is_an_error_of_its_record(
     kafka: Kafka, kafka_topic: str
 ) -> None:

@@ -11,6 +11,7 @@ from ottla.client.consumer import Consumer, commit_with_metadata
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import RawRecord
 from ottla.connect.api.errors import explain
+from ottla.connect.core.sink_backlog import partition_of
 from ottla.connect.tasks.steps import Steps
 from ottla.protocol.errors import ApiError, AuthenticationFailed, AuthorizationFailed, FencedInstanceId
 from ottla.protocol.ids import TopicPartition
@@ -50,6 +51,8 @@ class SinkOffsets:
         self._written_bytes = 0
         self._flushed: dict[TopicPartition, _Next] = {}
         """Flushed but uncommitted offsets. Includes revoked partitions, which may be assigned again."""
+        self._given_up: dict[TopicPartition, set[tuple[int, int]]] = {}
+        """The offset and timestamp of each record that was given up, until a flush has passed it."""
 
     @property
     def is_full(self) -> bool:
@@ -74,7 +77,26 @@ class SinkOffsets:
             self._written[partition] = _Next(offset, self._topic_id(partition.topic))
             self._steps.progress.topics.add(partition.topic)
 
+    def mark_given_up(self, records: Iterable[RawRecord]) -> None:
+        """Remember dead letters, because the task may have to read the records around them again."""
+        for record in records:
+            self._given_up.setdefault(partition_of(record), set()).add((record.offset, record.timestamp))
+
+    def given_up(self, records: Iterable[RawRecord]) -> list[RawRecord]:
+        """Return the records that this task has given up already."""
+        if not self._given_up:
+            return []
+        return [
+            record
+            for record in records
+            if (record.offset, record.timestamp) in self._given_up.get(partition_of(record), ())
+        ]
+
     def mark_flushed(self) -> None:
+        for partition in self._given_up.keys() & self._written.keys():
+            end = self._written[partition].offset
+            if later := {place for place in self._given_up.pop(partition) if place[0] >= end}:
+                self._given_up[partition] = later
         self._flushed |= self._written
         self._written.clear()
         self._unflushed_from.clear()

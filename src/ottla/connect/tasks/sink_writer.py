@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import NOT_FAILED, Action, CallOverdue, Decision, SkippedByOperator
-from ottla.connect.api.connector import Sink
+from ottla.connect.api.connector import Sink, has_state
 from ottla.connect.api.errors import ConnectError, DataError, RefusedByReceiver, Retry, WriteRefused, explain
 from ottla.connect.core.sink_backlog import SinkBacklog, partition_of
 from ottla.connect.tasks.connector_calls import CallFailed, ConnectorCalls
@@ -66,7 +66,7 @@ class SinkWriter:
         return not self._backlog.has_failed
 
     async def _without_earlier(self, batch: list[RawRecord]) -> list[RawRecord]:
-        """Finish the records that an earlier task has finished, and return the others.
+        """Finish the records that an earlier task or attempt has finished, and return the others.
 
         A target stores no offset for a dead letter. So such records can follow its stored offset.
         """
@@ -74,9 +74,12 @@ class SinkWriter:
         if unsure := self._partitions.at_stored_offset:
             after_stored = [record for record in batch if partition_of(record) in unsure]
             earlier += [record for record in after_stored if await self._failures.has_dead_letter(record)]
-        self._finish(earlier)
-        places = {record[:3] for record in earlier}
-        return [record for record in batch if record[:3] not in places] if places else batch
+        if batch[0].delivery_count is None:
+            earlier += self._partitions.offsets.given_up(batch)
+        if not (places := {record[:3] for record in earlier}):
+            return batch
+        self._finish([record for record in batch if record[:3] in places])
+        return [record for record in batch if record[:3] not in places]
 
     async def _write_batch(self, batch: list[RawRecord]) -> None:
         whole, dropped, invalid = self._decode(batch)
@@ -221,7 +224,10 @@ class SinkWriter:
 
     async def _give_up(self, failed: Sequence[tuple[RawRecord, StageError]]) -> None:
         await self._failures.give_up(failed)
-        self._finish([record for record, _ in failed])
+        records = [record for record, _ in failed]
+        if records and records[0].delivery_count is None and has_state(self._sink):
+            self._partitions.offsets.mark_given_up(records)
+        self._finish(records)
 
     def _decide(self, record: RawRecord, error: StageError) -> Decision:
         failure = self._backlog.failure_of(record)
