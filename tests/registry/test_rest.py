@@ -121,7 +121,7 @@ def test_mistakes_have_confluents_error_codes(url: str) -> None:
         ("PUT", "/mode", {"mode": 5}, 42204),
         ("PUT", "/mode", {"mode": "IMPORT"}, 42205),
         ("GET", "/subjects/a%00/versions", None, 42208),
-        ("POST", "/subjects/t/versions", {"schema": json.dumps({"type": "int", "doc": "x" * 2**20})}, 42209),
+        ("POST", "/subjects/t/versions", {"schema": json.dumps({"type": "int", "x": "x" * 2**20})}, 42209),
     ]
     found = [
         (method, path, call(url + path, method, body).body["error_code"])

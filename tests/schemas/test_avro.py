@@ -85,6 +85,28 @@ def test_a_schema_is_stored_in_the_form_of_javas_library() -> None:
     assert parse("AVRO", json.dumps(given)).text == stored
 
 
+@pytest.mark.parametrize(
+    ("given", "written"),
+    [
+        *(({"type": "int", key: "a"}, "int") for key in ("doc", "name", "namespace", "size", "aliases")),
+        ({"type": "array", "items": "int", "name": "a", "values": "int"}, {"type": "array", "items": "int"}),
+        (record() | {"doc": None, "aliases": [], "size": 1}, record()),
+        (record("a.R") | {"aliases": ["a.x", "x", "b.x"]}, record("a.R") | {"aliases": ["x", "b.x"]}),
+        (
+            {"type": "enum", "name": "E", "symbols": ["A"], "default": None},
+            {"type": "enum", "name": "E", "symbols": ["A"]},
+        ),
+        (
+            record() | {"fields": [{"name": "a", "type": "int", "order": "ASCENDING", "doc": None}]},
+            record(a="int"),
+        ),
+    ],
+)
+def test_a_schema_is_found_as_javas_library_writes_it(given: object, written: object) -> None:
+    """`written` is what Avro 1.12 for Java makes of `given`."""
+    assert parse("AVRO", json.dumps(given)).identity == parse("AVRO", json.dumps(written)).identity
+
+
 def test_a_referenced_type_stays_a_name() -> None:
     parsed = parse("AVRO", json.dumps(record(bed="w.Bed")), [("w.Bed", json.dumps(record("w.Bed", a="int")))])
     assert json.loads(parsed.text) == record(bed="w.Bed")

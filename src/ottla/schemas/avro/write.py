@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from typing import Any, Final
 
-from ottla.schemas.avro.types import Type
+from ottla.schemas.avro.types import Field, Type
 from ottla.schemas.json_text import read_json, write_json
 
 _ORDER: Final = (
@@ -11,6 +11,13 @@ _ORDER: Final = (
     *(None, "aliases"),
 )
 """The order of the JSON keys after `type` and `name`. None stands for all other keys."""
+_RESERVED: Final = {"aliases", "doc", "fields", "items", "name", "namespace", "size", "symbols", "values"}
+_OWN: Final = {
+    "record": {"aliases", "doc"},
+    "enum": {"aliases", "doc", "symbols"},
+    "fixed": {"aliases", "doc", "size"},
+}
+"""The reserved attributes that a kind of type keeps. Java's library drops the others."""
 
 
 def write(root: Type, referenced: Collection[str], *, is_sorted: bool) -> str:
@@ -23,7 +30,7 @@ def write(root: Type, referenced: Collection[str], *, is_sorted: bool) -> str:
         if type_.name in written:
             return type_.simple_name if type_.namespace == namespace else type_.name
         head = {"type": type_.kind}
-        more = dict(type_.attributes)
+        more = _of_type(type_)
         if type_.name:
             written.add(type_.name)
             head["name"] = type_.simple_name
@@ -33,7 +40,7 @@ def write(root: Type, referenced: Collection[str], *, is_sorted: bool) -> str:
                 {
                     "name": field.name,
                     "type": to_json(field.type, type_.namespace),
-                    **ordered(field.attributes),
+                    **ordered(_of_field(field)),
                 }
                 for field in type_.fields.values()
             ]
@@ -47,6 +54,32 @@ def write(root: Type, referenced: Collection[str], *, is_sorted: bool) -> str:
         return {key: _sorted_value(key, attributes[key]) if is_sorted else attributes[key] for key in ranked}
 
     return write_json(to_json(root, ""))
+
+
+def _of_type(type_: Type) -> dict[str, Any]:
+    foreign = _RESERVED - _OWN.get(type_.kind, set())
+    attributes = {key: value for key, value in type_.attributes.items() if key not in foreign}
+    if type_.kind == "enum" and attributes.get("default") is None:
+        attributes.pop("default", None)
+    return _without_empty_parts(attributes, type_.namespace)
+
+
+def _of_field(field: Field) -> dict[str, Any]:
+    attributes = dict(field.attributes)
+    if (order := str(attributes.pop("order", "ascending")).lower()) != "ascending":
+        attributes["order"] = order
+    return _without_empty_parts(attributes, "")
+
+
+def _without_empty_parts(attributes: dict[str, Any], namespace: str) -> dict[str, Any]:
+    """Keep `doc` only as a string, and name each alias once, without the `namespace` of its type."""
+    if not isinstance(attributes.get("doc"), str):
+        attributes.pop("doc", None)
+    aliases = [
+        alias.rpartition(".")[2] if alias.rpartition(".")[0] == namespace else alias
+        for alias in attributes.pop("aliases", ())
+    ]
+    return attributes | {"aliases": list(dict.fromkeys(aliases))} if aliases else attributes
 
 
 def _sorted_value(key: str, value: Any) -> Any:
