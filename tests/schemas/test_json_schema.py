@@ -69,6 +69,20 @@ def test_a_conflict_names_its_property_and_its_rule(reader: Any, writer: Any, ex
     assert broken("JSON", reader, writer) == expected
 
 
+def test_a_branch_without_a_type_can_gain_an_optional_field() -> None:
+    """FHIR's schema has this form."""
+
+    def resources(**more: Any) -> dict[str, Any]:
+        branches = {"Patient": tagged("Patient", **more), "Flag": tagged("Flag", subject={"$ref": "#"})}
+        untyped = {
+            name: {k: v for k, v in branch.items() if k != "type"} for name, branch in branches.items()
+        }
+        return {"oneOf": [{"$ref": f"#/definitions/{name}"} for name in branches], "definitions": untyped}
+
+    assert broken("JSON", resources(age=INT), resources()) == ""
+    assert broken("JSON", resources(), resources(age=INT)) != ""
+
+
 def test_the_lenient_policy_lets_an_open_schema_gain_and_lose_an_optional_property() -> None:
     old, new = open_(a=INT), open_(a=INT, b=INT)
     assert broken("JSON", new, old, is_lenient=True) == broken("JSON", old, new, is_lenient=True) == ""

@@ -10,6 +10,8 @@ from ottla.schemas.conflicts import Budget
 from ottla.schemas.json_schema.nodes import ANYTHING, TYPES, Node, Parts, enum_of, parts_of, type_of
 
 _ALL_VALUES: Final = {"null": enum_of([None]), "boolean": enum_of([False, True])}
+_OF_OBJECTS: Final = {"allOf", "properties", "required", "additionalProperties", "patternProperties"}
+"""A schema with only these keywords allows every value that is no object."""
 _COMPILATION_STEPS: Final = 1_000
 """The cost of compiling a pattern. It is high enough that all patterns of one request fit into the cache."""
 
@@ -65,11 +67,18 @@ def cases_of(nodes: Iterable[Node], budget: Budget, done: frozenset[int] = froze
     lists = (part[key] for part in parts for key in ("anyOf", "oneOf") if key in part)
     if (branches := next((branches for branches in lists if id(branches) not in done), None)) is not None:
         is_exclusive = any(part.get("oneOf") is branches for part in parts)
+        untyped = {
+            index
+            for index, branch in enumerate(branches)
+            if is_exclusive and all(part.keys() <= _OF_OBJECTS for part in parts_of([branch], budget))
+        }
         for index, branch in enumerate(branches):
             others = (*branches[:index], *branches[index + 1 :]) if is_exclusive else ()
             budget.spend(len(others) // 100)
+            has_only_objects = len(untyped) > (index in untyped)  # other values would match two branches
             for case in cases_of((*parts, branch), budget, done | {id(branches)}):
-                yield case._replace(excluded=(*case.excluded, *others))
+                if case.type == "object" or not has_only_objects:
+                    yield case._replace(excluded=(*case.excluded, *others))
         return
     enums = [part["enum"] for part in parts if "enum" in part]
     for type_ in TYPES:
