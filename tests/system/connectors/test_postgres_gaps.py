@@ -7,7 +7,7 @@ import pytest
 
 from ottla.connect import SourceRecord
 from ottla.testing import SourceDriver
-from tests.support.postgres import Database
+from tests.support.postgres import Database, Postgres
 from tests.system.connectors.test_postgres import capture, drop_slots
 
 pytestmark = pytest.mark.needs("postgres")
@@ -102,6 +102,30 @@ def test_the_status_names_the_table(database: Database, parts: str, statement: s
         database.execute(statement)
         drain(source, database)
         assert "public.t " in (source.warning or "")
+
+
+@pytest.mark.parametrize("column", ["id", "a"])
+def test_a_byte_that_is_not_utf_8_makes_only_its_row_invalid(postgres: Postgres, column: str) -> None:
+    name = f"ascii_{column}"
+    Database(postgres.port, "postgres").execute(
+        f"create database {name} template template0 encoding 'SQL_ASCII' locale 'C'"
+    )
+    database = Database(postgres.port, name)
+    latin = "convert_from('\\xf1', 'SQL_ASCII')"
+    rows = "insert into t values (" + (f"'{{0}}' || {latin}, ''" if column == "id" else f"'{{0}}', {latin}")
+    rows += "), ('{1}', convert_from('\\xc3b1', 'SQL_ASCII'))"
+    database.execute(f"create table t (id text primary key, a text); {rows.format(1, 2)}")
+    try:
+        with capture(database, errors_tolerance="all") as source:
+            records = source.read(1)
+            database.execute(rows.format(3, 4))
+            records += source.read(1)
+        assert [record.value["after"] for record in records] == [{"id": id_, "a": "ñ"} for id_ in "24"]
+        assert [f"{column} of db.public.t" in str(record.rejection) for record in source.failed_records] == [
+            True
+        ] * 2
+    finally:
+        drop_slots(database)
 
 
 def test_a_later_mask_is_applied_to_the_rows_and_the_status_names_the_clear_values(

@@ -93,10 +93,17 @@ def parse(data: bytes, at: int = 0) -> list[Message]:
 
 
 def parse_copy_row(line: bytes) -> Row:
-    text = line[:-1].decode()
+    text = line[:-1].decode("utf-8", "surrogateescape")
     if "\\" not in text:
         return text.split("\t")
     return [None if value == r"\N" else _ESCAPE.sub(_unescape, value) for value in text.split("\t")]
+
+
+def printable(text: Any) -> Any:
+    """Return a value with an escape for each byte that is not UTF-8. Only SQL_ASCII allows such bytes."""
+    if not isinstance(text, str) or text.isascii():
+        return text
+    return text.encode(errors="surrogateescape").decode(errors="backslashreplace")
 
 
 def parse_lsn(text: str) -> int:
@@ -132,7 +139,7 @@ def _row(data: bytes, at: int) -> tuple[Row, int]:
         if kind == 116:  # t
             start = at + 5
             at = start + _LENGTH(data, at + 1)[0]
-            row.append(data[start:at].decode())
+            row.append(data[start:at].decode("utf-8", "surrogateescape"))
         else:
             row.append(None if kind == 110 else UNCHANGED)  # n or u
             at += 1

@@ -50,6 +50,7 @@ class Session:
         self._pq = connection.pgconn
         self._backend = hanging.Backend(connection, arguments)
         self._silent_s = 0.0
+        self._is_unchecked = self._pq.parameter_status(b"server_encoding") == b"SQL_ASCII"
         self.pid = self._backend.pid
         self.is_copying = False
 
@@ -78,6 +79,8 @@ class Session:
 
     async def start_copy(self, command: str) -> None:
         """Run a command after which the server sends messages."""
+        if self._is_unchecked:  # otherwise one byte that is not UTF-8 would end the command
+            await self.query("SET client_encoding = 'SQL_ASCII'")
         with _translating():
             self._pq.send_query(command.encode())
             self.is_copying = True
@@ -104,6 +107,8 @@ class Session:
                     self.is_copying = False
                     while await self._check_result():
                         pass
+                    if self._is_unchecked:
+                        await self.query("RESET client_encoding")
                     break
                 elif messages or not may_wait:
                     break

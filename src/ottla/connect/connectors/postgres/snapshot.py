@@ -19,6 +19,7 @@ from ottla.connect.connectors.postgres.pgoutput import (
     Row,
     TableChange,
     parse_copy_row,
+    printable,
 )
 from ottla.connect.connectors.postgres.progress import CaptureProgress, KeyPart
 from ottla.connect.connectors.postgres.publication import Published, published_tables
@@ -152,6 +153,8 @@ class Snapshot:
 
     def _after(self, part: _Part, row: Row) -> CaptureProgress:
         key = tuple(KeyPart(order, name, row[at]) for order, name, at in part.key)
+        if any(printable(key_part.text) != key_part.text for key_part in key):
+            key = ()  # no query can name this row
         return CaptureProgress(self.position, 0, part.table.relation.oid, key, *self.progress[4:])
 
     def _end_of(self, part: _Part, marker: str) -> tuple[str, CaptureProgress]:

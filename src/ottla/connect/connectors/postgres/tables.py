@@ -12,7 +12,7 @@ from msgspec import Struct
 
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.connectors.postgres.pgoutput import UNCHANGED, Relation, Row
+from ottla.connect.connectors.postgres.pgoutput import UNCHANGED, Relation, Row, printable
 from ottla.connect.connectors.postgres.types import Codec, PgType, named
 
 _STRING = Schema(Type.STRING)
@@ -72,7 +72,7 @@ class Field(Struct, frozen=True):
     """Replaces the text of the column before it is decoded."""
 
     def text_in(self, row: Row) -> Any:
-        text = row[self.at]
+        text = printable(row[self.at])
         return text if self.mask is None or text is UNCHANGED else self.mask(text)
 
 
@@ -157,6 +157,11 @@ class Table:
                     values[name] = field.missing if is_partial else None
                 elif text is UNCHANGED:
                     values[name] = self._unavailable(name, field.schema)
+                elif not text.isascii() and printable(text) != text:
+                    raise DataError(
+                        f"The column {name} of {self.topic} has bytes that are not UTF-8. Correct the value, "
+                        "and skip this record with errors.tolerance=all."
+                    )
                 else:
                     values[name] = field.decode(text)
             except (ValueError, ArithmeticError):
