@@ -15,9 +15,10 @@ _RECORDING = Path(__file__).parent / "kafka_rest_responses.json"
 _VARYING = ("version", "commit", "kafka_cluster_id", "last_modified")
 """Only their presence is compared."""
 _OWN_KEYS = re.compile(
+    r"handler\.timeout\.ms|"
     r".*plugin\.version|config\.action\.reload|.*\.converter\.type|errors\.deadletterqueue\..*"
 )
-"""Keys that only one worker lists. Ottla has one version of each plugin, and dead letters of sources."""
+"""Keys that only one worker lists. Ottla has one version of a plugin, sources with dead letters, timeouts."""
 _COMMON_PLUGINS = re.compile(r"org\.apache\.kafka\.connect\.(?!mirror\.)")
 """Ottla also has connectors with the names of other projects, which Kafka does not include."""
 

@@ -33,7 +33,7 @@ def examples(page: str) -> list[dict[str, str]]:
 
 
 def test_the_examples_of_the_page_about_http_work() -> None:
-    (source_keys, sink_keys), (port,) = examples("connectors/http.md"), free_ports(1)
+    (source_keys, sink_keys, _), (port,) = examples("connectors/http.md"), free_ports(1)
     with (
         WebServer() as server,
         SourceDriver(WebhookSource, {**source_keys, "port": port}) as source,
@@ -60,7 +60,7 @@ def test_the_examples_of_the_page_about_fhir_work() -> None:
     with SmallServer() as server, SinkDriver(FhirSink, {**sink_keys, "fhir.url": server.url}) as sink:
         sink.write(json.dumps(record.value))
     assert (record.topic, record.key) == ("fhir.Patient", "Patient/7")
-    assert server.calls[-2][:2] == ("GET", "/Patient?identifier=urn%3Anorth%3Amrn%7C4711")
+    assert [copy["identifier"] for copy in server.patients.values()] == [record.value["identifier"]]
 
 
 def test_the_sink_calls_a_webhook_with_tls_and_a_certificate(tmp_path: Path) -> None:

@@ -72,7 +72,8 @@ def test_an_operator_moves_a_blocked_feed_on_from_the_console(page: Page, tmp_pa
 
         rejected.clear()
         page.get_by_role("button", name="Replay", exact=True).click()
-        page.get_by_role("dialog").get_by_role("button", name="Replay").click()
+        with page.expect_event("load"):  # the response comes when the replay has ended
+            page.get_by_role("dialog").get_by_role("button", name="Replay").click()
         wait_until(lambda: stored, equals=[0, 2, 1])
 
         page.goto(f"{visitor.url}/topics/adt/messages/0/0/readers")  # the receiver has lost this message
