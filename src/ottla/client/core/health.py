@@ -8,7 +8,14 @@ from ottla.protocol.ids import TopicPartition
 
 
 class WaitingRecord(NamedTuple):
-    """The first record of a partition that its reader has not finished within `stall_timeout_ms`."""
+    """The first record of a partition that its reader has not finished within `stall_timeout_ms`.
+
+    Example:
+        ```python
+        for waiting in consumer.health.waiting_records:
+            print(waiting.partition, waiting.offset, waiting.error_class)
+        ```
+    """
 
     partition: TopicPartition
     offset: int
