@@ -175,7 +175,7 @@ def test_a_listed_pair_is_refused(request: pytest.FixtureRequest, column: Column
 
 PLANTED: dict[str, Callable[[pytest.MonkeyPatch], None]] = {
     "milliseconds count as microseconds": lambda patch: patch.setitem(logical_types._NANOSECONDS, "ms", 1000),
-    "migrations are not noticed": lambda patch: patch.setattr(inventory, "_has_new_values", lambda *_: False),
+    "migrations are not noticed": lambda patch: patch.setattr(inventory, "has_new_values", lambda *_: False),
     "a new key loses long values": lambda patch: patch.setattr(stream, "lacks_values", lambda *_: False),
 }
 
