@@ -55,7 +55,7 @@ class Readers:
         """The state topics that could not be read, each with the reason."""
 
     async def refresh(self, timeout_s: float | None = None) -> None:
-        """Read what is new in all state topics. Raises KafkaError if the topics can't be listed."""
+        """Read the new records of all state topics. Raises KafkaError if listing the topics fails."""
         unread: dict[str, str] = {}
 
         async def read(states: States) -> None:

@@ -1,4 +1,4 @@
-"""Keeps the directories of a standby cluster up to date, so that a restore has only seconds left to read."""
+"""Keeps the directories of a standby cluster up to date, so that a restore reads only the newest objects."""
 
 import asyncio
 import logging

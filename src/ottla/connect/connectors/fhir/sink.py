@@ -104,8 +104,9 @@ class FhirSink(Sink, ServerConfig):
                     raise _MustWait(None)
                 await self._write_despite_conflicts(record, interactions, bundle)
             except (_MustWait, DataError) as error:
+                # An invalid record behind a waiting one waits too, so that the sink can read on.
                 if earlier is None and isinstance(error, DataError):
-                    raise  # behind a waiting record, it fails when its turn has come
+                    raise
                 self.task.postpone(record, error.args[0] if isinstance(error, _MustWait) else None)
                 postponed.add(_place(record))
                 held.setdefault(_place(record)[:2], Held()).add(interactions)

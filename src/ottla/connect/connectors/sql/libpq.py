@@ -52,7 +52,7 @@ def connection_error(error: BaseException) -> ConnectError:
 
 
 def _accepts_others(attempt: Any) -> bool:
-    """Return False if the server that has refused a connection accepts nobody, as during its start.
+    """Return whether the server refuses only this connection. While it starts or stops, it refuses all.
 
     libpq hides the SQLSTATE of a refusal, but its ping reads it. The ping blocks for at most 2 s.
     """
