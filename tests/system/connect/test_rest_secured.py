@@ -134,3 +134,20 @@ def test_apply_finds_a_missing_permission_to_delete_before_its_first_change(
     (tmp_path / "cluster.yaml").write_text("connectors:")
     assert (prune("ana"), prune("ben")) == (0, 1)
     assert "connector old: This request needs the Kafka permission WRITE" in capsys.readouterr().err
+
+
+def test_a_dry_run_of_connect_apply_finds_a_missing_permission(
+    follower: Follower, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name in ("kept", "dropped"):
+        follower.call("POST", "/connectors", {"name": name, "config": LAB, "initial_state": "STOPPED"})
+    wait_until(lambda: follower.call("GET", "/connectors/dropped/status").status, equals=200)
+    (files := tmp_path / "connectors").mkdir()
+    (files / "kept.json").write_text(json.dumps({"name": "kept", "config": LAB | {"pin": "[hidden]"}}))
+    (trust := tmp_path / "trust").write_text(
+        f"ssl.truststore.location={follower.cluster.certificates.authority}"
+    )
+    monkeypatch.setenv("OTTLA_PASSWORD", "secret")
+    login = ["--url", follower.url, "--user", "ben", "--command-config", str(trust)]
+    assert run(["connect", "apply", str(files), *login, "--dry-run"]) == 1
+    assert "dropped: This request needs the Kafka permission WRITE" in capsys.readouterr().err

@@ -20,7 +20,7 @@ from ottla.cli.toolkit.options import confirm, json_option, yes_option
 from ottla.cli.toolkit.output import printable, progress
 from ottla.client.connecting.cluster import Cluster
 from ottla.operations.apply.acls import plan_acls
-from ottla.operations.apply.change import ApplyRefused, PlannedChange, naming
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, check_plan, naming
 from ottla.operations.apply.configs import plan_groups
 from ottla.operations.apply.connectors import plan_connectors
 from ottla.operations.apply.files import Files
@@ -65,8 +65,7 @@ def command(
                 planned = await _plan(cluster, files, Services(target, **urls), clients)
             changes = [change for change in planned if prune or change.action != "delete"]
             undeclared = [change.resource for change in planned if not prune and change.action == "delete"]
-            if refusals := [f"{change.resource}: {change.refusal}" for change in changes if change.refusal]:
-                raise ApplyRefused("\n".join(refusals))
+            check_plan(changes)
             if not as_json:
                 _show(changes, undeclared)
             if changes and not dry_run:

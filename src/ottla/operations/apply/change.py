@@ -32,6 +32,12 @@ class PlannedChange:
     """Why a plan must not have this change."""
 
 
+def check_plan(changes: Sequence[PlannedChange]) -> None:
+    """Raise ApplyRefused with the refusals of all changes, if there is one."""
+    if refusals := [f"{change.resource}: {change.refusal}" for change in changes if change.refusal]:
+        raise ApplyRefused("\n".join(refusals))
+
+
 def difference(old: Mapping[str, object], new: Mapping[str, object]) -> list[str]:
     """Return a line for each removed and each added value."""
     return [

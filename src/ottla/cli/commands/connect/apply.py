@@ -11,7 +11,7 @@ from ottla.cli.toolkit.changes import make_changes, show_changes
 from ottla.cli.toolkit.http_access import Endpoint
 from ottla.cli.toolkit.options import confirm, yes_option
 from ottla.connect.core.config_state import TargetState
-from ottla.operations.apply.change import ApplyRefused
+from ottla.operations.apply.change import ApplyRefused, check_plan
 from ottla.operations.apply.connectors import plan_connectors
 from ottla.operations.apply.declarations import ConnectorDeclaration
 
@@ -33,6 +33,7 @@ def command(endpoint: Endpoint, directory: Path, yes: bool, dry_run: bool) -> in
             replace(change, resource=change.resource.removeprefix("connector "))
             async for change in plan_connectors(worker, _read_directory(directory))
         ]
+        check_plan(changes)
         show_changes(sorted(changes, key=lambda change: change.resource))
         if not changes:
             print("The connectors are equal to the files.")
