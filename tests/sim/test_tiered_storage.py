@@ -144,6 +144,27 @@ def test_a_corrupt_segment_does_not_replace_the_valid_one_of_a_follower() -> Non
     in_a_tiered_cluster(check)
 
 
+def test_a_follower_keeps_the_segments_that_its_leader_has_copied_to_another_store(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    async def check(cluster: Tiered) -> None:
+        leader, follower, _ = cluster.members.brokers
+        await follower.stop()
+        follower.object_store = own_store = GatedObjects()
+        await follower.start()
+        values = await cluster.write("misplaced", 7)
+        await rounds(3)
+        await leader.stop()
+        assert await cluster.read() == values
+        assert "All brokers need the same store" in caplog.text
+
+        own_store.objects |= cluster.store.objects
+        await rounds(2)
+        assert replica_at(follower).log.local_start_offset == 6
+
+    in_a_tiered_cluster(check)
+
+
 def test_copies_that_expired_unknown_to_a_replica_are_not_reported_as_damage() -> None:
     async def check(cluster: Tiered) -> None:
         leader, follower, _ = cluster.members.brokers

@@ -6,11 +6,12 @@ from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.tiering.history import History
 from ottla.server.core.tiering.records import CopyState, SegmentCopy
 from ottla.server.core.tiering.remote_segment import RemoteSegment
+from ottla.server.runtime.tiering.found_copies import FoundCopies
 from ottla.server.runtime.tiering.tier import Tier
 from ottla.sim.invariants import Invariant
 from ottla.sim.tiering import store
 from ottla.sim.worlds import TIERS
-from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead
 
 
 def _unfinished_copies_count() -> Plant:
@@ -18,7 +19,8 @@ def _unfinished_copies_count() -> Plant:
         original(self, log, [copy._replace(state=max(copy.state, CopyState.FINISHED)) for copy in copies])
 
     original = History.__init__
-    return instead(History, "__init__", find)
+    trusting = instead(FoundCopies, "end", lambda _, history: history.copied_end)
+    return all_of(instead(History, "__init__", find), trusting)
 
 
 def _remote_aborts_are_ignored() -> Plant:

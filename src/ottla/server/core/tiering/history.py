@@ -44,6 +44,8 @@ class History:
         ]
         self.spans = list(_cover(usable, log.log_start_offset, log.local_start_offset))
         """In the order of their offsets. Below the local start of the log, they leave out no offset."""
+        self.local_spans = [span for span in self.spans if span.end > log.local_start_offset]
+        """The spans with records that are also on the disk."""
         self.copied_end: int = log.local_start_offset
         """The store has all local records below this offset, in copies that belong to the log as a whole."""
         for start, end, copy in usable:

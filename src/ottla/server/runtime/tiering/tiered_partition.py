@@ -19,6 +19,7 @@ from ottla.server.core.tiering.records import PartitionId
 from ottla.server.core.tiering.tiered_segments import TieredSegments
 from ottla.server.runtime.loop.disk_steps import complete
 from ottla.server.runtime.partitions.partition import Partition
+from ottla.server.runtime.tiering.found_copies import FoundCopies
 from ottla.server.runtime.tiering.peer_requests import PeerUnavailable
 from ottla.server.runtime.tiering.tier import DELETIONS_MAX, Tier
 from ottla.server.runtime.tiering.uploader import Uploader
@@ -39,6 +40,7 @@ class TieredPartition:
         self.id = PartitionId(topic, partition.topic_id, index)
         self._tier = tier
         self._uploader = Uploader(partition, self.id, tier, entropy)
+        self._found = FoundCopies(tier)
         self._history: History | None = None
         self._history_of: tuple[PartitionLog, int] | None = None
         """The log for which the history was found, and the number of its truncations at that time."""
@@ -80,9 +82,17 @@ class TieredPartition:
         catalog, history = await self._refresh()
         self._failing_since_ms = None
         self._free_disk(history)
+        has_more = False
         if self.partition.leader is None:
             await self._release(catalog)
-            return False
+        else:
+            has_more = await self._lead(catalog)
+        has_found = await self._attempt(
+            "Segments stay on this disk.", partial(self._found.find_more, history)
+        )
+        return has_more or has_found
+
+    async def _lead(self, catalog: Catalog) -> bool:
         # A store that is full still allows deletions, and one that forbids them still takes copies.
         has_deleted = await self._attempt("Expired copies stay in the store.", partial(self._expire, catalog))
         has_copied = await self._attempt(
@@ -148,7 +158,7 @@ class TieredPartition:
 
     def _free_disk(self, history: History) -> None:
         log = self.partition.log
-        copied_end = min(history.copied_end, self.partition.high_watermark)
+        copied_end = min(self._found.end(history), self.partition.high_watermark)
         for deletion in log.delete_copied(copied_end, self._tier.clock.now()):
             _log.info(
                 "[UnifiedLog partition=%s, dir=%s] Deleting segments due to %s: %s",

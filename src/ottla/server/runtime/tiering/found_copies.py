@@ -1,0 +1,50 @@
+"""Checks that a broker finds a copy in its own store, before it deletes the local records.
+
+The list of copies can't show this. Its leader may have another bucket, or a share that is not mounted.
+"""
+
+from typing import Final
+
+from ottla.server.core.tiering.history import History
+from ottla.server.core.tiering.layout import RemoteDamage
+from ottla.server.core.tiering.records import CopyState, SegmentCopy
+from ottla.server.runtime.tiering.tier import Tier
+
+_LOOKUPS_MAX: Final = 20
+"""After so many lookups, the other work of the partition goes on."""
+
+
+class FoundCopies:
+    """The copies of one replica's local records that this broker has found in the store."""
+
+    def __init__(self, tier: Tier) -> None:
+        self._tier = tier
+        self._ids: set[bytes] = set()
+
+    def end(self, history: History) -> int:
+        """Return the offset below which all local records are in copies that were found."""
+        starts = (span.start for span in history.local_spans if span.copy and span.copy.id not in self._ids)
+        return min(next(starts, history.copied_end), history.copied_end)
+
+    async def find_more(self, history: History) -> bool:
+        """Look up new copies, and return whether there were any.
+
+        Raises PeerUnavailable, StoreUnavailable and RemoteDamage.
+        """
+        copies = {span.copy.id: span.copy for span in history.local_spans if span.copy}
+        self._ids &= copies.keys()
+        new = [copy for copy in copies.values() if copy.id not in self._ids]
+        for copy in new[:_LOOKUPS_MAX]:
+            await self._find(copy)
+        return bool(new)
+
+    async def _find(self, copy: SegmentCopy) -> None:
+        metadata = self._tier.metadata
+        try:
+            await self._tier.objects.require(copy)
+        except RemoteDamage as missing:
+            catalog = await metadata.read(metadata.index_of(copy.partition))
+            if catalog.state_of(copy) is CopyState.FINISHED:  # otherwise it has just expired
+                raise RemoteDamage(f"{missing} All brokers need the same store.") from None
+        else:
+            self._ids.add(copy.id)
