@@ -8,9 +8,12 @@ from random import Random
 import pytest
 
 from ottla.client import Consumer, Producer
+from ottla.client.core.admin.acls import create_acls
 from ottla.client.core.admin.records import delete_records
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.host.ports import StoreUnavailable
+from ottla.protocol.acls import Acl, PatternType, PermissionType
+from ottla.protocol.authorization import Operation, ResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
@@ -28,6 +31,8 @@ _SETTINGS = {
     "remote.log.manager.task.interval.ms": str(1000 * _ROUND_S),
     "broker.session.timeout.ms": "3000",
     "unclean.leader.election.enable": "true",
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
 }
 _TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "1", "internal.segment.bytes": "3000"}
 
@@ -161,6 +166,20 @@ def test_a_follower_keeps_the_segments_that_its_leader_has_copied_to_another_sto
         own_store.objects |= cluster.store.objects
         await rounds(2)
         assert replica_at(follower).log.local_start_offset == 6
+
+    in_a_tiered_cluster(check)
+
+
+@pytest.mark.parametrize("allowed", [Operation.READ, Operation.WRITE])
+def test_a_leader_logs_the_permission_that_it_lacks_for_the_list_of_copies(
+    allowed: Operation, caplog: pytest.LogCaptureFixture
+) -> None:
+    async def check(cluster: Tiered) -> None:
+        rule = ResourceType.TOPIC, REMOTE_LOG_METADATA_TOPIC, PatternType.LITERAL, "User:*", "*"
+        await cluster.client.call(create_acls([Acl(*rule, allowed, PermissionType.ALLOW)]))
+        await cluster.write("waiting", 3)
+        await rounds(6)
+        assert "needs the permissions Read and Write" in caplog.text
 
     in_a_tiered_cluster(check)
 

@@ -5,6 +5,7 @@ from typing import Any, Final
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.list_offsets_request import (
     ListOffsetsPartition,
@@ -37,6 +38,12 @@ class LeaderRequests:
             raise PeerUnavailable(f"The leader of {self.partition} does not respond.") from None
 
     def check(self, error_code: int) -> None:
+        if error_code == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+            topic = self.partition.topic
+            needed = (
+                "permissions Read and Write" if topic == REMOTE_LOG_METADATA_TOPIC else "permission Describe"
+            )
+            raise PeerUnavailable(f"The brokers' user needs the {needed} on the topic {topic}.")
         if error_code:
             raise PeerUnavailable(
                 f"The leader of {self.partition} responds with {ErrorCode(error_code).name}."

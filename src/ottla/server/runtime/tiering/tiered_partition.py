@@ -45,6 +45,9 @@ class TieredPartition:
         self._history_of: tuple[PartitionLog, int] | None = None
         """The log for which the history was found, and the number of its truncations at that time."""
         self._failing_since_ms: int | None = None
+        """Since when each round has had a request that another node failed."""
+        self._is_failing = False
+        """Whether the current round has had such a request."""
 
     @property
     def history(self) -> History | None:
@@ -66,8 +69,10 @@ class TieredPartition:
         """Work until the partition has left this broker, or is no longer tiered."""
         backoff_s = _BACKOFF_S
         while self.is_active or self._uploader.current is not None:
+            self._is_failing = False
             has_more = await self._attempt("Tiered topics stay on the disks.", self._work)
-            is_failing = self._failing_since_ms is not None
+            is_failing = self._is_failing
+            self._failing_since_ms = self._failing_since_ms if is_failing else None
             if not has_more:
                 await asyncio.sleep(
                     min(self._tier.interval_s, backoff_s) if is_failing else self._tier.interval_s
@@ -80,7 +85,6 @@ class TieredPartition:
             await self._release(await self._read_catalog())
             return True
         catalog, history = await self._refresh()
-        self._failing_since_ms = None
         self._free_disk(history)
         has_more = False
         if self.partition.leader is None:
@@ -115,6 +119,7 @@ class TieredPartition:
         except LogGone:
             pass
         except PeerUnavailable as error:
+            self._is_failing = True
             now_ms = self._tier.clock.mono_ms()
             self._failing_since_ms = self._failing_since_ms or now_ms
             if now_ms - self._failing_since_ms >= 1000 * _QUIET_S:
