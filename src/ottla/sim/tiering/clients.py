@@ -11,6 +11,7 @@ from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.reassignments import alter_log_dirs
+from ottla.client.core.consumer.fetcher import OffsetOutOfRange
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
@@ -60,7 +61,7 @@ class HistoryReader:
         while offset >= self._delivery.deleted_below(partition):
             try:
                 record = await next_record(consumer, self._delivery)
-            except ApiError as error:
+            except (ApiError, OffsetOutOfRange) as error:
                 if offset < self._delivery.deleted_below(partition):
                     break
                 raise Violation(Invariant.COMPLETE_HISTORY, f"{partition}@{offset}: {error!r}") from error
