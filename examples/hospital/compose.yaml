@@ -125,7 +125,7 @@ services:
   topics:
     <<: *service
     command: [ottla, apply, /cluster/topics.yaml, --bootstrap-server, *brokers, --yes]
-    environment: {REPLICAS: 3, TIERED: "false"}
+    environment: {REPLICAS: 3, TIERED: "true"}
     volumes: ["./hospital/cluster:/cluster:ro"]
     restart: on-failure
     depends_on: *cluster

@@ -83,5 +83,8 @@ def test_the_check_is_green_also_after_a_broker_and_connect_were_killed(tmp_path
         wait_until(has_name, equals=[True], interval_s=0.5)
         call(f"{url(hospital, 8402)}/patients/{newest['patient']}", "DELETE")
         wait_until(has_name, equals=[False], interval_s=0.5)
+        wait_until(
+            lambda: list(tmp_path.glob("volumes/tier/tier/vitals-*/*/*.log")), timeout_s=180, interval_s=1
+        )
         assert "wrong" not in hospital.log("check")
         assert [name for name, each in hospital.processes.items() if each.poll()] == []
