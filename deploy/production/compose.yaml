@@ -53,6 +53,8 @@ x-restore-directory: &restore-directory ${RESTORE_DIRECTORY:-/dev/null}:/backups
 # Add your settings for all nodes here, such as KAFKA_LOG_RETENTION_HOURS.
 x-variables: &variables
   KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: controller-1:9093,controller-2:9093,controller-3:9093
+  KAFKA_LISTENER_NAME_CONTROLLER_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/logins.crt
+  KAFKA_LISTENER_NAME_CLUSTER_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/logins.crt
 
 x-controller: &controller
   <<: *variables

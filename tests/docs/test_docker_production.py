@@ -151,6 +151,8 @@ def test_each_secret_changes_under_load_and_the_old_one_never_works_again(produc
         certificate = ssl.get_server_certificate(broker)
         production.follow("Renew the certificates")
         assert ssl.get_server_certificate(broker) != certificate
+        expect_only_the_new_certificate_logs_in(production)
+        load.expect_progress()
         production.follow("Change the authority")
         password = production.follow("Change a password").splitlines()[-1]
         for user in ("lab", "prometheus"):  # the second is not the documented way
@@ -176,15 +178,23 @@ def test_each_secret_changes_under_load_and_the_old_one_never_works_again(produc
     assert logs_in("prometheus", "by-hand")
     for port, path in ((9021, "/connectors"), (8081, "/subjects"), (8083, "/connectors/archive")):
         assert get_as_admin(production.url(port, path), password, authority)
-    old_certificate = "-v ./old/tls-combined.pem:/etc/kafka/secrets/tls-combined.pem"
-    production.run(f"""
-        health="admin ottla health broker-1:9091 --command-config /etc/kafka/production/admin.properties"
-        docker compose run --rm $health
-        docker compose run --rm {old_certificate} $health && exit 1
+    expect_only_the_new_certificate_logs_in(production)
+    production.run("""
         export BACKUP_ENV=$(echo backup-until-*.env)
         ./ottla backup verify /backups/first
         ./ottla backup list /backups/second && exit 1
         BACKUP_ENV= ./ottla backup verify /backups/second
+    """)
+
+
+def expect_only_the_new_certificate_logs_in(production: Production) -> None:
+    production.run("""
+        old_certificate="-v ./old/tls-combined.pem:/etc/kafka/secrets/tls-combined.pem"
+        for node in broker-1:9091 controller-1:9093; do
+          health="admin ottla health $node --command-config /etc/kafka/production/admin.properties"
+          docker compose run --rm $health
+          if docker compose run --rm $old_certificate $health; then exit 1; fi
+        done
     """)
 
 

@@ -1,20 +1,26 @@
 """The script that fills the volumes of the Docker set-up, with directories in place of the volumes."""
 
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+from ottla.net.tls.contexts import server_context
+from ottla.net.tls.self_test import check_nodes_can_connect
+from ottla.net.tls.settings import TlsError, TlsSettings
 from tests.support.paths import ROOT
 
-VOLUMES = ("authority", "admin", "backup", "console", "registry", "connect", "prometheus")
+NODES = ("controller-1", "broker-1")
+LOGINS = (*NODES, "admin", "backup")
+VOLUMES = ("authority", *LOGINS, "console", "registry", "connect", "prometheus")
 
 
 def create_secrets(directory: Path, action: str) -> int:
     script = (ROOT / "deploy/production/create-secrets").read_text()
-    script = script.replace("cd /secrets\n", "").replace("/tmp/ca.crt", "ca.crt")
+    script = script.replace("cd /secrets\n", "").replace("/tmp/", "")
     hosts = {f"{name}_HOST": name.lower() for name in ("PUBLIC", "CONSOLE", "REGISTRY", "CONNECT")}
     return subprocess.run(
         ["bash", "-c", f'ottla() {{ "$PYTHON" -m ottla "$@"; }}\n{script}', "create-secrets", action],
@@ -22,6 +28,40 @@ def create_secrets(directory: Path, action: str) -> int:
         env={**os.environ, **hosts, "PYTHON": sys.executable, "PYTHONPATH": str(ROOT / "src")},
         check=False,
     ).returncode
+
+
+def logs_in(client: Path, node: Path) -> bool:
+    """Return whether the node accepts the client's certificate. Both arguments are volumes."""
+
+    def settings(volume: Path) -> TlsSettings:
+        trusted = volume / ("logins.crt" if volume.name in NODES else "ca.crt")
+        return TlsSettings(str(volume), truststore_location=str(trusted), client_auth="required")
+
+    try:
+        check_nodes_can_connect(server_context(settings(node)), settings(client))
+    except TlsError:
+        return False
+    return True
+
+
+@pytest.mark.slow
+def test_a_renewal_revokes_the_old_logins_and_never_locks_out_a_current_one(tmp_path: Path) -> None:
+    new = tmp_path / "new"
+    for name in VOLUMES:
+        (new / name).mkdir(parents=True)
+    assert create_secrets(new, "") == 0
+    old = shutil.copytree(new, tmp_path / "old")
+    obstacle = new / "broker-1/tls-combined.pem.new"
+    obstacle.mkdir()
+    (obstacle / "broker-1.pem").mkdir()
+    for is_interrupted in (True, False):
+        assert bool(create_secrets(new, "certificates")) == is_interrupted
+        assert all(logs_in(new / client, new / node) for client in LOGINS for node in NODES)
+        shutil.rmtree(obstacle, ignore_errors=True)
+    for client in LOGINS:
+        shutil.copy(old / client / "tls-combined.pem", new / client)
+        assert not any(logs_in(new / client, new / node) for node in NODES if node != client)
+        shutil.copy(new / f"authority/{client}.pem", new / client / "tls-combined.pem")
 
 
 @pytest.mark.slow
