@@ -18,7 +18,7 @@ from ottla.backup.repository.expiry import SERIES_PER_KEEP, expire
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import last_manifests
 from ottla.backup.repository.repository import Repository
-from ottla.backup.repository.verification import verify_next
+from ottla.backup.repository.verification import verify_history, verify_next
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.restored_cluster import ClusterRestored
@@ -71,6 +71,9 @@ class Backup:
         self._began_ms = 0
         self._current: Manifest | None = None
         """A manifest of the series that gets the restore points. Only earlier series can expire."""
+        self._incomplete: Manifest | None = None
+        """The end of a series that has lost an object. It is not continued, but still shares its history."""
+        self._history_paths: list[str] = []
         self._omissions: list[str] = []
         self._expiry_warning: str | None = None
         self._problem = ""
@@ -118,7 +121,7 @@ class Backup:
 
     async def _last_manifests(self) -> tuple[Manifest | None, Manifest | None]:
         """Return the ends of the newest series with a restore point, and of a newer, unfinished base."""
-        unfinished = None
+        unfinished = last = None
         try:
             async with aclosing(last_manifests(self._repository)) as manifests:
                 async for last in manifests:
@@ -128,6 +131,7 @@ class Backup:
                     unfinished = unfinished or last
         except DamagedObject as damage:
             _log.warning("%s The backup begins a new base.", damage)
+            self._incomplete = last
         return None, unfinished
 
     async def _continue(self, current: Manifest | None, unfinished: Manifest | None) -> None:
@@ -163,8 +167,10 @@ class Backup:
             if round_number % _ROUNDS_PER_LISTING == 0:
                 await self._repository.check_listing(last)
             if round_number % _ROUNDS_PER_LISTING == 1:
-                await self._repository.check_history(last)
-            await verify_next(self._repository, last, 1 if self._options.follows else _STEPS_OF_SINGLE_RUN)
+                self._history_paths = await self._repository.check_history(last)
+            steps = 1 if self._options.follows else _STEPS_OF_SINGLE_RUN
+            await verify_next(self._repository, last, steps)
+            await verify_history(self._repository, last, self._history_paths, steps)
         except DamagedObject as damage:
             await self._repository.check_present(last.series)  # an unmounted store is not damaged
             last.damage = f"{damage} Restore points may need it, until a new base is complete."
@@ -217,9 +223,8 @@ class Backup:
 
     def _open(self, last: Manifest) -> Series:
         last.writer_began_ms = self._began_ms
-        previous = self._current
-        is_doubted = self._options.needs_new_base or bool(previous and previous.damage)
-        history = SharedHistory(self._repository, previous, is_doubted=is_doubted)
+        previous = self._current or self._incomplete
+        history = SharedHistory(self._repository, previous, is_doubted=self._options.needs_new_base)
         return Series(
             self._cluster,
             self._credentials,

@@ -117,6 +117,8 @@ class LogCopier:
     async def _copy_history(self, partitions: list[TopicPartition], ends: Offsets) -> None:
         """Bring the copies of a base up to the first records that the leaders have on their disks."""
         local_starts = await self._leaders.offsets(partitions, EARLIEST_LOCAL) if partitions else {}
+        if self._history:  # in each round, because the previous series goes on verifying meanwhile
+            self._manifest.verified_history = self._history.verified_history
         for partition, local_start in local_starts.items():
             copy = self._manifest.copy_of(partition)
             end = min(local_start, ends[partition])

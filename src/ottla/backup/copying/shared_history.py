@@ -15,12 +15,16 @@ class SharedHistory:
         """`previous` is the last manifest of that series. If it `is_doubted`, each object is read first."""
         self._repository = repository
         self._previous = previous
-        self._is_doubted = is_doubted
+        self._is_doubted = is_doubted or bool(previous and previous.doubts_history)
         self._by_copy: dict[int, list[HistoryObject]] | None = None
 
     @property
     def producer_id_max(self) -> int:
         return -1 if self._previous is None else self._previous.producer_id_max
+
+    @property
+    def verified_history(self) -> str:
+        return "" if self._previous is None else self._previous.verified_history
 
     async def take(self, topic_id: bytes, index: int) -> list[HistoryObject]:
         """Return the objects of a partition in the order of their offsets.

@@ -136,10 +136,12 @@ class Manifest(Struct):
     data_object_count: int = 0
     verified_count: int = 0
     """The number of manifests that the current pass of the verification has read, with their data."""
-    verified_parts: int = 0
-    """The same for the `parts` of the next manifest."""
+    verified_history: str = ""
+    """The history object that the verification has read last. The next series continues after it."""
     damage: str = ""
     """Describes a damaged object of the series, once one was found."""
+    doubts_history: bool = False
+    """Whether it was found by reading a history object. The next series then reads those that it shares."""
     data_object: str = ""
     chunks: list[Chunk] = field(default_factory=list)
     history: list[HistoryObject] = field(default_factory=list)

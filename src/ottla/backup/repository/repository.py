@@ -101,11 +101,12 @@ class Repository:
             if sum(prefix.isdecimal() and int(prefix) <= last.number for prefix in prefixes) < count:
                 raise DamagedObject(f"An object in {directory} is missing.")
 
-    async def check_history(self, last: Manifest) -> None:
-        """Raise DamagedObject if the store does not list a history object of the series up to `last`."""
+    async def check_history(self, last: Manifest) -> list[str]:
+        """Return the sorted paths of a series' history objects. Raise DamagedObject if one is not listed."""
         used = {shared.path for shared in await self.history_objects(last)}
         if used and (missing := used - await self.history_paths(last.series)):
             raise DamagedObject(f"The object {min(missing)} is missing.")
+        return sorted(used)
 
     async def manifest(self, series: int, number: int) -> Manifest:
         content = await self.content(_manifest_path(series, number))

@@ -1,5 +1,7 @@
 """Reads a backup, and checks that it is what was written."""
 
+from bisect import bisect_right
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -54,13 +56,23 @@ async def verify_next(repository: Repository, last: Manifest, steps: int) -> Non
     """
     size = 0
     for _ in range(min(last.number + 1, steps * _MANIFESTS_PER_STEP)):
-        parts = (await repository.manifest(last.series, last.verified_count)).parts()
-        for part in parts[last.verified_parts :]:
-            if size >= steps * _BYTES_PER_STEP:
-                return
-            size += len(await repository.content(part.data_object)) if part.data_object else 0
-            last.verified_parts += 1
-        last.verified_parts = 0
+        manifest = await repository.manifest(last.series, last.verified_count)
+        size += len(await repository.content(manifest.data_object)) if manifest.data_object else 0
         last.verified_count = (last.verified_count + 1) % (last.number + 1)
+        if size >= steps * _BYTES_PER_STEP:
+            return
+
+
+async def verify_history(repository: Repository, last: Manifest, paths: Sequence[str], steps: int) -> None:
+    """Do the same for the sorted `paths` of the series' history objects, and advance `verified_history`."""
+    size = 0
+    for _ in range(min(len(paths), steps * _MANIFESTS_PER_STEP)):
+        path = paths[bisect_right(paths, last.verified_history) % len(paths)]
+        try:
+            size += len(await repository.content(path))
+        except DamagedObject:
+            last.doubts_history = True
+            raise
+        last.verified_history = path
         if size >= steps * _BYTES_PER_STEP:
             return
