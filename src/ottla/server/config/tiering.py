@@ -13,7 +13,7 @@ _STORE: Final = "rsm.config."
 _BACKEND: Final = f"{_STORE}storage.backend.class"
 _ENCRYPTION: Final = f"{_STORE}encryption."
 _TOPIC: Final = "rlmm.config.remote.log.metadata.topic."
-_CHUNK_BYTES: Final = 4 * 1024 * 1024
+_CHUNK_BYTES: Final = 1024 * 1024
 _CHUNK_BYTES_MAX: Final = 32 * 1024 * 1024
 _S3_OPTIONS: Final = {
     f"{_STORE}storage.s3.region": "region",

@@ -16,6 +16,7 @@ from ottla.host.open_files import raise_open_files_limit
 from ottla.ottla_command import ottla_command
 from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.uuid import uuid_text
+from ottla.server.config.tiering import has_tiered_storage
 from ottla.server.core.log.checkpoint_file import CheckpointDamaged
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.log.recovery import SegmentOverflow
@@ -60,6 +61,10 @@ def run_node(
     warn_about_ignored(config)
     config = _with_host_name(config)
     raise_open_files_limit()
+    if has_tiered_storage(config.values):
+        from ottla.server.node.system.allocator import share_one_arena  # other nodes don't load ctypes
+
+        share_one_arena()
     try:
         check_ports(config.listeners)
         with DirectoryLocks((*config.log_dirs, config.metadata_log_dir)):

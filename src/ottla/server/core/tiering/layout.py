@@ -20,7 +20,7 @@ from ottla.server.core.tiering.records import SegmentCopy
 LOG: Final = ".log"
 INDEXES: Final = ".indexes"
 MANIFEST: Final = ".rsm-manifest"
-BLOCK_BYTES: Final = 4 * 1024 * 1024
+BLOCK_BYTES: Final = 1024 * 1024
 """A download has whole chunks of about this size in all."""
 _CHECKSUM: Final = Struct(">I")
 _Size = Annotated[int, msgspec.Meta(ge=0)]

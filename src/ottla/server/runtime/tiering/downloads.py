@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Hashable
 from functools import partial
+from itertools import islice
 from typing import Any, Final, NamedTuple
 
 from ottla.host.ports import Done, RemoteRead, StoreUnavailable
@@ -16,8 +17,12 @@ from ottla.server.runtime.tiering.objects import Objects, StoredCopy
 from ottla.server.runtime.tiering.problems import Problems
 
 CACHE_BYTES: Final = 128 * 1024 * 1024
-_DOWNLOADS_MAX: Final = 8
+_DOWNLOADS_MAX: Final = 16
 _WAITING_MAX: Final = 100
+_AHEAD_BYTES: Final = 4 * 1024 * 1024
+_BLOCKS_PER_READER: Final = 2
+"""A read usually spans two blocks."""
+_RECENT_ENTRIES: Final = 128
 _ENTRY_BYTES: Final = 2_000
 """The memory of a cache entry apart from its content."""
 _PATIENCE_S: Final = 1
@@ -59,11 +64,9 @@ class Downloads:
     def block(self, copy: SegmentCopy, number: int, used: Collection[int]) -> bytes:
         block = self._need(copy, number, used)
         assert isinstance(block, bytes)
-        ahead = (copy.id, number + 1)
         stored = self._cache.get((copy.id, _INDEXES))
-        has_room = len(self._running) < _DOWNLOADS_MAX and ahead not in self._cache
-        if has_room and isinstance(stored, StoredCopy) and stored.manifest.chunks_of(number + 1):
-            self._start(ahead, partial(self._download, copy, [number + 1]))
+        if isinstance(stored, StoredCopy):
+            self._read_ahead(copy, number, stored)
         return block
 
     def pending(
@@ -80,6 +83,17 @@ class Downloads:
             self._tasks.start_for_client(wait(done))
 
         return RemoteRead(name, load, self.wait_ms_max)
+
+    def _read_ahead(self, copy: SegmentCopy, number: int, stored: StoredCopy) -> None:
+        """Download the blocks after `number`, unless they would evict blocks that other readers need."""
+        readers = len({copy_id for copy_id, _ in islice(reversed(self._cache), _RECENT_ENTRIES)})
+        block_bytes = stored.manifest.block_bytes
+        room = CACHE_BYTES // readers - _size_of(stored) - _BLOCKS_PER_READER * block_bytes
+        count = min(room, max(_AHEAD_BYTES, block_bytes)) // block_bytes
+        for ahead in range(number + 1, number + 1 + count):
+            is_missing = ahead * block_bytes < copy.size and (copy.id, ahead) not in self._cache
+            if is_missing and len(self._running) < _DOWNLOADS_MAX:
+                self._start((copy.id, ahead), partial(self._download, copy, [ahead]))
 
     def _need(self, copy: SegmentCopy, number: int, used: Collection[int]) -> StoredCopy | bytes:
         key = (copy.id, number)
