@@ -1,9 +1,9 @@
 """Runs the blocking calls of a store."""
 
+import _thread
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import Future
-from threading import Thread
 from typing import TypeVar
 
 Result = TypeVar("Result")
@@ -20,7 +20,9 @@ async def in_daemon_thread(work: Callable[[], Result]) -> Result:
             except BaseException as error:  # noqa: BLE001  # the caller gets it
                 result.set_exception(error)
 
-    Thread(target=run, daemon=True).start()
+    _thread.start_new_thread(
+        run, ()
+    )  # `Thread.start` would block the event loop until the thread gets a core
     return await asyncio.wrap_future(result)
 
 
