@@ -311,7 +311,8 @@ BROKER_UNSUPPORTED: Final[Reasons] = {
         "security.providers",
         "ssl.engine.factory.class",
     ),
-    "the history that another class lists would be lost, so first turn tiering off for all topics": (
+    "only that class can find the remote records, and turning tiering off deletes them. While a topic is "
+    "tiered, keep the setting and stay with Apache Kafka. Otherwise the setting is not needed": (
         "remote.log.metadata.manager.class.name",
     ),
     "the settings of tiered storage begin with `rsm.config.` and `rlmm.config.`": (
