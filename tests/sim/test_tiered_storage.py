@@ -18,6 +18,10 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from ottla.server.node.monitoring import tiering
+from ottla.server.node.monitoring.slices import Slices
+from ottla.server.runtime.tiering import abandoned_copies
+from ottla.sim.checkers.whole_node import broker_of
 from ottla.sim.cluster.members import create_cluster
 from ottla.sim.tiering.store import SimObjects
 from ottla.sim.world import SimWorld
@@ -236,5 +240,76 @@ def test_a_former_leader_removes_a_late_upload_whose_record_is_gone() -> None:
         network.restore(routes)
         await rounds(8)
         assert set(cluster.store.objects) == objects
+
+    in_a_tiered_cluster(check)
+
+
+def test_a_late_upload_is_removed_although_the_former_leader_is_killed_before_it_notices(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(abandoned_copies, "_LATE_UPLOAD_MS", 1000 * 8 * _ROUND_S)
+
+    async def check(cluster: Tiered) -> None:
+        leader, _, lister = cluster.members.brokers
+        cluster.store.manifests_wait = True
+        values = await cluster.write("old", 3)
+        await rounds(2)
+        cluster.world.network.cut(
+            [(leader.host, other.host) for other in (lister, *cluster.members.controllers)]
+        )
+        await rounds(4)
+        objects = set(cluster.store.objects)
+        cluster.store.resume.set()
+        await asyncio.sleep(1)
+        leader.kill()
+        assert set(cluster.store.objects) > objects
+        await rounds(8)
+        assert set(cluster.store.objects) == objects
+        assert await cluster.read() == values
+
+    in_a_tiered_cluster(check)
+
+
+def test_history_that_the_metadata_topic_does_not_list_is_an_error_and_keeps_its_epochs() -> None:
+    """So it is if another `remote.log.metadata.manager.class.name` has listed the copies."""
+
+    async def check(cluster: Tiered) -> None:
+        leader = cluster.members.brokers[0]
+        await cluster.write("old", 7)
+        await rounds(3)
+        objects = set(cluster.store.objects)
+        await cluster.client.call(delete_topics([REMOTE_LOG_METADATA_TOPIC]))
+        await rounds(4)
+        log = replica_at(leader).log
+        assert log.log_start_offset == log.epochs.entries()[0].start_offset == 0 < log.local_start_offset
+        assert set(cluster.store.objects) == objects
+        asked = [FetchPartition(partition=0, fetch_offset=0, partition_max_bytes=10_000)]
+        topics = [FetchTopic(topic=ORDERS.topic, topic_id=replica_at(leader).topic_id, partitions=asked)]
+        response = await cluster.ask(leader, FetchRequest(max_wait_ms=2_000, min_bytes=1, topics=topics))
+        assert response.responses[0].partitions[0].error_code == ErrorCode.CORRUPT_MESSAGE
+
+    in_a_tiered_cluster(check)
+
+
+def test_expired_copies_count_as_lag_until_the_store_has_deleted_them() -> None:
+    async def check(cluster: Tiered) -> None:
+        node = cluster.members.brokers[0].running
+        manager = broker_of(node).tiering
+        assert manager is not None
+
+        async def lag() -> list[object]:
+            found = await tiering.families(manager, 0, Slices(node.platform.clock))
+            return [next(iter(family.samples))[1] for family in found if "deletelag" in family.name]
+
+        await cluster.write("old", 7)
+        await rounds(3)
+        first = min(key for key in cluster.store.objects if key.endswith(".log"))
+        cluster.store.failing_deletions = 100
+        await cluster.client.call(delete_records(2, {ORDERS: 2}))
+        await rounds(2)
+        assert await lag() == [len(cluster.store.objects[first]), 1]
+        cluster.store.failing_deletions = 0
+        await rounds(2)
+        assert await lag() == [0, 0]
 
     in_a_tiered_cluster(check)

@@ -23,6 +23,8 @@ class Catalog:
     def __init__(self) -> None:
         self.next_offset = 0
         """The offset of the first record that is not applied yet."""
+        self.interrupted: dict[SegmentCopy, int] = {}
+        """Copies that were deleted unfinished, and when, in ms since 1970. The caller may remove entries."""
         self._copies: dict[PartitionId, dict[bytes, SegmentCopy]] = {}
         self._expired_until: dict[PartitionId, int] = {}
 
@@ -50,6 +52,8 @@ class Catalog:
         elif isinstance(record, RemoteLogSegmentMetadataUpdateRecord):
             known = self._copies.get(partition_of(record), {}).get(bytes(record.remote_log_segment_id.id))
             if known is not None and (known.state, record.remote_log_segment_state) in _TRANSITIONS:
+                if (known.state, record.remote_log_segment_state) == (CopyState.STARTED, CopyState.DELETING):
+                    self.interrupted[known] = record.event_timestamp_ms
                 self._update(known, CopyState(record.remote_log_segment_state))
 
     def _update(self, copy: SegmentCopy, state: CopyState) -> None:

@@ -31,6 +31,8 @@ _COUNTERS: Final = (
 _GAUGES: Final = {
     "remotecopylagbytes": "Bytes of the closed segments that the store lacks.",
     "remotecopylagsegments": "Closed segments that the store lacks.",
+    "remotedeletelagbytes": "Bytes of the copies that should be deleted.",
+    "remotedeletelagsegments": "Copies that should be deleted.",
     "remotelogsizebytes": "Bytes of the records in the store.",
     "remotelogmetadatacount": "Copies that have these records.",
 }
@@ -52,6 +54,8 @@ async def families(manager: "RemoteLogManager", wall_ms: int, slices: Slices) ->
             waiting = policy.uncopied(log, history)
             amounts["remotecopylagbytes"][topic] += sum(segment.size for segment, _ in waiting)
             amounts["remotecopylagsegments"][topic] += len(waiting)
+            amounts["remotedeletelagbytes"][topic] += sum(copy.size for copy in tiered.needless)
+            amounts["remotedeletelagsegments"][topic] += len(tiered.needless)
             amounts["remotelogsizebytes"][topic] += history.size
             amounts["remotelogmetadatacount"][topic] += sum(span.copy is not None for span in history.spans)
             with suppress(ColdRead, OSError, *UNREADABLE):  # the partition's task loads or reports it

@@ -7,12 +7,16 @@ all replicas of the topic were down. The topic's replicas help, because that lea
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from typing import Final
 
 from ottla.host.ports import StoreUnavailable
 from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.tiering.catalog import Catalog
 from ottla.server.core.tiering.records import PartitionId
 from ottla.server.runtime.tiering.peer_requests import PeerUnavailable
 from ottla.server.runtime.tiering.tier import DELETIONS_MAX, Tier
+
+_LATE_UPLOAD_MS: Final = 3_600_000
 
 
 class AbandonedCopies:
@@ -49,12 +53,23 @@ class AbandonedCopies:
                     if not (await self._catch_up() and self._is_abandoned(partition)):
                         return False
                     await self._tier.delete(copies[start : start + DELETIONS_MAX])
+            await self._delete_late_uploads(catalog)
         except PeerUnavailable:
             return False
         except StoreUnavailable as error:
-            self._tier.problems.report("The copies of deleted topics stay in the store.", error)
+            self._tier.problems.report("Abandoned copies stay in the store.", error)
             return False
         return True
+
+    async def _delete_late_uploads(self, catalog: Catalog) -> None:
+        """Delete interrupted copies a second time, because a replaced leader may have gone on uploading.
+
+        A listing of the store would be unsafe: a restored cluster has the same topic ids as its original.
+        """
+        for copy, deleted_ms in list(catalog.interrupted.items()):
+            if self._tier.clock.now().wall_ms - deleted_ms >= _LATE_UPLOAD_MS:
+                await self._tier.objects.delete([copy])
+                del catalog.interrupted[copy]
 
     def _is_abandoned(self, partition: PartitionId) -> bool:
         image = self._image()

@@ -15,7 +15,7 @@ from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.tiering import policy
 from ottla.server.core.tiering.catalog import Catalog
 from ottla.server.core.tiering.history import History
-from ottla.server.core.tiering.records import PartitionId
+from ottla.server.core.tiering.records import PartitionId, SegmentCopy
 from ottla.server.core.tiering.tiered_segments import TieredSegments
 from ottla.server.runtime.loop.disk_steps import complete
 from ottla.server.runtime.partitions.partition import Partition
@@ -38,6 +38,8 @@ class TieredPartition:
         topic, index = partition.topic_partition
         self.partition = partition
         self.id = PartitionId(topic, partition.topic_id, index)
+        self.needless: list[SegmentCopy] = []
+        """The copies that this replica has still to delete, if it leads."""
         self._tier = tier
         self._uploader = Uploader(partition, self.id, tier, entropy)
         self._found = FoundCopies(tier)
@@ -181,7 +183,8 @@ class TieredPartition:
         start = Offset(policy.start_after_retention(log, history, partition.high_watermark, now_ms))
         current = self._uploader.current
         others = [copy for copy in catalog.copies(self.id) if current is None or copy.id != current.id]
-        needless = policy.needless(others, start, history)[:DELETIONS_MAX]
+        self.needless = policy.needless(others, start, history)
+        needless = self.needless[:DELETIONS_MAX]
         if start > log.log_start_offset or needless:
             # A crash must not bring back a start whose objects are gone.
             is_durable = asyncio.Event()
@@ -190,6 +193,7 @@ class TieredPartition:
                 await asyncio.wait_for(is_durable.wait(), _CHECKPOINT_S)
             if needless and is_durable.is_set():
                 await self._tier.delete(needless)
+                del self.needless[:DELETIONS_MAX]
         return len(needless) == DELETIONS_MAX
 
     async def _copy(self, catalog: Catalog) -> bool:
