@@ -33,14 +33,14 @@ _SETTINGS = {
     "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
     "rlmm.config.remote.log.metadata.topic.replication.factor": "1",
     "rlmm.config.remote.log.metadata.topic.min.isr": "1",
-    "rsm.config.chunk.size": str(4 * 2**20),
 }
 _CHUNK_CACHE = {
+    "rsm.config.chunk.size": str(4 * 2**20),
     "rsm.config.fetch.chunk.cache.class": "io.aiven.kafka.tieredstorage.fetch.cache.MemoryChunkCache",
     "rsm.config.fetch.chunk.cache.size": str(128 * 2**20),
     "rsm.config.fetch.chunk.cache.prefetch.max.size": str(4 * 2**20),
 }
-"""The same cache as Ottla has. Without it, the plug-in downloads a chunk for each fetch."""
+"""A cache as large as Ottla's. Without it, the plug-in downloads a chunk for each fetch."""
 
 
 @contextmanager

@@ -20,9 +20,8 @@ async def in_daemon_thread(work: Callable[[], Result]) -> Result:
             except BaseException as error:  # noqa: BLE001  # the caller gets it
                 result.set_exception(error)
 
-    _thread.start_new_thread(
-        run, ()
-    )  # `Thread.start` would block the event loop until the thread gets a core
+    # `Thread.start` would block the event loop until the thread gets a core.
+    _thread.start_new_thread(run, ())
     return await asyncio.wrap_future(result)
 
 
