@@ -126,7 +126,7 @@ def test_a_controller_that_listens_on_all_interfaces_founds_a_dynamic_quorum() -
 
 @pytest.mark.usefixtures("image")
 def test_the_image_has_the_libraries_of_all_connectors() -> None:
-    libraries = "botocore, obstore, paho.mqtt.client, psycopg, pyarrow.parquet, pymysql, sqlalchemy"
+    libraries = "Crypto, botocore, obstore, paho.mqtt.client, psycopg, pyarrow.parquet, pymysql, sqlalchemy"
     run("docker", "run", "--rm", "ottla", "python3", "-c", f"import {libraries}")
 
 

@@ -15,6 +15,7 @@ import yaml
 
 from ottla.client.blocking import Admin
 from ottla.protocol.errors import AuthenticationFailed
+from tests.docs import history
 from tests.docs.deployment import (
     BACKUP_KEY,
     DECLARATIONS,
@@ -113,6 +114,33 @@ def test_no_procedure_loses_or_doubles_a_record(production: Production) -> None:
     production.follow("Install")
     assert "archive" in production.run("./ottla connect show")
     load.expect_all_records()
+
+
+@pytest.mark.slow
+@pytest.mark.alone
+@pytest.mark.needs("docker")
+def test_a_broker_with_a_new_disk_serves_the_history_from_s3(production: Production, tmp_path: Path) -> None:
+    def admin(command: str) -> str:
+        return production.run(f"./ottla {command}")
+
+    def list_logs() -> str:
+        return production.run("docker compose exec -T broker-1 sh -c 'ls /var/lib/kafka/data/logs/vitals-?'")
+
+    page = ROOT / "docs/operations/docker.md"
+    production.follow("Install")
+    production.follow("Add an application")
+    gateway = production.run("docker network inspect bridge --format '{{(index .IPAM.Config 0).Gateway}}'")
+    load = Load(f"127.0.0.1:{production.ports[19091]}", production.directory / "ca.crt")
+    with history.s3_store(page, tmp_path, gateway.strip()) as store, load.running():
+        (production.directory / "tiering.env").write_text(store.settings + store.variables)
+        production.follow("Upgrade")
+        controllers = production.run("docker compose ps -q controller-{1,2,3}")
+        history.move_history_to_the_store(admin, list_logs)
+        production.run(
+            commands_of(page, "Replace a disk").replace("controller-", "broker-").replace("101", "1")
+        )
+        history.expect_leader_without_history(admin, 1, list_logs)
+        assert production.run("docker compose ps -q controller-{1,2,3}") == controllers
 
 
 @pytest.mark.slow

@@ -8,9 +8,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
 from ottla.client import AuthenticationFailed
 from ottla.client.blocking import Admin
+from tests.docs import history
 from tests.docs.deployment import BACKUP_KEY, DECLARATIONS, Load, next_restore_point, shell
 from tests.docs.engine import KUBERNETES
 from tests.docs.release import NODES, Release, waves_of_argo_cd, write_parent_chart
@@ -95,6 +97,31 @@ def test_no_procedure_loses_or_doubles_a_record(release: Release) -> None:
         release.run(f"kubectl wait --for=condition=Ready {NODES} --timeout=10m")
     destroy_and_restore(release)
     load.expect_all_records()
+
+
+@pytest.mark.alone
+@pytest.mark.needs("kubernetes")
+def test_a_broker_with_a_new_disk_serves_the_history_from_s3(release: Release) -> None:
+    def admin(command: str) -> str:
+        return release.run(f"{_ADMIN} {command}")
+
+    def list_logs() -> str:
+        return release.run("kubectl exec kafka-broker-0 -- sh -c 'ls /var/lib/kafka/data/logs/vitals-?'")
+
+    for service in ("connect", "registry", "console"):
+        del release.values[service]
+    release.follow("Install")
+    release.follow("Add an application")
+    load = Load(f"{release.host}:30090", release.directory / "ca.crt")
+    page = ROOT / "docs/operations/kubernetes.md"
+    with history.s3_store(page, release.directory, release.host) as store, load.running():
+        (release.directory / "tiering.env").write_text(store.variables)
+        for key, values in yaml.safe_load(store.settings).items():
+            release.values[key] |= values
+        release.follow("Keep history in S3")
+        history.move_history_to_the_store(admin, list_logs)
+        release.follow("Enlarge or replace a disk")
+        history.expect_leader_without_history(admin, 0, list_logs)
 
 
 @pytest.mark.alone

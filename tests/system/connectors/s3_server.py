@@ -23,14 +23,15 @@ BUCKET, USER, SECRET = "archive", "archivist", "change-this-secret"
 class S3Server:
     """It keeps its objects when it is killed. moto has them in the memory of this process."""
 
-    def __init__(self, directory: Path, certificates: Certificates | None = None) -> None:
+    def __init__(
+        self, directory: Path, certificates: Certificates | None = None, host: str = "127.0.0.1"
+    ) -> None:
         """`certificates` turn on TLS, and need MinIO."""
         self._certificates = certificates
         (self.port,) = free_ports(1)
-        self.url, self._directory = (
-            f"{'https' if certificates else 'http'}://127.0.0.1:{self.port}",
-            directory,
-        )
+        self._host = host
+        self._directory = directory
+        self.url = f"{'https' if certificates else 'http'}://{host}:{self.port}"
         self.minio = shutil.which("minio")
         self.keys = {
             "s3.bucket.name": BUCKET,
@@ -47,7 +48,7 @@ class S3Server:
     def start(self) -> None:
         if self.minio is None:
             logging.getLogger("werkzeug").setLevel(logging.ERROR)
-            self._moto = ThreadedMotoServer("127.0.0.1", self.port, verbose=False)
+            self._moto = ThreadedMotoServer(self._host, self.port, verbose=False)
             self._moto.start()
             return
         own = {"UPDATE": "off", "BROWSER": "off", "ROOT_USER": USER, "ROOT_PASSWORD": SECRET}
@@ -64,7 +65,7 @@ class S3Server:
                 "server",
                 str(self._directory / "minio"),
                 "--address",
-                f"127.0.0.1:{self.port}",
+                f"{self._host}:{self.port}",
                 f"--certs-dir={keys}",
             ],
             env=os.environ | {f"MINIO_{name}": value for name, value in own.items()},

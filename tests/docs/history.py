@@ -1,0 +1,64 @@
+"""Keep the topic `vitals` of a deployed cluster in an S3 server of this machine."""
+
+import json
+import re
+import socket
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import NamedTuple
+
+from tests.docs.page import blocks
+from tests.support.waiting import wait_until
+
+_FIRST_SEGMENT = f"{0:020}.log"
+_TIERED = "remote.storage.enable=true,local.retention.ms=1,segment.ms=5000"
+
+
+class Store(NamedTuple):
+    """What a deployment needs to use the server."""
+
+    settings: str
+    """The block of the page that names the store, with the bucket of the test."""
+    variables: str
+
+
+@contextmanager
+def s3_store(page: Path, directory: Path, peer: str) -> Iterator[Store]:
+    """Run a server at the address that this machine has in the network of `peer`."""
+    from tests.system.connectors.s3_server import BUCKET, SECRET, USER, S3Server  # quick tests have no moto
+
+    [settings] = [block.text for block in blocks(page) if re.search("(?i)storage.url", block.text)]
+    with socket.socket(type=socket.SOCK_DGRAM) as probe:
+        probe.connect((peer, 9))  # sends nothing
+        host = probe.getsockname()[0]
+    with S3Server(directory, host=host) as server:
+        variables = (
+            f"AWS_ENDPOINT_URL={server.url}\nAWS_ACCESS_KEY_ID={USER}\nAWS_SECRET_ACCESS_KEY={SECRET}\n"
+        )
+        yield Store(settings.replace("BUCKET", BUCKET), variables)
+
+
+def move_history_to_the_store(admin: Callable[[str], str], list_logs: Callable[[], str]) -> None:
+    """Tier the topic, and wait until the first segments have left the broker of `list_logs`."""
+    admin(f"configs --alter --topic vitals --add-config {_TIERED}")
+    wait_until(
+        lambda: _FIRST_SEGMENT not in list_logs().split(),
+        "the first segments to leave",
+        timeout_s=240,
+        interval_s=5,
+    )
+
+
+def expect_leader_without_history(
+    admin: Callable[[str], str], broker: int, list_logs: Callable[[], str]
+) -> None:
+    """Check that a broker with a new disk leads again, although it has not copied the history."""
+
+    def leads() -> bool:
+        admin("leader-election --election-type preferred --all-topic-partitions || true")
+        partitions = json.loads(admin("topics vitals --json"))["vitals"]
+        return broker in {partition["leader"] for partition in partitions}
+
+    wait_until(leads, timeout_s=180, interval_s=2)
+    assert _FIRST_SEGMENT not in list_logs().split()
