@@ -29,20 +29,27 @@ async def fetch_late_uploads(cluster: Cluster, state: ClusterState, copies: Remo
 async def late_uploads(
     cluster: Cluster, brokers: Brokers, topics: Mapping[str, Sequence[PartitionState]], disks: Iterable[Disk]
 ) -> Finding | None:
-    """Return the finding about all partitions whose uploads are behind, if there are any."""
-    late = {
-        partition.topic_partition: partition
-        for partitions in topics.values()
-        for partition in partitions
-        if partition.tier and partition.tier.is_behind
-    }
+    """Return the finding about all partitions whose uploads are behind or unknown, if there are any."""
+    partitions = {each.topic_partition: each for of_topic in topics.values() for each in of_topic}
+    late = {name: each for name, each in partitions.items() if each.tier and each.tier.is_behind}
     if not late:
-        return None
+        unknown = [name for name, each in partitions.items() if each.tier and each.tier.size is None]
+        return _unknown_uploads(unknown) if unknown else None
     recent = await known_offsets(cluster, brokers, late, wall_ms() - STALLED_MS)
     rates = {name: _bytes_from(late[name], offset) / STALLED_MS for name, offset in recent.items()}
     what = Text("Uploads to tiered storage are behind for {partitions}.", partitions=listed(late))
     advice = Text("Segments stay on the disks until they are copied. The logs of the leaders say what fails.")
     return Finding(Severity.RISKY, joined(what, *forecast(disks, rates)), Suggestion(advice))
+
+
+def _unknown_uploads(partitions: Sequence[TopicPartition]) -> Finding:
+    what = Text(
+        "It is unknown whether tiered storage keeps up with {partitions}.", partitions=listed(partitions)
+    )
+    advice = Text(
+        "The topic __remote_log_metadata must be available, and you need the permission to read it."
+    )
+    return Finding(Severity.UNTIDY, what, Suggestion(advice))
 
 
 def forecast(disks: Iterable[Disk], bytes_per_ms: Mapping[TopicPartition, float]) -> list[Text]:

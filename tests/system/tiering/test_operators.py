@@ -81,6 +81,16 @@ def test_a_cluster_that_keeps_up_has_no_finding_about_uploads(tiered: TieredClus
     assert "Uploads" not in run(tiered, "cluster")
 
 
+def test_a_list_of_copies_that_is_not_read_is_a_finding(tiered: TieredCluster) -> None:
+    async def find(cluster: Cluster) -> Finding | None:
+        topics = await fetch_topics(cluster, TOPIC, RemoteCopies(timeout_s=-1))
+        return await late_uploads(cluster, await probe_brokers(cluster), topics.partitions, [])
+
+    finding = with_cluster(tiered.cluster.bootstrap, find)
+    assert finding is not None
+    assert "unknown whether tiered storage keeps up" in finding.what
+
+
 def test_the_finding_about_late_uploads_says_when_the_disk_is_full(tiered: TieredCluster) -> None:
     async def find(cluster: Cluster) -> Finding | None:
         partition = (await fetch_topics(cluster, TOPIC, RemoteCopies())).partitions[TOPIC][1]
