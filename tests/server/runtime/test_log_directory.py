@@ -9,6 +9,7 @@ import pytest
 
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.protocol.uuid import Uuid
+from ottla.server.core.log.checkpoint_file import CheckpointDamaged
 from ottla.server.core.log.config import LogConfig
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.partitions.closing import CLOSING_LOGS_MAX
@@ -63,6 +64,18 @@ def with_written_logs(disk: MemoryDisk, count: int) -> LogDirectory:
     for index in range(count):
         put(directory.create(TopicPartition("orders", index), b"t" * 16, at()), a_batch(b"x"))
     return directory
+
+
+def test_half_a_topic_id_stops_the_start_only_if_the_log_has_records() -> None:
+    disk = MemoryDisk()
+    directory = with_written_logs(disk, 1)
+    directory.create(empty := TopicPartition("orders", 1), b"t" * 16, at())
+    close(directory, disk, {})
+    disk.replace("/data/orders-1/partition.metadata", b"version: 0\ntopic_id: dHR0")
+    assert loaded(disk).topic_id(empty) is None
+    disk.replace("/data/orders-0/partition.metadata", b"version: 0\ntopic_id: dHR0")
+    with pytest.raises(CheckpointDamaged):
+        loaded(disk)
 
 
 def test_a_stop_syncs_many_logs_at_a_time_but_not_all() -> None:

@@ -148,8 +148,17 @@ class LogDirectory:
             )
             self._logs[partition] = yield from _log_steps(partition, loading)
             self._logs[partition].use_workers()
-            self._topic_ids[partition] = read_partition_metadata(self._disk, partition_dir)
+            self._topic_ids[partition] = self._read_topic_id(self._logs[partition])
             yield  # a log that needs no recovery has no steps of its own
+
+    def _read_topic_id(self, log: PartitionLog) -> Uuid | None:
+        """Return None if the creation of the log was interrupted. A failing disk may write half of the id."""
+        try:
+            return read_partition_metadata(self._disk, log.directory)
+        except CheckpointDamaged:
+            if log.log_end_offset:
+                raise
+            return None
 
     def _read_checkpoint(self, name: str) -> dict[TopicPartition, int]:
         """Return the offsets in a checkpoint file.
