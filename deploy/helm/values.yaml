@@ -97,7 +97,7 @@ external:
 secrets:
   # Whether the chart creates certificates and passwords. Use false with Argo CD or `helm template`.
   create: true
-  # Raise this number to renew the chart's certificates.
+  # Raise this number to renew the chart's certificates. The old ones can then no longer log in.
   renewal: 0
   # Names for the chart's authorities. All are trusted, and the first signs the certificates.
   authorities: [first]

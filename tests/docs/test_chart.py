@@ -32,7 +32,9 @@ _KUBERNETES_WITH_BROKEN_SIDECARS = """
 PODS, EVENTS, STATEFUL_SETS = "pods", "events", "sets"
 deleted = set()
 
-def call(method, path):
+def call(method, path, patch=None):
+    if method == "PATCH":
+        print("refresh", path, flush=True)
     if method == "DELETE":
         deleted.add(path)
     if path == "sets/kafka-controller":
@@ -134,14 +136,27 @@ def test_argo_cd_restarts_the_nodes_in_the_wave_that_changes_them(wave: str) -> 
     assert objects["Job", "kafka-post-upgrade"]["metadata"]["annotations"][key] == wave
 
 
+def restart_nodes(directory: Path) -> list[str]:
+    """Run the hook for three outdated brokers with broken sidecars, and return what it does."""
+    shutil.copytree(_CHART / "files", directory, dirs_exist_ok=True)
+    (directory / "kubernetes_api.py").write_text(_KUBERNETES_WITH_BROKEN_SIDECARS)
+    for command in ("ottla", "ottla-admin"):
+        (directory / command).write_text('#!/bin/sh\necho "$1 $2"\n')
+        (directory / command).chmod(0o755)
+    options = "--timeout=9 --pending=9 --accept-outage=false --selector=all --domain=test"
+    command = f"POD=hook PATH=$PWD:$PATH '{sys.executable}' restart_nodes.py kafka {options}"
+    return shell(command, directory).splitlines()
+
+
+def test_an_upgrade_first_gives_all_nodes_their_secrets_and_then_logs_in_at_each(tmp_path: Path) -> None:
+    assert restart_nodes(tmp_path)[:6] == [
+        *(f"refresh pods/kafka-broker-{index}" for index in range(3)),
+        *(f"health kafka-broker-{index}.kafka-broker.test:9091" for index in range(3)),
+    ]
+
+
 def test_an_upgrade_asks_before_it_restarts_a_broker_whose_sidecar_is_broken(tmp_path: Path) -> None:
-    shutil.copytree(_CHART / "files", tmp_path, dirs_exist_ok=True)
-    (tmp_path / "kubernetes_api.py").write_text(_KUBERNETES_WITH_BROKEN_SIDECARS)
-    (tmp_path / "ottla-admin").write_text('#!/bin/sh\necho "$1 $2"\n')
-    (tmp_path / "ottla-admin").chmod(0o755)
-    options = "--timeout=1 --pending=1 --accept-outage=false --selector=all"
-    printed = shell(f"PATH=$PWD:$PATH '{sys.executable}' restart_nodes.py kafka {options}", tmp_path)
-    assert printed.splitlines() == [
+    assert restart_nodes(tmp_path)[6:] == [
         line for index in range(3) for line in (f"may-stop {index}", f"Restarting kafka-broker-{index}.")
     ]
 
@@ -253,6 +268,11 @@ def test_a_bundle_of_authorities_replaces_the_one_beside_each_certificate() -> N
         (volume,) = [volume for volume in pod["spec"]["volumes"] if volume["name"] == "secrets"]
         (source,) = [source for source in volume["projected"]["sources"] if "ca.crt" in json.dumps(source)]
         assert source["configMap"]["name"] == "bundle"
+
+
+@pytest.mark.parametrize("options", ["", "--set secrets.issuerRef.name=hospital"])
+def test_nodes_trust_the_authority_if_others_issue_the_certificates(options: str) -> None:
+    assert "logins.crt" not in template(options)
 
 
 def test_a_cluster_for_development_has_one_node() -> None:

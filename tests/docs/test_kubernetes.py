@@ -150,8 +150,7 @@ def test_every_secret_changes_under_load_and_stays_changed(release: Release) -> 
     release.follow("Add an application")
     add_connector_and_backup(release)
     old_passwords = {user: release.secret("kafka-passwords", user) for user in _USERS}
-    old_identity = release.directory / "old-admin.pem"
-    old_identity.write_text("".join(release.secret("kafka-admin-tls", key) for key in ("tls.key", "tls.crt")))
+    save_certificate(release, "old-admin.pem")
 
     # librdkafka reads its authorities only once, so the application restarts when it gets the next one.
     load = Load(f"{release.host}:30090,{release.host}:30091", release.directory / "ca.crt")
@@ -232,9 +231,9 @@ def renew_certificates(release: Release) -> None:
     certificate = ssl.get_server_certificate((release.host, 30090))
     release.follow("Renew the certificates")
     release.values["secrets"] = {"renewal": 1}
-    wait_until(
-        lambda: ssl.get_server_certificate((release.host, 30090)) != certificate, timeout_s=180, interval_s=2
-    )
+    assert ssl.get_server_certificate((release.host, 30090)) != certificate
+    expect_only_the_new_certificate_logs_in(release)
+    save_certificate(release, "old-admin.pem")  # the change of the authority revokes this one
     assert release.node_pods() == pods
 
 
@@ -248,16 +247,25 @@ def expect_only_new_secrets(release: Release, old_passwords: dict[str, str]) -> 
     for user, old_password in old_passwords.items():
         assert accepts_password(release, user, release.secret("kafka-passwords", user))
         assert not accepts_password(release, user, old_password)
-    log_in = """kubectl exec -i deploy/kafka-admin -- sh -ec '
-        cat > /tmp/key.pem
-        sed "s|keystore.location=.*|keystore.location=/tmp/key.pem|" \\
-            /etc/kafka/production/admin.properties > /tmp/old
-        ottla health ${OTTLA_BROKERS%%,*} --command-config /tmp/old'"""
-    (release.directory / "new-admin.pem").write_text(
-        "".join(release.secret("kafka-admin-tls", key) for key in ("tls.key", "tls.crt"))
-    )
-    release.run(f"{log_in} < new-admin.pem")
-    release.run(f"{log_in} < old-admin.pem", succeeds=False)
+    expect_only_the_new_certificate_logs_in(release)
+
+
+def save_certificate(release: Release, file: str) -> None:
+    key_pair = "".join(release.secret("kafka-admin-tls", key) for key in ("tls.key", "tls.crt"))
+    (release.directory / file).write_text(key_pair)
+
+
+def expect_only_the_new_certificate_logs_in(release: Release) -> None:
+    save_certificate(release, "new-admin.pem")
+    broker = release.run("kubectl exec deploy/kafka-admin -- printenv OTTLA_BROKERS").split(",")[0]
+    for node in (broker, broker.replace("kafka-broker", "kafka-controller").replace(":9091", ":9093")):
+        log_in = f"""kubectl exec -i deploy/kafka-admin -- sh -ec '
+            cat > /tmp/key.pem
+            sed "s|keystore.location=.*|keystore.location=/tmp/key.pem|" \\
+                /etc/kafka/production/admin.properties > /tmp/old
+            ottla health {node} --command-config /tmp/old'"""
+        release.run(f"{log_in} < new-admin.pem")
+        assert "unhealthy" in release.run(f"{log_in} < old-admin.pem", succeeds=False)
 
 
 def accepts_password(release: Release, user: str, password: str) -> bool:

@@ -16,7 +16,7 @@ EVENTS = f"/api/v1/namespaces/{_NAMESPACE}/events"
 STATEFUL_SETS = f"/apis/apps/v1/namespaces/{_NAMESPACE}/statefulsets"
 
 
-def call(method: str, path: str) -> Any:
+def call(method: str, path: str, patch: Any = None) -> Any:
     """Return the object at `path`, or None if it does not exist. Exit if the request fails."""
     # Not the default context, whose strict checks refuse the authorities of older clusters.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -27,10 +27,11 @@ def call(method: str, path: str) -> Any:
         timeout=60,
         context=context,
     )
+    headers = {"Authorization": f"Bearer {(_ACCOUNT / 'token').read_text()}"}
+    if patch:
+        headers["Content-Type"] = "application/merge-patch+json"
     try:
-        connection.request(
-            method, path, headers={"Authorization": f"Bearer {(_ACCOUNT / 'token').read_text()}"}
-        )
+        connection.request(method, path, body=json.dumps(patch) if patch else None, headers=headers)
         response = connection.getresponse()
         body = response.read().decode()
     except OSError as error:

@@ -1,5 +1,6 @@
 """After an upgrade or a rollback: replace outdated pods one at a time, each when `ottla may-stop` agrees."""
 
+import os
 import subprocess
 import sys
 import time
@@ -12,6 +13,8 @@ from kubernetes_api import PODS, STATEFUL_SETS, call
 from pending_pods import wait_until_started
 
 _FIRST_IDS = {"controller": 1000, "broker": 0}
+_PORTS = {"controller": 9093, "broker": 9091}
+_ADMIN_CONFIG = "/etc/kafka/production/admin.properties"
 _RESTARTS_MAX = 2
 
 
@@ -36,6 +39,20 @@ class Node(NamedTuple):
         is_standby = "ottla/standby" in self.pod()["metadata"]["annotations"]
         return self.status().get("started", False) and not is_standby
 
+    def refresh_secrets(self) -> None:
+        """Change an annotation, so that Kubernetes updates the pod's files now, and not within a minute."""
+        annotations = {"ottla/refreshed-by": os.environ["POD"]}  # each hook's pod has another name
+        call("PATCH", f"{PODS}/{self.name}", {"metadata": {"annotations": annotations}})
+
+    def has_current_secrets(self, domain: str) -> bool:
+        """Return whether the node accepts this pod's certificate. A node that is not ready is not asked."""
+        status = self.status()
+        if not status.get("ready") or not self.serves_clients():
+            return True
+        address = f"{self.name}.{self.name.rpartition('-')[0]}.{domain}:{_PORTS[status['name']]}"
+        command = ["ottla", "health", address, "--command-config", _ADMIN_CONFIG]
+        return subprocess.call(command) == 0
+
     def status(self) -> dict[str, Any]:
         """Return the status of the node's container, which is empty before the pod is scheduled."""
         pod = self.pod() or {"status": {}}
@@ -56,11 +73,20 @@ class Waits(NamedTuple):
 @click.option("--pending", "pending_s", type=int, help="How long a pod may be pending, in seconds.")
 @click.option("--accept-outage", type=bool)
 @click.option("--selector", help="The labels of the release's other pods.")
-def main(release: str, timeout_s: int, pending_s: int, accept_outage: bool, selector: str) -> None:
+@click.option("--domain", help="The DNS domain of the release's Services.")
+def main(
+    release: str, *, timeout_s: int, pending_s: int, accept_outage: bool, selector: str, domain: str
+) -> None:
     waits = Waits(timeout_s, pending_s)
     nodes = [node for role in _FIRST_IDS for node in _nodes(release, role, timeout_s)]
+    for node in nodes:  # a node with renewed certificates can't connect to a node that still has the old ones
+        node.refresh_secrets()
     # This upgrade may repair a node that can't start. Promoted standbys must all start together.
     _replace([node for node in nodes if node.is_outdated() and not node.serves_clients()], waits)
+    for node in nodes:
+        _wait(
+            partial(node.has_current_secrets, domain), f"{node.name} to accept the administrator", pending_s
+        )
     for node in sorted(filter(Node.is_outdated, nodes), key=lambda node: node.status().get("ready", False)):
         command = ["ottla-admin", "may-stop", str(node.id), "--wait", f"--timeout={timeout_s}"]
         if subprocess.call(command + ["--accept-outage"] * accept_outage):

@@ -20,6 +20,10 @@
 {{- $annotations := merge dict ($group.podAnnotations | default dict) (.podAnnotations | default dict) $values.commonAnnotations }}
 {{- /* A restart proves that a pod trusts a new authority, and ends the connections of a removed one. */}}
 {{- $_ := set $annotations "ottla/authorities" (sortAlpha $values.secrets.authorities | join ",") }}
+{{- /* Nodes refuse an old certificate at once, and a running pod would get the new one only after a minute. */}}
+{{- if has .role (list "admin" "backup") }}
+{{- $_ := set $annotations "ottla/certificate" (print (first $values.secrets.authorities) "/" (int $values.secrets.renewal)) }}
+{{- end }}
 {{- dict "labels" $labels "annotations" $annotations | toJson }}
 {{- end }}
 
@@ -64,7 +68,15 @@ affinity: # the scheduler ignores the constraints above on machines without a zo
 - name: secrets
   projected:
     sources:
-      - secret: {name: {{ $tls }}, optional: {{ $optional }}, items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]}
+      - secret:
+          name: {{ $tls }}
+          optional: {{ $optional }}
+          items:
+            - {key: tls.crt, path: tls.crt}
+            - {key: tls.key, path: tls.key}
+            {{- if include "ottla.listsLogins" . }}
+            - {key: logins.crt, path: logins.crt}
+            {{- end }}
       - {{ .root.Values.secrets.trust | empty | ternary "secret" "configMap" }}:
           name: {{ .root.Values.secrets.trust | default $tls }}
           optional: {{ $optional }}

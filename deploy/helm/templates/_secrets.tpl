@@ -21,6 +21,16 @@
 {{- dict "dnsNames" $hosts "ipAddresses" $addresses | toJson }}
 {{- end }}
 
+{{/* Takes the chart's context. Not empty if the chart signs the certificates itself. */}}
+{{- define "ottla.issuesCertificates" -}}
+{{ if and .Values.secrets.create (not .Values.secrets.issuerRef) }}true{{ end }}
+{{- end }}
+
+{{/* Not empty if the role accepts only the certificates in logins.crt, so that a renewal revokes the old ones. */}}
+{{- define "ottla.listsLogins" -}}
+{{ if has .role (list "controller" "broker") }}{{ include "ottla.issuesCertificates" .root }}{{ end }}
+{{- end }}
+
 {{/* Takes the chart's context. The data of the Secret with its authorities, as JSON: NAME.crt and NAME.key for each,
 and the name of the `signer`. Refuses a change after which running pods would not trust each other. */}}
 {{- define "ottla.authorities" -}}

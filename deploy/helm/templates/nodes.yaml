@@ -77,6 +77,10 @@ spec:
             - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
               value: {{ include "ottla.addresses" (dict "root" $ "role" "controller" "count" $.Values.controller.replicas "port" 9093) }}
             {{- end }}
+            {{- if include "ottla.listsLogins" $this }}
+            - {name: KAFKA_LISTENER_NAME_CONTROLLER_SSL_TRUSTSTORE_LOCATION, value: /etc/kafka/secrets/logins.crt}
+            - {name: KAFKA_LISTENER_NAME_CLUSTER_SSL_TRUSTSTORE_LOCATION, value: /etc/kafka/secrets/logins.crt}
+            {{- end }}
             {{- range $key, $value := mergeOverwrite (deepCopy $config) ($group.config | default dict) }}
             - name: KAFKA_{{ $key | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}
               value: {{ include "ottla.setting" $value | quote }}

@@ -53,23 +53,31 @@ apiVersion: v1
 kind: Secret
 metadata: {{ include "ottla.metadata" (dict "root" . "suffix" "authority" "annotations" (dict "helm.sh/resource-policy" "keep")) }}
 data: {{ toJson $authorities }}
+{{- $issued := dict }}
+{{- $logins := "" }}
 {{- range $role := $roles }}
 {{- $names := include "ottla.certificateNames" (dict "root" $ "role" $role) | fromJson }}
 {{- $request := list $names $authority.Cert $secrets.renewal | toJson | sha256sum }}
 {{- $old := lookup "v1" "Secret" $namespace (print $name "-" $role "-tls") }}
+{{- $data := pick ($old.data | default dict) "tls.crt" "tls.key" }}
+{{- if ne $request (dig "metadata" "annotations" "checksum/request" "" $old) }}
+{{- $new := genSignedCertWithKey $role $names.ipAddresses $names.dnsNames 825 $authority (genPrivateKey "ecdsa") }}
+{{- $data = dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) }}
+{{- end }}
+{{- $_ := set $issued $role (dict "request" $request "data" $data) }}
+{{- if has $role (list "controller" "broker" "admin" "backup") }}{{ $logins = print $logins (get $data "tls.crt" | b64dec) }}{{ end }}
+{{- end }}
+{{- range $role, $secret := $issued }}
 ---
 apiVersion: v1
 kind: Secret
 type: kubernetes.io/tls
-metadata: {{ include "ottla.metadata" (dict "root" $ "role" $role "suffix" (print $role "-tls") "annotations" (dict "checksum/request" $request)) }}
+metadata: {{ include "ottla.metadata" (dict "root" $ "role" $role "suffix" (print $role "-tls") "annotations" (dict "checksum/request" $secret.request)) }}
 data:
   ca.crt: {{ b64enc $trusted }}
-  {{- if eq $request (dig "metadata" "annotations" "checksum/request" "" $old) }}
-  {{- pick $old.data "tls.crt" "tls.key" | toYaml | nindent 2 }}
-  {{- else }}
-  {{- $issued := genSignedCertWithKey $role $names.ipAddresses $names.dnsNames 825 $authority (genPrivateKey "ecdsa") }}
-  tls.crt: {{ b64enc $issued.Cert }}
-  tls.key: {{ b64enc $issued.Key }}
+  {{- toYaml $secret.data | nindent 2 }}
+  {{- if include "ottla.listsLogins" (dict "root" $ "role" $role) }}
+  logins.crt: {{ b64enc $logins }} # in the same Secret, so that a node gets it together with its own certificate
   {{- end }}
 {{- end }}
 {{- end }}

@@ -9,6 +9,7 @@
     (print "--timeout=" (int $upgrade.timeoutSeconds))
     (print "--pending=" (int $upgrade.pendingSeconds))
     (print "--accept-outage=" (or $upgrade.acceptOutage .Values.development))
+    (print "--domain=" .Release.Namespace ".svc." .Values.clusterDomain)
     (print "--selector=" (include "ottla.labelQuery" (dict "root" . "components" (include "ottla.roles" . | splitList " "))))
     $name)
 }}
@@ -33,7 +34,7 @@ rules:
   {{- if eq $when "post" }}
   - apiGroups: [""]
     resources: [pods]
-    verbs: [delete]
+    verbs: [patch, delete]
     resourceNames:
       {{- range $role, $count := $counts }}
       {{- range until $count }}
