@@ -218,6 +218,10 @@ def test_as_a_dependency_the_chart_installs_and_stops_bad_upgrades_with_the_reas
 
     pods = release.node_pods()
     upgrade = "helm upgrade kafka hospital --timeout 1h --set ottla.upgrade.pendingSeconds=10"
+    renamed = release.run(f"{upgrade},ottla.fullnameOverride=other", succeeds=False)
+    assert "Set fullnameOverride to events" in renamed
+    own_secrets = release.run(f"{upgrade},ottla.secrets.create=false", succeeds=False)
+    assert "Restore secrets.create" in own_secrets
     wrong_image = release.run(f"{upgrade},ottla.image=ottla:typo", succeeds=False)
     assert "Failed to pull image" in wrong_image
     assert release.node_pods() == pods

@@ -1,4 +1,12 @@
 {{- $name := include "ottla.fullname" . }}
+{{- if .Release.IsUpgrade }}
+{{- $selector := include "ottla.selector" (dict "root" . "role" "broker") }}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+{{- if and (eq (toJson .spec.selector.matchLabels) $selector) (ne .metadata.name (print $name "-broker")) }}
+{{- fail (print "Another name would replace the cluster by an empty one. Set fullnameOverride to " (trimSuffix "-broker" .metadata.name) ", or install another release.") }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- if and .Values.development (or .Values.restore.at .Values.restore.follow) }}
 {{- fail "A cluster for development can't be installed from a backup. Remove `development` or `restore`." }}
 {{- end }}

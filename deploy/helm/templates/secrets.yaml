@@ -4,6 +4,12 @@
 {{- $secrets := .Values.secrets }}
 {{- $roles := include "ottla.roles" . | splitList " " }}
 
+{{- with and .Release.IsUpgrade (lookup "v1" "Secret" $namespace (print $name "-broker-tls")) }}
+{{- if ne (dig "metadata" "annotations" "checksum/request" "" . | empty) (include "ottla.issuesCertificates" $ | empty) }}
+{{- fail "A running release can't change between the chart's certificates and your own, because its nodes would not trust each other. Restore secrets.create and secrets.issuerRef, or install another release." }}
+{{- end }}
+{{- end }}
+
 {{- if $secrets.create }}
 {{- /* With access to a cluster, even an empty list is an object. */}}
 {{- if not (lookup "v1" "ServiceAccount" $namespace "") }}
