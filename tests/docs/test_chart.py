@@ -104,6 +104,8 @@ def requirements(pod: Any) -> Iterator[tuple[str, str]]:
         "restore.url=s3://without/time",
         "restore.url=s3://both,restore.follow=true,restore.at=2026-03-01T14:29:57.120Z,restore.brokers=3",
         "pods.replicas=4",
+        "backup=null",
+        "broker.storage=null",
         "broker.env.NAME=value",
         "broker.serviceAccount.name=existing,broker.serviceAccount.annotations.would-be=ignored",
     ],
@@ -164,6 +166,18 @@ def test_an_upgrade_asks_before_it_restarts_a_broker_whose_sidecar_is_broken(tmp
 def test_a_namespace_of_digits_stays_a_string() -> None:
     subjects = [subject for found in render("-n 2024").values() for subject in found.get("subjects", [])]
     assert {subject["namespace"] for subject in subjects} == {"2024"}
+
+
+@pytest.mark.parametrize(
+    "name", ["pods", "config", "commonLabels", "commonAnnotations", "external.annotations"]
+)
+def test_null_means_an_empty_map(name: str) -> None:
+    assert template(f"{_ALL_OBJECTS} --set {name}=null") == template(_ALL_OBJECTS)
+
+
+def test_a_storage_class_of_digits_stays_a_string() -> None:
+    brokers = render("--set-string broker.storage.className=2024")["StatefulSet", "kafka-broker"]
+    assert brokers["spec"]["volumeClaimTemplates"][0]["spec"]["storageClassName"] == "2024"
 
 
 def test_a_parent_chart_switches_the_chart_on_and_off(tmp_path: Path) -> None:

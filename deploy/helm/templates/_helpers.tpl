@@ -9,7 +9,7 @@
 
 {{/* The values of a role on top of those of `pods`, as JSON. */}}
 {{- define "ottla.group" -}}
-{{- $group := mergeOverwrite (deepCopy .root.Values.pods) (get .root.Values .role | default dict | deepCopy) }}
+{{- $group := mergeOverwrite (.root.Values.pods | default dict | deepCopy) (get .root.Values .role | default dict | deepCopy) }}
 {{- if and .root.Values.development (has .role (list "controller" "broker")) }}
 {{- $_ := set $group "replicas" (eq .role "broker" | ternary 1 0) }}
 {{- end }}
@@ -45,8 +45,8 @@ broker admin
 {{- $chart := .root.Chart }}
 {{- $standard := dict "helm.sh/chart" (print $chart.Name "-" $chart.Version | replace "+" "_") "app.kubernetes.io/version" $chart.AppVersion "app.kubernetes.io/managed-by" .root.Release.Service }}
 {{- $metadata := dict "name" (print (include "ottla.fullname" .root) "-" (.suffix | default .role)) "namespace" .root.Release.Namespace }}
-{{- $_ := set $metadata "labels" (merge (include "ottla.selector" . | fromJson) $standard (.labels | default dict) .root.Values.commonLabels) }}
-{{- with merge dict (.annotations | default dict) .root.Values.commonAnnotations }}{{ $_ := set $metadata "annotations" . }}{{ end }}
+{{- $_ := set $metadata "labels" (merge (include "ottla.selector" . | fromJson) $standard (.labels | default dict) (.root.Values.commonLabels | default dict)) }}
+{{- with merge dict (.annotations | default dict) (.root.Values.commonAnnotations | default dict) }}{{ $_ := set $metadata "annotations" . }}{{ end }}
 {{- toJson $metadata }}
 {{- end }}
 

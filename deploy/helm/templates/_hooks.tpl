@@ -1,7 +1,7 @@
 {{/* The metadata of an object of a hook. Takes `root`, `when` ("pre" or "post"), `weight`, and optionally `suffix`
 and `events`. Argo CD would run a post hook only when all pods are ready, but that hook is what repairs them. */}}
 {{- define "ottla.hookMetadata" -}}
-{{- $waveOfOtherObjects := get .root.Values.commonAnnotations "argocd.argoproj.io/sync-wave" | atoi }}
+{{- $waveOfOtherObjects := get (.root.Values.commonAnnotations | default dict) "argocd.argoproj.io/sync-wave" | atoi }}
 {{- $annotations := dict
   "helm.sh/hook" (.events | default (print .when "-upgrade," .when "-rollback"))
   "helm.sh/hook-weight" (toString .weight)

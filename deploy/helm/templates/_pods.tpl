@@ -16,8 +16,8 @@
 {{- $group := include "ottla.podValues" . | fromJson }}
 {{- $values := .root.Values }}
 {{- $selector := include "ottla.selector" (dict "root" .root "role" (.component | default .role)) | fromJson }}
-{{- $labels := merge $selector (dict "app.kubernetes.io/managed-by" .root.Release.Service) ($group.podLabels | default dict) $values.commonLabels }}
-{{- $annotations := merge dict ($group.podAnnotations | default dict) (.podAnnotations | default dict) $values.commonAnnotations }}
+{{- $labels := merge $selector (dict "app.kubernetes.io/managed-by" .root.Release.Service) ($group.podLabels | default dict) ($values.commonLabels | default dict) }}
+{{- $annotations := merge dict ($group.podAnnotations | default dict) (.podAnnotations | default dict) ($values.commonAnnotations | default dict) }}
 {{- /* A restart proves that a pod trusts a new authority, and ends the connections of a removed one. */}}
 {{- $_ := set $annotations "ottla/authorities" (sortAlpha $values.secrets.authorities | join ",") }}
 {{- /* Nodes refuse an old certificate at once, and a running pod would get the new one only after a minute. */}}
@@ -78,7 +78,7 @@ affinity: # the scheduler ignores the constraints above on machines without a zo
             - {key: logins.crt, path: logins.crt}
             {{- end }}
       - {{ .root.Values.secrets.trust | empty | ternary "secret" "configMap" }}:
-          name: {{ .root.Values.secrets.trust | default $tls }}
+          name: {{ .root.Values.secrets.trust | default $tls | quote }}
           optional: {{ $optional }}
           items: [{key: ca.crt, path: ca.crt}]
       {{- range .users }}

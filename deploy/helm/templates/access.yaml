@@ -9,7 +9,7 @@ spec:
   ports: [{name: clients, port: 9092}]
 {{- if ne $external.type "None" }}
 {{- range $index := until (include "ottla.replicas" $this | int) }}
-{{- $annotations := deepCopy $external.annotations }}
+{{- $annotations := $external.annotations | default dict | deepCopy }}
 {{- if eq $external.type "LoadBalancer" }}
 {{- $_ := set $annotations "external-dns.alpha.kubernetes.io/hostname" (print "broker-" $index "." $external.host) }}
 {{- end }}

@@ -10,7 +10,7 @@
 {{- if and .Values.development (or .Values.restore.at .Values.restore.follow) }}
 {{- fail "A cluster for development can't be installed from a backup. Remove `development` or `restore`." }}
 {{- end }}
-{{- $config := deepCopy .Values.config }}
+{{- $config := .Values.config | default dict | deepCopy }}
 {{- if .Values.development }}
 {{- range list "default" "offsets.topic" "transaction.state.log" "share.coordinator.state.topic" }}
 {{- $config = merge $config (dict (print . ".replication.factor") 1) }}
@@ -135,6 +135,6 @@ spec:
         accessModes: [ReadWriteOnce]
         resources: {requests: {storage: {{ $group.storage.size }}}}
         {{- with $group.storage.className }}
-        storageClassName: {{ . }}
+        storageClassName: {{ quote . }}
         {{- end }}
 {{- end }}
