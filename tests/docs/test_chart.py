@@ -254,6 +254,15 @@ def test_a_service_account_is_an_existing_one_or_gets_annotations() -> None:
     assert objects["ServiceAccount", "kafka-backup"]["metadata"]["annotations"] == {"role": "s3"}
 
 
+def test_a_group_with_annotations_gets_its_own_account_although_the_others_share_one() -> None:
+    objects = render(
+        f"{_ALL_GROUPS} --set pods.serviceAccount.name=own,backup.serviceAccount.annotations.role=s3"
+    )
+    assert pods(objects)["broker"]["spec"]["serviceAccountName"] == "own"
+    assert pods(objects)["backup"]["spec"]["serviceAccountName"] == "kafka-backup"
+    assert objects["ServiceAccount", "kafka-backup"]["metadata"]["annotations"] == {"role": "s3"}
+
+
 def open_ports(objects: Objects) -> set[int]:
     """Return the ports that a policy opens to every pod."""
     policies = [found["spec"] for (kind, _), found in objects.items() if kind == "NetworkPolicy"]

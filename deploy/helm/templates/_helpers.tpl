@@ -9,7 +9,9 @@
 
 {{/* The values of a role on top of those of `pods`, as JSON. */}}
 {{- define "ottla.group" -}}
-{{- $group := mergeOverwrite (.root.Values.pods | default dict | deepCopy) (get .root.Values .role | default dict | deepCopy) }}
+{{- $own := get .root.Values .role | default dict | deepCopy }}
+{{- $group := mergeOverwrite (.root.Values.pods | default dict | deepCopy) $own }}
+{{- if ($own.serviceAccount).annotations }}{{ $_ := unset $group.serviceAccount "name" }}{{ end }}
 {{- if and .root.Values.development (has .role (list "controller" "broker")) }}
 {{- $_ := set $group "replicas" (eq .role "broker" | ternary 1 0) }}
 {{- end }}
