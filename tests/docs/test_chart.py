@@ -228,6 +228,18 @@ def test_extras_reach_their_group_and_no_other_pod(group: str) -> None:
     assert "extra" not in json.dumps(rendered)
 
 
+@pytest.mark.parametrize("name", ["secrets", "tmp", "scripts"])
+def test_a_volume_can_have_a_common_name(name: str) -> None:
+    for pod in pods(render(pods={"volumes": [{"name": name, "emptyDir": {}}]})).values():
+        names = [volume["name"] for volume in pod["spec"]["volumes"]]
+        assert len(names) == len(set(names))
+
+
+@pytest.mark.parametrize("name", ["data", "ottla-secrets"])
+def test_a_volume_with_a_name_of_the_chart_is_refused(name: str) -> None:
+    assert f"Rename the volume {name}" in template(f"--set 'broker.volumes[0].name={name}'", succeeds=False)
+
+
 def test_settings_reach_controllers_and_brokers_and_a_group_overrides_them() -> None:
     rendered = pods(
         render(config={"log.retention.ms": 604800000}, broker={"config": {"log.retention.ms": 1}})
@@ -288,7 +300,7 @@ def test_no_certificate_is_valid_for_a_name_of_another_group() -> None:
 
 def test_a_bundle_of_authorities_replaces_the_one_beside_each_certificate() -> None:
     for pod in pods(render(f"{_ALL_GROUPS} --set secrets.trust=bundle")).values():
-        (volume,) = [volume for volume in pod["spec"]["volumes"] if volume["name"] == "secrets"]
+        (volume,) = [volume for volume in pod["spec"]["volumes"] if volume["name"] == "ottla-secrets"]
         (source,) = [source for source in volume["projected"]["sources"] if "ca.crt" in json.dumps(source)]
         assert source["configMap"]["name"] == "bundle"
 

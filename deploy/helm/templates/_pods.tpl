@@ -63,9 +63,9 @@ affinity: # the scheduler ignores the constraints above on machines without a zo
 {{- $tls := print $name "-" .role "-tls" }}
 {{- /* Argo CD runs hooks also before it has created any Secret. */}}
 {{- $optional := not (empty .hook) -}}
-- {name: tmp, emptyDir: {}}
-- {name: scripts, configMap: {name: {{ $name }}-{{ .hook | default "scripts" }}}}
-- name: secrets
+- {name: ottla-tmp, emptyDir: {}}
+- {name: ottla-scripts, configMap: {name: {{ $name }}-{{ .hook | default "scripts" }}}}
+- name: ottla-secrets
   projected:
     sources:
       - secret:
@@ -85,9 +85,15 @@ affinity: # the scheduler ignores the constraints above on machines without a zo
       - secret: {name: {{ $name }}-passwords, items: [{key: {{ . }}, path: {{ . }}.password}]}
       {{- end }}
 {{- with (.store).claim }}
-- {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
+- {name: ottla-backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
 {{- end }}
-{{- with (include "ottla.podValues" . | fromJson).volumes }}{{ toYaml . | nindent 0 }}{{ end }}
+{{- $group := include "ottla.podValues" . | fromJson }}
+{{- range $group.volumes }}
+{{- if or (hasPrefix "ottla-" .name) (and $group.storage (eq .name "data")) }}
+{{- fail (printf "Rename the volume %s of %s. The chart uses the names ottla-*, and data for nodes." .name $.role) }}
+{{- end }}
+- {{ toJson . }}
+{{- end }}
 {{- end }}
 
 {{/* The spec of a pod up to its own container, which must follow. `initContainers` run before the role's. */}}
@@ -118,14 +124,14 @@ securityContext: {{ toJson .root.Values.containerSecurityContext }}
 {{- $group := include "ottla.podValues" . | fromJson -}}
 {{ include "ottla.bareContainer" . }}
 volumeMounts:
-  - {name: tmp, mountPath: /tmp}
-  - {name: scripts, mountPath: /scripts}
-  - {name: secrets, mountPath: /etc/kafka/secrets}
+  - {name: ottla-tmp, mountPath: /tmp}
+  - {name: ottla-scripts, mountPath: /scripts}
+  - {name: ottla-secrets, mountPath: /etc/kafka/secrets}
   {{- if $group.storage }}
   - {name: data, mountPath: /var/lib/kafka/data}
   {{- end }}
   {{- if (.store).claim }}
-  - {name: backups, mountPath: /backups, readOnly: {{ ne .role "backup" }}}
+  - {name: ottla-backups, mountPath: /backups, readOnly: {{ ne .role "backup" }}}
   {{- end }}
   {{- with $group.volumeMounts }}{{ toYaml . | nindent 2 }}{{ end }}
 {{- $sources := $group.envFrom | default list }}
@@ -160,5 +166,5 @@ name: rack
 {{ include "ottla.bareContainer" . }}
 command: [python3, /scripts/find_rack.py, $(MACHINE), {{ .root.Values.zones.label }}, /tmp/rack]
 env: [{name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}]
-volumeMounts: [{name: tmp, mountPath: /tmp}, {name: scripts, mountPath: /scripts}]
+volumeMounts: [{name: ottla-tmp, mountPath: /tmp}, {name: ottla-scripts, mountPath: /scripts}]
 {{- end }}
