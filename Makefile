@@ -43,14 +43,15 @@ integration: $(VENV)/integration compiled $(VENV)/kerberos peers
 nightly: export OTTLA_EFFORT = $(EFFORT)
 nightly: export OTTLA_ENGINE = $(ENGINE)
 nightly: export OTTLA_KUBERNETES = $(KUBERNETES)
-nightly: $(VENV)/integration compiled $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS)
+nightly: $(VENV)/integration $(VENV)/release compiled $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS)
 ifdef ARGS
 	$(RUN) $(PYTEST) --slow $(ARGS)
 else
+	@git diff --quiet HEAD -- ':!*results.md' || { echo "The page names a commit, so commit your changes first."; exit 1; }
 	@[ ! -e $(JOURNAL) ] || echo "Continuing the last run. To start a new one: rm $(JOURNAL)"
 	@touch build/nightly-start
-	$(RUN) $(PYTEST) --slow --journal=$(JOURNAL) -m 'not alone' -n 4 || [ $$? = 1 ]
-	$(RUN) $(PYTEST) --slow --journal=$(JOURNAL) -m alone || [ $$? = 1 ]
+	$(RUN) $(PYTEST) --slow --journal=$(JOURNAL) $(AGAIN:%=--again=%) -m 'not alone' -n 4 || [ $$? = 1 ]
+	$(RUN) $(PYTEST) --slow --journal=$(JOURNAL) $(AGAIN:%=--again=%) -m alone || [ $$? = 1 ]
 	$(RUN) -m tools.docs.results $(JOURNAL) build/nightly-start
 	mv $(JOURNAL) build/nightly-passed.jsonl
 endif

@@ -1,7 +1,7 @@
 """A plugin of pytest that records each result in a file, so that a long run continues after an interruption.
 
-With `--journal FILE`, tests that have already passed are not run again. `tools/docs/results.py` generates the
-page of test results from the file.
+With `--journal FILE`, tests that have already passed are not run again, except those below a path of
+`--again` that passed on another commit. `tools/docs/results.py` generates the page of results from the file.
 """
 
 import platform
@@ -18,15 +18,22 @@ _PROGRESS_INTERVAL_S = 60
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--journal", type=Path, help="record results in this file, and leave out passed tests")
+    parser.addoption("--again", action="append", default=[], help="repeat these tests after a new commit")
 
 
 def pytest_configure(config: pytest.Config) -> None:
     if hasattr(config, "workerinput"):  # a worker of xdist
         config.pluginmanager.register(_Selector(config.workerinput.get("passed", set())))
     elif path := config.getoption("--journal"):
-        passed = {result.test for result in read_results(path) if result.outcome == "passed"}
+        commit, again = _commit_of(config.rootpath), tuple(config.getoption("--again"))
+        last = {result.test: result for result in read_results(path)}
+        passed = {
+            test
+            for test, result in last.items()
+            if result.outcome == "passed" and (result.commit == commit or not test.startswith(again))
+        }
         config.pluginmanager.register(_Selector(passed))
-        config.pluginmanager.register(_Recorder(path, config))
+        config.pluginmanager.register(_Recorder(path, config, commit))
 
 
 class _Selector:
@@ -50,10 +57,10 @@ class _Selector:
 class _Recorder:
     """Appends the result of each finished test to the journal, and prints the progress."""
 
-    def __init__(self, path: Path, config: pytest.Config) -> None:
+    def __init__(self, path: Path, config: pytest.Config, commit: str) -> None:
         self._path = path
         self._config = config
-        self._commit = _commit_of(config.rootpath)
+        self._commit = commit
         self._reports: dict[str, list[pytest.TestReport]] = {}
         self._finished = 0
         self._is_complete = True
@@ -105,6 +112,6 @@ class _Recorder:
 
 
 def _commit_of(checkout: Path) -> str:
-    command = "git rev-parse --short HEAD && { git diff --quiet HEAD -- ':!*results.md' || echo changed; }"
-    words = subprocess.run(command, shell=True, cwd=checkout, capture_output=True, text=True).stdout.split()
-    return ", ".join(words) or "unknown"
+    command = "git rev-parse --short HEAD"
+    found = subprocess.run(command, shell=True, cwd=checkout, capture_output=True, text=True)
+    return found.stdout.strip() or "unknown"

@@ -1,15 +1,17 @@
 """A run with a journal continues with the tests that have not passed, and its page names all others."""
 
+import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
-from tools.docs.results import page
+from tools.docs.results import Change, changes_since, page
 from tools.journal import Result, read_results
 
 from tests.support.paths import ROOT
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.needs("git")]
 
 _TESTS = """
 import os, pytest
@@ -20,6 +22,8 @@ def broken_teardown():
     raise OSError
 
 def test_passes(record_property): record_property("Start", "3 s")
+def test_is_affected(): pass
+def test_fails_by_chance(): assert os.path.exists("fix")
 def test_is_skipped(): pytest.skip("no engine")
 def test_is_fixed(): assert os.path.exists("fix")
 def test_fails_late(broken_teardown): pass
@@ -27,34 +31,63 @@ def test_crashes(): os._exit(1)
 """
 
 
+def commit(directory: Path, message: str) -> None:
+    git = ["git", "-c", "user.name=Ana", "-c", "user.email=ana@example.org"]
+    subprocess.run([*git, "commit", "--allow-empty", "-m", message], cwd=directory, check=True)
+
+
 @pytest.fixture(scope="module")
-def attempts(tmp_path_factory: pytest.TempPathFactory) -> list[Result]:
-    """The journal after a run, a fix and a second run."""
+def directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A checkout after a run, a mend and a second run."""
     directory = tmp_path_factory.mktemp("journal")
     (directory / "tests").mkdir()
     (directory / "tests/test_it.py").write_text(_TESTS)
+    subprocess.run(["git", "init"], cwd=directory, check=True)
     command = [sys.executable, "-m", "pytest", "-n1", "-p", "tests.support.journal", "--journal=journal"]
-    for _ in range(2):
-        subprocess.run(command, cwd=directory, env={"PYTHONPATH": str(ROOT)})
+    command.append("--again=tests/test_it.py::test_is_affected")
+    for message in ("start", "a file was missing\n\nMends: tests/test_it.py::test_is_fixed"):
+        commit(directory, message)
+        subprocess.run(command, cwd=directory, env={"PYTHONPATH": str(ROOT), "PATH": os.environ["PATH"]})
         (directory / "fix").touch()
         with (directory / "journal").open("a") as journal:
             journal.write('\n{"test": "cut by a power lo')
+    return directory
+
+
+@pytest.fixture
+def attempts(directory: Path) -> list[Result]:
     return read_results(directory / "journal")
 
 
-def test_a_test_that_has_passed_is_not_repeated(attempts: list[Result]) -> None:
-    assert sum(attempt.test.endswith("test_passes") for attempt in attempts) == 1
+@pytest.fixture
+def changes(directory: Path, attempts: list[Result]) -> list[Change]:
+    return changes_since(attempts[0].commit, directory)
+
+
+@pytest.mark.parametrize(("name", "runs"), [("test_passes", 1), ("test_is_affected", 2)])
+def test_a_test_that_has_passed_is_repeated_only_on_request(
+    attempts: list[Result], name: str, runs: int
+) -> None:
+    assert sum(attempt.test.endswith(name) for attempt in attempts) == runs
 
 
 @pytest.mark.parametrize(
     "expected",
     [
-        "2 passed, 2 failed, 1 skipped",
+        "3 passed, 3 failed, 1 skipped",
         "Start: 3 s",
         "test_is_skipped`: no engine",
-        "continued\n\n- `tests/test_it.py::test_is_fixed`",
-        "Failed tests\n\n- `tests/test_it.py::test_crashes`\n- `tests/test_it.py::test_fails_late`",
+        "their mends\n\n- `tests/test_it.py::test_is_fixed`: a file was missing",
+        "Failed tests\n\n- `tests/test_it.py::test_crashes`\n- `tests/test_it.py::test_fails_by_chance`",
+        "after a change\n\n- 2 in `tests`, on",
     ],
 )
-def test_the_page_has_the_last_result_of_each_test(attempts: list[Result], expected: str) -> None:
-    assert expected in page(attempts)
+def test_the_page_has_the_result_of_each_test(
+    attempts: list[Result], changes: list[Change], expected: str
+) -> None:
+    assert expected in page(attempts, changes)
+
+
+def test_the_page_names_no_subject_whose_tests_were_all_skipped(attempts: list[Result]) -> None:
+    skipped = attempts[0]._replace(test="tests/docs/test_kubernetes.py::test_it", outcome="skipped")
+    assert "Helm chart" not in page([*attempts, skipped], [])

@@ -1,24 +1,34 @@
-"""`python -m tools.docs.results JOURNAL START`: write the page of test results. Fails if a test has failed.
+"""`python -m tools.docs.results JOURNAL START`: write the page of test results.
 
-START is a file that was touched when the run last started or continued.
+The page is about the commit on which the run began. It names each later commit, and the tests that ran again.
+Fails if a test has failed, unless a later commit has mended it. START is a file that was touched when the run
+last started or continued.
 """
 
 import os
 import platform
+import subprocess
 import sys
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import NamedTuple
 
 from tools.journal import Result, read_results
 
 _PAGE = Path(__file__).parents[2] / "docs/test-results.md"
+_MENDS = "Mends: "
 _SUBJECTS = {
     "tests/cli": "Ottla's commands, and Kafka's tools beside the originals",
     "tests/client": "The Python client, with Ottla and with Apache Kafka",
     "tests/connect": "Connect's tasks, converters, transformations and connectors",
-    "tests/docs": "The commands on these pages, also in Docker, on Kubernetes and on a minimal Debian",
+    "tests/docs": "The commands on these pages",
+    "tests/docs/test_docker.py": "The image, and the README's cluster in Docker",
+    "tests/docs/test_docker_production.py": "The production set-up for Docker",
+    "tests/docs/test_kubernetes.py": "The Helm chart on Kubernetes",
+    "tests/docs/test_minimal_debian.py": "The README's commands on a minimal Debian",
+    "tests/docs/test_packages.py": "The source archive and the wheel run the README's examples",
     "tests/protocol": "Every message in every version, and record batches",
     "tests/server": "Logs, replication, the quorum and the coordinators, also in random histories",
     "tests/sim": "Simulated clusters with crashes, power cuts, failing disks and broken networks",
@@ -35,51 +45,68 @@ _SUBJECTS = {
     "tests/system/hospital": "The hospital survives each of its buttons, and erases a patient",
     "tests/system/interchange": "Mixed clusters with Apache Kafka, and each other's data directories",
     "tests/system/monitoring": "Each alert fires in a real Prometheus",
+    "tests/system/tiering": "Tiered storage, also in S3 and beside Apache Kafka",
     "tests": "All other tests",
 }
 """A test belongs to the longest path that contains it."""
 
 
-def page(attempts: Sequence[Result]) -> str:
-    """Return the page for the results in a journal. The last attempt of each test counts."""
-    final = _final(attempts)
-    failed_once = {attempt.test for attempt in attempts if attempt.outcome == "failed"}
+class Change(NamedTuple):
+    """A commit that was made after the run began."""
+
+    commit: str
+    subject: str
+    mends: Sequence[str]
+    """The ids of tests, from the lines `Mends: ID` of its message."""
+
+
+def page(attempts: Sequence[Result], changes: Sequence[Change]) -> str:
+    """Return the page for the results in a journal."""
+    final = counted(attempts, changes)
+    failed_first = {attempt.test for attempt in attempts if attempt.outcome == "failed"}
+    passed = {result.test for result in final if result.outcome == "passed"}
     figures = [f"{name}: {value}" for result in final for name, value in result.figures.items()]
     failed = [f"`{result.test}`" for result in final if result.outcome == "failed"]
     skipped = [f"`{result.test}`: {result.skip_reason}" for result in final if result.outcome == "skipped"]
-    repeated = [
-        f"`{result.test}`, on commit `{result.commit}`"
-        for result in final
-        if result.outcome == "passed" and result.test in failed_once
+    mended = [
+        f"`{test}`: {change.subject} (`{change.commit}`)"
+        for change in changes
+        for test in change.mends
+        if test in failed_first & passed
     ]
     lines = [
-        *_summary(attempts),
+        *_summary(attempts, final),
         *_table(final),
-        *_section("Measurements", figures),
-        *_section("Failed tests", failed),
-        *_section("Tests that failed first, and passed when the run continued", repeated),
-        *_section("Skipped tests", skipped),
+        *_section("Measurements", sorted(figures)),
+        *_section("Failed tests", sorted(failed)),
+        *_section("Tests that failed first, and their mends", sorted(mended)),
+        *_section("Changes after that commit", [f"`{each.commit}` {each.subject}" for each in changes]),
+        *_section("Tests that ran after a change", _later_runs(final, attempts[0].commit)),
+        *_section("Skipped tests", sorted(skipped)),
     ]
     return "\n".join(lines) + "\n"
 
 
-def _final(attempts: Iterable[Result]) -> list[Result]:
-    return list({attempt.test: attempt for attempt in attempts}.values())
+def counted(attempts: Iterable[Result], changes: Iterable[Change]) -> list[Result]:
+    """Return the last result of each test. A failure stays, unless a change says that it mends the test."""
+    mended = {test for change in changes for test in change.mends}
+    final: dict[str, Result] = {}
+    for attempt in attempts:
+        known = final.get(attempt.test)
+        if known is None or known.outcome != "failed" or attempt.test in mended:
+            final[attempt.test] = attempt
+    return list(final.values())
 
 
-def _summary(attempts: Sequence[Result]) -> Iterator[str]:
-    final = _final(attempts)
+def _summary(attempts: Sequence[Result], final: Sequence[Result]) -> Iterator[str]:
     outcomes = Counter(result.outcome for result in final)
-    commits = Counter(result.commit for result in final)
     yield "# Test results\n"
     yield "`make nightly` runs all tests and generates this page.\n"
     yield "- **Result:** " + ", ".join(
         f"{outcomes[name]:,} {name}" for name in ("passed", "failed", "skipped")
     )
     yield f"- **Date:** {datetime.fromtimestamp(attempts[0].ended_s, UTC):%Y-%m-%d}"
-    yield "- **Commit:** " + ", ".join(
-        f"`{commit}` ({count:,} of the tests)" for commit, count in commits.most_common()
-    )
+    yield f"- **Commit:** `{attempts[0].commit}`"
     yield f"- **Python:** {', '.join(sorted({result.python for result in final}))}"
     yield f"- **Machine:** {platform.system()} on {platform.machine()}, {os.cpu_count()} cores"
     yield f"- **Duration:** {_running_time_s(attempts) / 60:.0f} minutes"
@@ -94,22 +121,46 @@ def _running_time_s(attempts: Iterable[Result]) -> float:
     return total_s
 
 
+def _path_of(result: Result) -> str:
+    return max((path for path in _SUBJECTS if result.test.startswith((f"{path}/", f"{path}::"))), key=len)
+
+
 def _table(results: Iterable[Result]) -> Iterator[str]:
+    """Yield a row for each subject of which a test has run."""
     outcomes = defaultdict[str, Counter[str]](Counter)
     for result in results:
-        paths = [path for path in _SUBJECTS if result.test.startswith((f"{path}/", f"{path}::"))]
-        outcomes[max(paths, key=len)][result.outcome] += 1
+        outcomes[_path_of(result)][result.outcome] += 1
     yield "\nTo repeat one row, give its path, as in `make nightly ARGS=tests/system/chaos`.\n"
     yield "| Subject | Path | Passed | Failed | Skipped |\n|---|---|--:|--:|--:|"
     for path, subject in _SUBJECTS.items():
-        counts = outcomes[path]
-        yield f"| {subject} | `{path}` | {counts['passed']:,} | {counts['failed']} | {counts['skipped']} |"
+        passed, failed, skipped = (outcomes[path][name] for name in ("passed", "failed", "skipped"))
+        if passed or failed:
+            yield f"| {subject} | `{path}` | {passed:,} | {failed} | {skipped} |"
+
+
+def _later_runs(results: Iterable[Result], first_commit: str) -> list[str]:
+    later = Counter(
+        (_path_of(result), result.commit)
+        for result in results
+        if result.commit != first_commit and result.outcome != "skipped"
+    )
+    return [f"{count:,} in `{path}`, on `{commit}`" for (path, commit), count in sorted(later.items())]
 
 
 def _section(title: str, items: Sequence[str]) -> Iterator[str]:
     if items:
         yield f"\n## {title}\n"
-        yield from (f"- {item}" for item in sorted(items))
+        yield from (f"- {item}" for item in items)
+
+
+def changes_since(commit: str, checkout: Path) -> list[Change]:
+    """Return the commits of a checkout after `commit`, oldest first."""
+    command = ["git", "log", "-z", "--reverse", "--format=%h%n%B", f"{commit}..HEAD"]
+    log = subprocess.run(command, cwd=checkout, capture_output=True, text=True, check=True).stdout
+    return [
+        Change(name, subject, [line.removeprefix(_MENDS) for line in body if line.startswith(_MENDS)])
+        for name, subject, *body in map(str.splitlines, log.split("\0")[:-1])
+    ]
 
 
 def main() -> None:
@@ -121,10 +172,14 @@ def main() -> None:
         attempt.test for attempt in attempts if attempt.outcome == "passed" or attempt.ended_s > start_s
     }
     attempts = [attempt for attempt in attempts if attempt.test in existing]
-    _PAGE.write_text(page(attempts), encoding="utf-8")
+    changes = changes_since(attempts[0].commit, _PAGE.parent)
+    _PAGE.write_text(page(attempts, changes), encoding="utf-8")
     print("The results are in docs/test-results.md.")
-    if failed := sum(result.outcome == "failed" for result in _final(attempts)):
-        sys.exit(f"Failed tests: {failed}. The next `make nightly` repeats only those.")
+    if failed := sum(result.outcome == "failed" for result in counted(attempts, changes)):
+        sys.exit(
+            f"Failed tests: {failed}. Commit each mend with a line `{_MENDS}TEST_ID`. "
+            "The next `make nightly` repeats only those tests."
+        )
 
 
 if __name__ == "__main__":
