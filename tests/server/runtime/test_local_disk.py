@@ -24,6 +24,8 @@ from tests.server.core.log.a_log import a_batch, at, put
 from tests.server.core.log.memory_disk import CountingEntropy
 from tests.support.own_process import in_own_process
 
+READ_NOWAIT = "ottla.server.runtime.disk.local_file.read_nowait"
+
 
 def test_creating_and_deleting_a_partition_syncs_nothing_on_the_event_loop(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -108,7 +110,7 @@ def test_an_old_file_is_read_after_one_load_even_if_no_probe_succeeds(tmp_path: 
         file = disk.open(str(tmp_path / "log"))
         file.write(0, b"records")
         file.set_modified(0)
-        with patch("os.preadv", side_effect=OSError(refusal, "refused")):
+        with patch(READ_NOWAIT, side_effect=OSError(refusal, "refused")):
             with pytest.raises(ColdRead), disk.cache_only:
                 file.read(0, 7)
             assert asyncio.run(complete(when_cached(disk.cache_only, lambda: file.read(0, 7)))) == b"records"
@@ -118,7 +120,7 @@ def test_without_probes_the_recent_end_of_a_file_counts_as_cached(tmp_path: Path
     with closing(LocalDisk(lambda path, error: pytest.fail(path))) as disk:
         file = disk.open(str(tmp_path / "log"))
         file.write(0, b"records")
-        with patch("os.preadv", side_effect=OSError(errno.EOPNOTSUPP, "refused")), disk.cache_only:
+        with patch(READ_NOWAIT, side_effect=OSError(errno.EOPNOTSUPP, "refused")), disk.cache_only:
             assert file.read(0, 7) == b"records"
 
 

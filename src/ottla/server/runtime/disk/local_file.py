@@ -1,7 +1,7 @@
 """The `File` port on a POSIX file system.
 
 To learn whether a range is in the page cache, a file reads a few bytes of it with `RWF_NOWAIT`. Where the
-system lacks that flag, only the recent end of a file and the blocks that were just loaded count as cached.
+file system lacks that flag, only the recent end of a file and the blocks just loaded count as cached.
 """
 
 import errno
@@ -14,9 +14,9 @@ from typing import Final
 from ottla.host.ports import CacheOnly, ColdRead, Done
 from ottla.protocol.records.buffer import Buffer
 from ottla.server.runtime.disk.descriptors import Descriptors
+from ottla.server.runtime.disk.nowait import read_nowait
 from ottla.server.runtime.loop.clock import Clock
 
-_NOWAIT: Final[int] = getattr(os, "RWF_NOWAIT", 0)
 _UNSUPPORTED: Final = (errno.EOPNOTSUPP, errno.ENOSYS, errno.EINVAL)
 _PAGE_BYTES: Final = 4096
 _BLOCK_BYTES: Final = 512 * 1024
@@ -28,7 +28,7 @@ _RECENT_S: Final = 60
 _PARTS_MAX: Final = 1024
 """The number of buffers that `pwritev` accepts (IOV_MAX)."""
 _CLOCK: Final = Clock()
-_ONE_BYTE: Final = (bytearray(1),)
+_ONE_BYTE: Final = memoryview(bytearray(1))
 
 
 class Reads(CacheOnly):
@@ -50,7 +50,7 @@ class LocalFile:
         self.path = path
         self._descriptors = descriptors
         self._reads = reads
-        self._can_probe = bool(_NOWAIT)
+        self._can_probe = True
         self._loaded: tuple[tuple[range, float], ...] = ()
         """Positions that count as cached although no probe confirms it, each until a monotonic time."""
 
@@ -73,7 +73,7 @@ class LocalFile:
             if self._can_probe and size <= _BUFFER_BYTES:  # the hot path: the read is its own probe
                 target = self._reads.buffer[:size]
                 try:
-                    if os.preadv(fd, (target,), position, _NOWAIT) == size:
+                    if read_nowait(fd, target, position) == size:
                         return target.tobytes()
                 except OSError:
                     pass  # the probes below find the reason
@@ -126,7 +126,7 @@ class LocalFile:
         """Return whether the system confirms that the byte at `position` is cached."""
         try:
             if self._can_probe:
-                os.preadv(fd, _ONE_BYTE, position, _NOWAIT)
+                read_nowait(fd, _ONE_BYTE, position)
         except BlockingIOError:
             return False
         except OSError as error:
