@@ -1,6 +1,7 @@
 """A share consumer's session with one node: fetched partitions and acknowledgements (KIP-932)."""
 
-from collections.abc import Callable, Iterable, Mapping
+from bisect import bisect_right
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import IntEnum
 from itertools import chain, groupby
 
@@ -14,7 +15,7 @@ from ottla.protocol.records.records import record_bytes
 from ottla.protocol.wire.messages import share_acknowledge_request, share_fetch_request
 from ottla.protocol.wire.messages.share_acknowledge_request import AcknowledgeTopic, ShareAcknowledgeRequest
 from ottla.protocol.wire.messages.share_fetch_request import FetchTopic, ForgottenTopic, ShareFetchRequest
-from ottla.protocol.wire.messages.share_fetch_response import PartitionData
+from ottla.protocol.wire.messages.share_fetch_response import AcquiredRecords, PartitionData
 
 _OPEN = 0
 _CLOSE = -1
@@ -59,12 +60,14 @@ class ShareSession:
         self._epoch = _OPEN
         self._partitions: set[TopicIdPartition] = set()
         self._acknowledgements: dict[TopicIdPartition, dict[int, Acknowledgement]] = {}
+        self._gaps: dict[TopicIdPartition, list[range]] = {}
+        """Unsent acknowledgements of offsets without a record. A range can have billions of offsets."""
         self._sent: Acknowledgements = {}
 
     @property
     def has_acknowledgements(self) -> bool:
         """Whether there are unsent acknowledgements."""
-        return bool(self._acknowledgements)
+        return bool(self._acknowledgements or self._gaps)
 
     @property
     def has_renewals(self) -> bool:
@@ -109,7 +112,7 @@ class ShareSession:
                                 share_fetch_request.AcknowledgementBatch(
                                     first_offset=first, last_offset=last, acknowledge_types=[kind]
                                 )
-                                for first, last, kind in _ranges(given.get(partition, {}))
+                                for first, last, kind in given.get(partition, [])
                             ],
                         )
                         for partition in partitions
@@ -138,7 +141,7 @@ class ShareSession:
             group_id=self._settings.group_id,
             member_id=self._member_id,
             share_session_epoch=_CLOSE if close else self._epoch,
-            is_renew_ack=_renews(given),
+            is_renew_ack=_renews(self._sent),
             topics=[
                 AcknowledgeTopic(
                     topic_id=topic_id,
@@ -149,7 +152,7 @@ class ShareSession:
                                 share_acknowledge_request.AcknowledgementBatch(
                                     first_offset=first, last_offset=last, acknowledge_types=[kind]
                                 )
-                                for first, last, kind in _ranges(given[partition])
+                                for first, last, kind in given[partition]
                             ],
                         )
                         for partition in partitions
@@ -176,12 +179,9 @@ class ShareSession:
         Damaged batches are neither returned nor acknowledged. So the broker delivers them again after their
         locks expire. By then, the partition may have a new leader with an intact copy.
         """
-        counts = {
-            offset: span.delivery_count
-            for span in data.acquired_records
-            for offset in range(span.first_offset, span.last_offset + 1)
-        }
+        spans = sorted(data.acquired_records, key=_first_offset)
         found = []
+        taken: list[range] = []
         for at, header in batches(data.records):
             if header.is_control:
                 continue
@@ -190,16 +190,15 @@ class ShareSession:
                 records = [*chain(*decoded(record_bytes(data.records, at, header), header, partition))]
             except (CorruptBatch, InvalidRecord, UnsupportedCompression) as damage:
                 self._warn(f"{partition} has a damaged batch at offset {header.base_offset}: {damage}")
-                for offset in range(header.base_offset, header.last_offset + 1):
-                    counts.pop(offset, None)
+                taken.append(range(header.base_offset, header.last_offset + 1))
                 continue
-            found += [
-                record._replace(delivery_count=counts.pop(record.offset))
-                for record in records
-                if record.offset in counts
-            ]
-        for offset in counts:
-            self.acknowledge(id_, offset, Acknowledgement.GAP)
+            for record in records:
+                position = bisect_right(spans, record.offset, key=_first_offset) - 1
+                if position >= 0 and record.offset <= spans[position].last_offset:
+                    found.append(record._replace(delivery_count=spans[position].delivery_count))
+                    taken.append(range(record.offset, record.offset + 1))
+        if gaps := _without([range(span.first_offset, span.last_offset + 1) for span in spans], taken):
+            self._gaps[id_] = gaps
         return found
 
     def take_sent(self) -> Acknowledgements:
@@ -208,10 +207,40 @@ class ShareSession:
         self._sent = {}
         return sent
 
-    def _take_acknowledgements(self) -> dict[TopicIdPartition, dict[int, Acknowledgement]]:
+    def _take_acknowledgements(self) -> dict[TopicIdPartition, list[tuple[int, int, int]]]:
+        """Return the unsent acknowledgements of each partition in order: first offset, last offset, kind."""
+        given = {partition: _ranges(kinds) for partition, kinds in self._acknowledgements.items()}
+        for partition, gaps in self._gaps.items():
+            ranges = given.get(partition, [])
+            # The application may acknowledge an earlier delivery of a record that compaction has removed.
+            left = _without(gaps, [range(first, last + 1) for first, last, _ in ranges])
+            given[partition] = sorted(
+                [*ranges, *((gap.start, gap.stop - 1, Acknowledgement.GAP) for gap in left)]
+            )
         self._sent = self._acknowledgements
         self._acknowledgements = {}
-        return self._sent
+        self._gaps = {}
+        return given
+
+
+def _first_offset(span: AcquiredRecords) -> int:
+    return span.first_offset
+
+
+def _without(ranges: Sequence[range], removed: Sequence[range]) -> list[range]:
+    """Return the parts of `ranges` that are not in `removed`. Both are in the order of offsets."""
+    left = []
+    at = 0
+    for offsets in ranges:
+        start = offsets.start
+        while at < len(removed) and removed[at].start < offsets.stop:
+            left.append(range(start, removed[at].start))
+            start = max(start, removed[at].stop)
+            if start > offsets.stop:
+                break  # it also covers a part of the next range
+            at += 1
+        left.append(range(start, offsets.stop))
+    return [offsets for offsets in left if offsets]
 
 
 def _by_topic(partitions: Iterable[TopicIdPartition]) -> list[tuple[bytes, list[TopicIdPartition]]]:
