@@ -3,13 +3,13 @@
 from random import Random
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.shares.log_batches import LogBatch
 from ottla.server.core.shares.record_state import StateBatch
 from ottla.server.core.shares.runs import NO_WRITE
 from ottla.server.core.shares.share_partition import (
     Acknowledgement,
     DeadLetters,
     DeliverySettings,
-    LogBatch,
     SharePartition,
     StateWrite,
 )
@@ -80,13 +80,15 @@ class DeliveryHistory:
             return
         member, wanted = self.random.choice(_MEMBERS), self.random.randint(1, 12)
         is_strict = self.random.random() < 0.5
-        limit = SETTINGS.partition_max_record_locks + 5 + max(0, found[0].first - self.partition.end_offset)
+        limit = SETTINGS.partition_max_record_locks + 5
         start, end = self.partition.start_offset, self.partition.end_offset
         got = self.partition.acquire(
             member, found, self.now_ms, max_records=wanted, batch_size=3, is_strict=is_strict
         )
         is_larger = self.partition.end_offset > end
-        must(not is_larger or self.partition.end_offset - start <= limit, "the window is limited", limit)
+        window = range(start, self.partition.end_offset)
+        size = sum(record in window for batch in self.log for record in range(batch.first, batch.last + 1))
+        must(not is_larger or size <= limit, "the window is limited", limit)
         count = sum(batch.last - batch.first + 1 for batch in got)
         must(count <= (wanted if is_strict else wanted + 5), "a member gets as many records as it wants", got)
         for batch in got:
@@ -94,6 +96,7 @@ class DeliveryHistory:
                 self._deliver(record, member, batch.delivery_count)
 
     def _deliver(self, record: int, member: str, delivery_count: int) -> None:
+        must(any(batch.first <= record <= batch.last for batch in self.log), "a gap is not delivered", record)
         must(record not in self.held, "one member has a record at a time", record)
         must(record not in self.finished, "a finished record is not delivered again", record)
         self.deliveries[record] = self.deliveries.get(record, 0) + 1

@@ -7,6 +7,7 @@ import pytest
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Record
 from ottla.server.core.shares.dead_letter_queue import DeadLetterTopic, Original, batches_of, refusal
+from ottla.server.core.shares.log_batches import LogBatch
 from ottla.server.core.shares.record_state import AcknowledgeType, RecordState, StateBatch
 from ottla.server.core.shares.share_partition import (
     DELIVERED_TOO_OFTEN,
@@ -14,7 +15,6 @@ from ottla.server.core.shares.share_partition import (
     Acknowledgement,
     DeadLetters,
     DeliverySettings,
-    LogBatch,
     SharePartition,
 )
 

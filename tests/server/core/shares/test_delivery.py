@@ -7,11 +7,11 @@ from random import Random
 import pytest
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.shares.log_batches import LogBatch
 from ottla.server.core.shares.record_state import AcknowledgeType, RecordState, StateBatch
 from ottla.server.core.shares.share_partition import (
     Acknowledgement,
     DeliverySettings,
-    LogBatch,
     SharePartition,
 )
 from ottla.server.core.shares.state_batches import combine_batches
@@ -102,7 +102,7 @@ def test_records_that_fail_often_are_delivered_in_ever_smaller_portions() -> Non
 
 def test_records_of_aborted_transactions_are_skipped() -> None:
     group = Group()
-    assert group.fetch(20, batch_size=100, aborted=[LOG[0]]) == [(10, 19, 1)]
+    assert group.fetch(20, batch_size=100, skipped=[LOG[0]]) == [(10, 19, 1)]
     assert group.partition.start_offset == 10
 
 

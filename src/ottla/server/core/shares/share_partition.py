@@ -8,13 +8,13 @@ stored the new state. Until then no member can acquire or acknowledge these reco
 stored, the member still has them.
 """
 
-from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from functools import partial
 from itertools import groupby
 from typing import Final, NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.shares.log_batches import LogBatch, divide, end_of_batch, without_gaps
 from ottla.server.core.shares.record_state import FINAL_STATES, AcknowledgeType, RecordState, StateBatch
 from ottla.server.core.shares.runs import NO_WRITE, Run, Runs
 
@@ -29,13 +29,6 @@ class DeliverySettings(NamedTuple):
     renew_acknowledge_enable: bool = True
     has_dead_letter_queue: bool = False
     """Whether to copy records that were not processed to another topic (KIP-1191)."""
-
-
-class LogBatch(NamedTuple):
-    """First and last offset of a batch in the log."""
-
-    first: int
-    last: int
 
 
 class Acknowledgement(NamedTuple):
@@ -71,6 +64,7 @@ class DeadLetters(NamedTuple):
 
 REJECTED: Final = "Offset rejected by client."
 DELIVERED_TOO_OFTEN: Final = "Offset delivery count exceeded the threshold."
+_COUNT_MAX: Final = 2**31 - 1
 
 
 class SharePartition:
@@ -117,7 +111,7 @@ class SharePartition:
         max_records: int,
         batch_size: int = 1,
         is_strict: bool = False,
-        aborted: Iterable[LogBatch] = (),
+        skipped: Iterable[LogBatch] = (),
     ) -> list[StateBatch]:
         """Acquire records for a member.
 
@@ -128,17 +122,12 @@ class SharePartition:
             max_records: how many records the member wants.
             batch_size: how many records it wants to process at once. Results with more are divided.
             is_strict: whether it can't take more than `max_records`. Otherwise log batches are not divided.
-            aborted: those of `log` whose transaction was aborted, if the member must not see them.
+            skipped: parts of `log` that the member must not get: aborted transactions, and gaps in batches.
         """
         last = log[-1].last
         fetched_from = self.next_fetch_offset
-        room = min(max_records, self._room)
-        # Offsets without a record, for example after compaction, are finished.
-        self._archive(fetched_from, log[0].first - 1)
-        if room > 0:
-            self._extend(log[0].first, RecordState.ARCHIVED)
-            self._extend(1 + min(last, _end_of_batch(log, self.end_offset + room - 1)), RecordState.AVAILABLE)
-        for batch in aborted:
+        self._add_batches(log, fetched_from, room=min(max_records, self._room))
+        for batch in skipped:
             self._archive(*batch)
         acquired: list[StateBatch] = []
         for run in self._runs.overlapping(fetched_from, last):
@@ -152,10 +141,10 @@ class SharePartition:
             taken = min(max_records, portion or max_records)
             end = first + taken - 1
             if portion is None and not is_strict:
-                end = _end_of_batch(log, end)
+                end = end_of_batch(log, end)
             end = min(end, run_last)
             self._lock(first, end, member_id, now_ms)
-            acquired += _divide(first, end, run.delivery_count + 1, log, batch_size)
+            acquired += divide(first, end, run.delivery_count + 1, log, batch_size)
             max_records -= end - first + 1
             if portion is not None:
                 break
@@ -298,18 +287,27 @@ class SharePartition:
 
     def _write(self, write_id: int) -> StateWrite | None:
         batches = [StateBatch(*run[:4]) for run in self._runs if run.write_id == write_id]
-        return StateWrite(write_id, self.start_offset, self._finished_count(), batches) if batches else None
+        return self._state_write(write_id, batches) if batches else None
 
     def _write_now(self, changed: list[StateBatch]) -> StateWrite | None:
         """Return the state to store after a change that does not wait for the response."""
         if not changed:
             return None
-        write = StateWrite(NO_WRITE, self.start_offset, self._finished_count(), changed)
+        write = self._state_write(NO_WRITE, changed)
         self._advance_start()
         return write
 
-    def _finished_count(self) -> int:
-        return sum([run.last - run.first + 1 for run in self._runs if run.state in FINAL_STATES])
+    def _state_write(self, write_id: int, batches: list[StateBatch]) -> StateWrite:
+        start_offset = self.start_offset
+        finished = sum([run.last - run.first + 1 for run in self._runs if run.state in FINAL_STATES])
+        if finished > _COUNT_MAX:
+            # The window has a huge gap. Start after all that this write finishes, so that the lag is right.
+            for run in self._runs:
+                if run.state not in FINAL_STATES or run.write_id not in (NO_WRITE, write_id):
+                    break
+                start_offset = run.last + 1
+            finished -= start_offset - self.start_offset
+        return StateWrite(write_id, start_offset, min(finished, _COUNT_MAX), batches)
 
     # The dead-letter queue
 
@@ -362,6 +360,21 @@ class SharePartition:
         del self._runs[:finished]
         self.start_offset = self._runs[0].first if self._runs else self.end_offset
 
+    def _add_batches(self, log: Sequence[LogBatch], fetched_from: int, room: int) -> None:
+        """Add batches with `room` records to the window.
+
+        Offsets between batches, for example after compaction, are finished and need no room.
+        """
+        gap_start = fetched_from
+        for first, last in without_gaps(log):
+            self._archive(gap_start, first - 1)
+            gap_start = last + 1
+            if room > 0 and last >= self.end_offset:
+                self._extend(first, RecordState.ARCHIVED)
+                end_offset = 1 + min(last, end_of_batch(log, self.end_offset + room - 1))
+                room -= end_offset - self.end_offset
+                self._extend(end_offset, RecordState.AVAILABLE)
+
     def _extend(self, end_offset: int, state: RecordState, delivery_count: int = 0) -> None:
         """Add the records before `end_offset` to the window, if they are not in it."""
         if end_offset > self.end_offset:
@@ -373,24 +386,6 @@ class SharePartition:
         self._runs.change(
             first, last, lambda run: run._replace(state=RecordState.ARCHIVED) if run.is_available else run
         )
-
-
-def _end_of_batch(log: Sequence[LogBatch], offset: int) -> int:
-    """Return the last offset of the batch that contains `offset`, or `offset` if none does."""
-    at = bisect_right(log, offset, key=lambda batch: batch.first) - 1
-    return max(offset, log[at].last) if at >= 0 else offset
-
-
-def _divide(
-    first: int, last: int, delivery_count: int, log: Sequence[LogBatch], size: int
-) -> list[StateBatch]:
-    """Divide acquired records where a batch of the log starts, so that each part has `size` or more."""
-    divided: list[StateBatch] = []
-    for batch in log:
-        if first < batch.first <= last and batch.first - first >= size:
-            divided.append(StateBatch(first, batch.first - 1, RecordState.ACQUIRED, delivery_count))
-            first = batch.first
-    return [*divided, StateBatch(first, last, RecordState.ACQUIRED, delivery_count)]
 
 
 def _invalid_state(message: str) -> ApiError:

@@ -3,9 +3,11 @@
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple, Self
 
+from ottla.protocol.records.batch import BatchHeader
 from ottla.server.core.log.read_plan import Slice
+from ottla.server.core.shares.log_batches import LogBatch
 from ottla.server.core.shares.record_state import StateBatch
-from ottla.server.core.shares.share_partition import LogBatch
+from ottla.server.runtime.shares.batch_gaps import may_have_gaps
 
 
 class FoundRecords(NamedTuple):
@@ -17,6 +19,8 @@ class FoundRecords(NamedTuple):
     """The position of each batch in the file, and the end of the last one."""
     aborted: list[LogBatch]
     """Batches of aborted transactions, if the group must not get them."""
+    sparse: list[tuple[int, BatchHeader]]
+    """Position and header of the batches from which compaction has removed many records."""
     acquired: list[StateBatch]
     """The records that a member has acquired."""
     data: bytes = b""
@@ -28,9 +32,12 @@ class FoundRecords(NamedTuple):
         return self.positions[-1] - self.positions[0]
 
     @classmethod
-    def read(cls, found: Slice, end_offset: int, transactions: Iterable[tuple[int, int]]) -> Self | None:
-        """Read the headers of the batches in `found` up to `end_offset`. Return None if there are none.
+    def read(
+        cls, found: Slice, window_end: int, max_records: int, transactions: Iterable[tuple[int, int]]
+    ) -> Self | None:
+        """Read the headers of the batches in `found`. Return None if there are none.
 
+        The last batch is the one that exceeds `max_records` from the offset `window_end` on.
         `transactions` has producer id and first offset of aborted transactions.
         Raises ColdRead, OSError and the errors in `UNREADABLE`.
         """
@@ -38,6 +45,7 @@ class FoundRecords(NamedTuple):
         batches: list[LogBatch] = []
         positions = [found.position]
         aborted = []
+        sparse = []
         open_transactions = sorted(transactions, key=lambda transaction: transaction[1])
         aborting: set[int] = set()
         """Producers whose transaction will be aborted by a later marker."""
@@ -51,10 +59,13 @@ class FoundRecords(NamedTuple):
                 aborting.discard(header.producer_id)
             elif header.is_transactional and header.producer_id in aborting:
                 aborted.append(batch)
-            if batch.last >= end_offset:
+            if may_have_gaps(header):
+                sparse.append((position, header))
+            max_records -= max(0, batch.last + 1 - max(batch.first, window_end))
+            if max_records < 0:
                 break
         found.file.require_cached(found.position, positions[-1] - found.position)
-        return cls(found, batches, positions, aborted, []) if batches else None
+        return cls(found, batches, positions, aborted, sparse, []) if batches else None
 
     def only(self, acquired: Sequence[StateBatch]) -> Self:
         """Read the batches that contain the `acquired` records. Raises OSError."""

@@ -38,6 +38,7 @@ from ottla.server.runtime.loop.workers import Workers
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.peers.dead_letter_queues import DeadLetterQueues
 from ottla.server.runtime.peers.share_states import ShareStates
+from ottla.server.runtime.shares.batch_gaps import find_gaps
 from ottla.server.runtime.shares.copied_records import read_records
 from ottla.server.runtime.shares.found_records import FoundRecords
 
@@ -148,8 +149,11 @@ class SharePartitionLeader:
                 found = log.read(offset, max_bytes, end_offset=end, min_one_message=True)
                 return FoundRecords.read(
                     found,
-                    max(offset, state.end_offset) + max_records,
-                    log.aborted_transactions(offset, found.next_offset) if settings.read_committed else (),
+                    window_end=state.end_offset,
+                    max_records=max_records,
+                    transactions=log.aborted_transactions(offset, found.next_offset)
+                    if settings.read_committed
+                    else (),
                 )
         except ColdRead as cold:
             partition.load(cold)
@@ -181,17 +185,17 @@ class SharePartitionLeader:
     ) -> FoundRecords:
         """Acquire records for a member, and return them."""
         assert self._state is not None, "records are found after loading"
-        acquired = self._state.acquire(
-            member_id,
-            found.batches,
-            self._clock.mono_ms(),
-            max_records=max_records,
-            batch_size=batch_size,
-            is_strict=is_strict,
-            aborted=found.aborted,
-        )
-        self._schedule_expiry()
         try:
+            acquired = self._state.acquire(
+                member_id,
+                found.batches,
+                self._clock.mono_ms(),
+                max_records=max_records,
+                batch_size=batch_size,
+                is_strict=is_strict,
+                skipped=[*found.aborted, *find_gaps(found.slice.file, found.sparse)],
+            )
+            self._schedule_expiry()
             return found.only(acquired)
         except OSError as error:
             self._close_unreadable(error)

@@ -1,0 +1,43 @@
+"""The offsets of the batches that were read for a share group."""
+
+from bisect import bisect_right
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from typing import NamedTuple
+
+from ottla.server.core.shares.record_state import RecordState, StateBatch
+
+
+class LogBatch(NamedTuple):
+    """First and last offset of a batch in the log."""
+
+    first: int
+    last: int
+
+
+def without_gaps(log: Sequence[LogBatch]) -> Iterator[tuple[int, int]]:
+    """Yield the first and last offset of each series of batches that has no gap. `log` must not be empty."""
+    first = log[0].first
+    for before, after in pairwise(log):
+        if after.first > before.last + 1:
+            yield first, before.last
+            first = after.first
+    yield first, log[-1].last
+
+
+def end_of_batch(log: Sequence[LogBatch], offset: int) -> int:
+    """Return the last offset of the batch that contains `offset`, or `offset` if none does."""
+    at = bisect_right(log, offset, key=lambda batch: batch.first) - 1
+    return max(offset, log[at].last) if at >= 0 else offset
+
+
+def divide(
+    first: int, last: int, delivery_count: int, log: Sequence[LogBatch], size: int
+) -> list[StateBatch]:
+    """Divide acquired records where a batch of the log starts, so that each part has `size` or more."""
+    divided: list[StateBatch] = []
+    for batch in log:
+        if first < batch.first <= last and batch.first - first >= size:
+            divided.append(StateBatch(first, batch.first - 1, RecordState.ACQUIRED, delivery_count))
+            first = batch.first
+    return [*divided, StateBatch(first, last, RecordState.ACQUIRED, delivery_count)]
