@@ -1,9 +1,12 @@
 """AlterReplicaLogDirs (key 34): move replicas to other log directories of this broker (KIP-113).
 
+A replica that does not exist yet gets an error, and is later created in the requested directory. If a request
+names a partition twice, the last directory counts.
+
 Versions: 1 and 2, which is flexible.
 Errors, per partition: LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR while any directory is offline,
 INVALID_TOPIC_EXCEPTION for a name that is too long to be moved, UNKNOWN_TOPIC_OR_PARTITION;
-REPLICA_NOT_AVAILABLE if this broker has no replica yet (a later replica is created in that directory).
+REPLICA_NOT_AVAILABLE if this broker has no replica of an existing partition.
 Permission: ALTER on the cluster.
 """
 
@@ -24,19 +27,36 @@ from ottla.server.requests.context import RequestContext
 def alter_replica_log_dirs(
     request: AlterReplicaLogDirsRequest, context: RequestContext
 ) -> AlterReplicaLogDirsResponse:
-    may_alter = context.authorize(Operation.ALTER, CLUSTER)
+    if not context.authorize(Operation.ALTER, CLUSTER):
+        return _refuse(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    paths = {
+        TopicPartition(topic.name, index): requested.path
+        for requested in request.dirs
+        for topic in requested.topics
+        for index in topic.partitions
+    }
     topics: dict[str, AlterReplicaLogDirTopicResult] = {}
-    for requested in request.dirs:
-        for topic in requested.topics:
-            result = topics.setdefault(topic.name, AlterReplicaLogDirTopicResult(topic_name=topic.name))
-            for index in topic.partitions:
-                error = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-                if may_alter:
-                    error = _move(TopicPartition(topic.name, index), requested.path, context)
-                result.partitions.append(
-                    AlterReplicaLogDirPartitionResult(partition_index=index, error_code=error)
-                )
+    for topic_partition, path in paths.items():
+        name, index = topic_partition
+        result = topics.setdefault(name, AlterReplicaLogDirTopicResult(topic_name=name))
+        result.partitions.append(_result(index, _move(topic_partition, path, context)))
     return AlterReplicaLogDirsResponse(results=list(topics.values()))
+
+
+def _refuse(request: AlterReplicaLogDirsRequest, error: ErrorCode) -> AlterReplicaLogDirsResponse:
+    return AlterReplicaLogDirsResponse(
+        results=[
+            AlterReplicaLogDirTopicResult(
+                topic_name=topic.name, partitions=[_result(index, error) for index in topic.partitions]
+            )
+            for requested in request.dirs
+            for topic in requested.topics
+        ]
+    )
+
+
+def _result(index: int, error: ErrorCode) -> AlterReplicaLogDirPartitionResult:
+    return AlterReplicaLogDirPartitionResult(partition_index=index, error_code=error)
 
 
 def _move(topic_partition: TopicPartition, path: str, context: RequestContext) -> ErrorCode:
@@ -50,8 +70,9 @@ def _move(topic_partition: TopicPartition, path: str, context: RequestContext) -
         return ErrorCode.KAFKA_STORAGE_ERROR
     partition, error = broker.partitions.find_replica(topic_partition.topic, ZERO, topic_partition.partition)
     if partition is None:
-        if error is ErrorCode.NOT_LEADER_OR_FOLLOWER:
+        if error is not ErrorCode.KAFKA_STORAGE_ERROR:
             broker.directories.prefer(topic_partition, target)
+        if error is ErrorCode.NOT_LEADER_OR_FOLLOWER:
             return ErrorCode.REPLICA_NOT_AVAILABLE  # the only error after which Kafka's tool retries
         return error
     if any(log_directory.offline for log_directory in broker.directories.all()):
