@@ -32,8 +32,14 @@ class ReplicaView:
             self._leaders[partition.leader] = self._check_leader(partition.leader)
         return self._leaders[partition.leader]
 
+    def is_reachable(self, broker_id: int) -> bool:
+        """Return whether a broker is registered, is not fenced, and has the client's listener."""
+        broker = self._brokers.get(broker_id)
+        listener = self._context.listener.name
+        return broker is not None and not broker.fenced and broker.endpoint(listener) is not None
+
     def offline_replicas(self, partition: PartitionRegistration) -> list[int]:
-        """Return the replicas whose broker is fenced or whose directory is offline.
+        """Return the replicas whose broker is not reachable or whose directory is offline.
 
         Several partitions share the returned list, so the caller must not change it.
         """
@@ -56,7 +62,7 @@ class ReplicaView:
 
     def _is_online(self, broker_id: int, directory: bytes) -> bool:
         broker = self._brokers.get(broker_id)
-        return broker is not None and not broker.fenced and broker.has_online_directory(directory)
+        return broker is not None and self.is_reachable(broker_id) and broker.has_online_directory(directory)
 
 
 def controller_for_clients(alive: Sequence[int], context: RequestContext) -> int:

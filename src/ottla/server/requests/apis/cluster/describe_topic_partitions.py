@@ -95,9 +95,8 @@ def _topic(
 def _partition(
     index: int, partition: PartitionRegistration, view: ReplicaView
 ) -> DescribeTopicPartitionsResponsePartition:
-    error, leader = view.usable_leader(partition)
+    _, leader = view.usable_leader(partition)
     return DescribeTopicPartitionsResponsePartition(
-        error_code=error,
         partition_index=index,
         leader_id=leader,
         leader_epoch=partition.leader_epoch,

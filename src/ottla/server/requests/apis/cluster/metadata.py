@@ -137,12 +137,22 @@ def _may_create(name: str, context: RequestContext) -> bool:
 
 def _topic(topic: Topic, context: RequestContext) -> MetadataResponseTopic:
     view = ReplicaView(context, has_listener_error=context.version >= 6)
+    partitions = [_partition(index, partition, view) for index, partition in topic.sorted_partitions()]
+    if context.version == 0:
+        for partition in partitions:
+            _remove_unreachable_replicas(partition, view)
     return MetadataResponseTopic(
-        name=topic.name,
-        topic_id=topic.id,
-        is_internal=is_internal(topic.name),
-        partitions=[_partition(index, partition, view) for index, partition in topic.sorted_partitions()],
+        name=topic.name, topic_id=topic.id, is_internal=is_internal(topic.name), partitions=partitions
     )
+
+
+def _remove_unreachable_replicas(partition: MetadataResponsePartition, view: ReplicaView) -> None:
+    """Leave out replicas that are not among the brokers of the response, as clients of version 0 expect."""
+    reachable = list(filter(view.is_reachable, partition.replica_nodes))
+    if len(reachable) < len(partition.replica_nodes):
+        partition.error_code = partition.error_code or ErrorCode.REPLICA_NOT_AVAILABLE
+        partition.replica_nodes = reachable
+        partition.isr_nodes = list(filter(view.is_reachable, partition.isr_nodes))
 
 
 def _partition(index: int, partition: PartitionRegistration, view: ReplicaView) -> MetadataResponsePartition:
