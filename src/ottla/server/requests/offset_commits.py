@@ -5,7 +5,6 @@ from typing import Any, NamedTuple
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.server.core.groups.offsets.commit import OffsetToCommit
-from ottla.server.core.metadata.topics import Topic
 from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.requests.context import RequestContext
 
@@ -44,16 +43,18 @@ class OffsetCommits:
             result.error_code = error
 
     def _topic(self, topic: Any) -> Any:
-        if not self._context.authorize_topic(Operation.READ, topic.name, topic.topic_id):
-            return refused_topic(topic, self._types, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         topics = self._context.image.topics
         known = topics.by_id(topic.topic_id) if self._by_id else topics.by_name(topic.name)
+        if known is None and self._by_id:
+            return refused_topic(topic, self._types, ErrorCode.UNKNOWN_TOPIC_ID)
+        if not self._context.authorize_topic(Operation.READ, topic.name, topic.topic_id):
+            return refused_topic(topic, self._types, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         response = self._types.topic(name=topic.name, topic_id=topic.topic_id)
         for partition in topic.partitions:
             result = self._types.partition(partition_index=partition.partition_index)
             response.partitions.append(result)
             if known is None or partition.partition_index not in known.partitions:
-                result.error_code = self._unknown(known)
+                result.error_code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
                 continue
             offset = OffsetToCommit(
                 known.name,
@@ -65,11 +66,6 @@ class OffsetCommits:
             )
             self._accepted.append((offset, result))
         return response
-
-    def _unknown(self, known: Topic | None) -> ErrorCode:
-        if known is None and self._by_id:
-            return ErrorCode.UNKNOWN_TOPIC_ID
-        return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
 def refused_topic(topic: Any, types: ResponseTypes, error: ErrorCode) -> Any:

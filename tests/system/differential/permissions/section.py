@@ -12,6 +12,7 @@ from ottla.server.requests.api import served_apis
 from tests.protocol.wire.carried import fitted
 from tests.system.differential.batches import batch
 from tests.system.differential.every.resources import Resources, commit
+from tests.system.differential.permissions import topic_ids
 from tests.system.differential.permissions.clients import CLIENTS, SECRET
 from tests.system.differential.permissions.mixed import OPEN, cases
 from tests.system.differential.recorder import Recorder
@@ -46,6 +47,9 @@ def record_responses(recorder: Recorder, calls_for: CallsFor) -> dict[str, Any]:
             clients.record(label, case.client, case.api, case.version, case.request)
         clients.create_by_metadata_request("tenant", "created")
         _ask_every_api(clients, resources, "broker", BROKER_REQUESTS)
+        for case in topic_ids.cases():
+            label = f"{case.api} v{case.version} {case.what}"
+            clients.record(label, case.client, case.api, case.version, case.request)
     with Clients(resources.controller, calls_for) as clients:
         served = {api.name for api in served_apis(apis, "controller").values()}
         for case in cases(recorder.topic_ids, "controller"):

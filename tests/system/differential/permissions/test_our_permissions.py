@@ -4,6 +4,7 @@
 """
 
 import logging
+import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from io import StringIO
@@ -11,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from ottla.protocol.errors import ErrorCode
 from ottla.server.node.system.logging import PatternFormatter
 from ottla.server.requests.permission_log import LOG, TRACE
 from ottla.testing.brokers import running_node
@@ -23,6 +25,10 @@ from tests.system.differential.recording import SETTINGS as COMMON
 from tests.system.differential.recording import load
 
 RECORDED = load("permissions")
+_SHARE_REQUESTS_THAT_FAIL = re.compile(
+    r"share_(fetch|acknowledge) v2 with the \w+ id.* of the (builder|neighbour)"
+)
+"""With an authorizer, Kafka fails at an unknown topic id. Ottla responds as Kafka does without one."""
 
 
 @pytest.fixture(scope="module")
@@ -53,7 +59,14 @@ def test_the_recording_contains_all_requests(ours: dict[str, Any]) -> None:
 
 @pytest.mark.parametrize("label", RECORDED)
 def test_decisions_and_responses_are_those_of_kafka(label: str, ours: dict[str, Any]) -> None:
-    assert ours[label] == RECORDED[label]
+    if _SHARE_REQUESTS_THAT_FAIL.fullmatch(label):
+        assert RECORDED[label]["answer"] == {"error_code": ErrorCode.UNKNOWN_SERVER_ERROR}
+        assert ours[label]["questions"] == RECORDED[label]["questions"]
+        assert (
+            ours[label]["answer"]["responses"][0]["partitions"][0]["error_code"] == ErrorCode.UNKNOWN_TOPIC_ID
+        )
+    else:
+        assert ours[label] == RECORDED[label]
 
 
 def test_a_stranger_gets_the_same_answer_for_existing_and_missing_names(ours: dict[str, Any]) -> None:

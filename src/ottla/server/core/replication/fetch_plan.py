@@ -44,6 +44,7 @@ class FetchParams(NamedTuple):
     """The follower that copies the log, or None for a consumer."""
     rack: str | None = None
     """The rack of a consumer that can read from followers (KIP-392), or None if it can't."""
+    uses_topic_ids: bool = False
 
 
 def epoch_error(named: int, current: int) -> ErrorCode:

@@ -7,6 +7,7 @@ from ottla.server.requests.context import RequestContext
 
 _READ_COMMITTED = 1
 _RACKS_FROM = 11
+TOPIC_IDS_FROM = 13
 
 
 def follower_of(request: FetchRequest) -> FetchingFollower | None:
@@ -31,6 +32,7 @@ def fetch_params(request: FetchRequest, context: RequestContext) -> FetchParams:
         read_committed=request.isolation_level == _READ_COMMITTED,
         follower=follower,
         rack=request.rack_id if follower is None and context.version >= _RACKS_FROM else None,
+        uses_topic_ids=context.version >= TOPIC_IDS_FROM,
     )
 
 

@@ -16,6 +16,7 @@ from functools import partial
 from ottla.host.ports import ColdRead, RemoteRead
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset
+from ottla.protocol.uuid import ZERO
 from ottla.server.core.log.partition_log import OffsetOutOfRange
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.replication.fetch_plan import (
@@ -218,8 +219,10 @@ class PendingFetch:
     def _read_one(
         self, requested: RequestedPartition, bytes_left: int, is_first: bool, now: Now, has_arrived: bool
     ) -> FetchResult:
-        if self._may_read is not None and not self._may_read(requested):
-            return FetchResult(requested, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+        is_unnamed = self._params.uses_topic_ids and requested.topic_id == ZERO
+        if is_unnamed or (self._may_read is not None and not self._may_read(requested)):
+            error = ErrorCode.UNKNOWN_TOPIC_ID if is_unnamed else ErrorCode.TOPIC_AUTHORIZATION_FAILED
+            return FetchResult(requested, error)
         partition, error = self._find(requested.topic, requested.topic_id, requested.partition)
         if partition is None:
             return FetchResult(requested, error)

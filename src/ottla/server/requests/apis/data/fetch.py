@@ -30,6 +30,7 @@ from ottla.server.core.replication.fetch_sessions import (
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.fetch_params import (
+    TOPIC_IDS_FROM,
     fetch_params,
     fetched_partitions,
     forgotten_partitions,
@@ -40,8 +41,6 @@ from ottla.server.requests.fast.repeated_fetch import remember
 from ottla.server.runtime.partitions.fetching import PendingFetch, count_sent
 
 __all__ = ["fetch", "remember"]
-
-_BY_TOPIC_ID_FROM = 13
 
 
 def fetch(
@@ -108,7 +107,7 @@ def _throttle_ms(results: list[FetchResult], context: RequestContext) -> int:
 def _error_response(request: FetchRequest, error: ErrorCode, version: int) -> FetchResponse:
     """Refuse the whole request. Clients that name topics also get the error for each partition."""
     response = FetchResponse(error_code=error)
-    if version < _BY_TOPIC_ID_FROM:
+    if version < TOPIC_IDS_FROM:
         response.responses = [
             FetchableTopicResponse(
                 topic=topic.topic,
@@ -154,7 +153,7 @@ def _session(
 ) -> tuple[FetchSession | None, dict[Key, RequestedPartition]]:
     """Return the session that the request opens or continues, and the partitions that it names."""
     sessions = context.broker.fetch_sessions
-    by_id = context.version >= _BY_TOPIC_ID_FROM
+    by_id = context.version >= TOPIC_IDS_FROM
     named = fetched_partitions(request)
     if request.session_epoch not in (INITIAL_EPOCH, FINAL_EPOCH):
         session = sessions.find(

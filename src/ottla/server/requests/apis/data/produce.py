@@ -23,6 +23,7 @@ from ottla.protocol.records.batch import read_header
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.work import WithJobs
 from ottla.protocol.topics import is_internal
+from ottla.protocol.uuid import ZERO
 from ottla.protocol.wire.messages.produce_request import (
     PartitionProduceData,
     ProduceRequest,
@@ -67,6 +68,7 @@ _VERIFICATION_RETRIABLE = frozenset(
 _NEW_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
 _ABORTABLE_FROM = 11
 _ADDED_BY_BROKER_FROM = 12
+_TOPIC_IDS_FROM = 13
 _Result = ProduceResponse | Deferred[ProduceResponse | None] | None
 _Waiting = tuple[PartitionProduceResponse, Deferred[ErrorCode]]
 
@@ -155,13 +157,16 @@ def _append_topic(
     waiting: list[_Waiting],
 ) -> TopicProduceResponse:
     references = len(topic.partition_data)
-    if context.authorize_topic(Operation.WRITE, topic.name, topic.topic_id, references=references):
+    is_unnamed = context.version >= _TOPIC_IDS_FROM and topic.topic_id == ZERO
+    if not is_unnamed and context.authorize_topic(
+        Operation.WRITE, topic.name, topic.topic_id, references=references
+    ):
         responses = [
             _append(request, topic, data, context, unverified, checked, waiting)
             for data in topic.partition_data
         ]
     else:
-        error = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+        error = ErrorCode.UNKNOWN_TOPIC_ID if is_unnamed else ErrorCode.TOPIC_AUTHORIZATION_FAILED
         responses = [_error_result(data.index, error, None) for data in topic.partition_data]
     return TopicProduceResponse(name=topic.name, topic_id=topic.topic_id, partition_responses=responses)
 
