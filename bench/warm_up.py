@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import TypeVar
+from typing import Generic, NamedTuple, TypeVar
 
 from bench.figures import Unrepresentative
 
@@ -22,6 +22,14 @@ _NEGLIGIBLE_NS = 20_000_000
 _PATIENCE_S = 90
 
 
+class _Pass(NamedTuple, Generic[_Result]):
+    """One execution of a measurement."""
+
+    result: _Result
+    is_quiet: bool
+    warned: list[warnings.WarningMessage]
+
+
 def when_warm(
     measure: Callable[[], _Result], pids: Callable[[], Iterable[int]], scale: float, *, is_first: bool = True
 ) -> _Result:
@@ -30,31 +38,29 @@ def when_warm(
     In a quiet pass, compilers use at most 5 % of the CPU time of the processes `pids`. Gives up 90 s times
     `scale` after the first pass, and warns with Unrepresentative if none was quiet. Unless `is_first`, the
     processes have done this work before, and one quiet pass is enough.
-    Processes without a JVM are measured once.
+    Processes without a JVM are measured once. Only the warnings of the returned pass reach the caller.
     """
-    result, is_quiet = _pass(measure, pids)
-    if not any(name.startswith(_COMPILERS) for name, _ in _threads_ns(pids())):
-        return result
-    quiet = [result] if is_quiet else []
-    passes, patience_s = (2, _PATIENCE_S) if is_first else (1, _PATIENCE_S / 5)
-    ends_s = time.monotonic() + patience_s * scale
-    while len(quiet) < passes and time.monotonic() < ends_s:
-        result, is_quiet = _pass(measure, pids)
-        if is_quiet:
-            quiet.append(result)
-    if quiet:
-        return quiet[-1]
-    warnings.warn("its JIT compiler never became idle", Unrepresentative, stacklevel=2)
-    return result
+    passes = [_pass(measure, pids)]
+    if any(name.startswith(_COMPILERS) for name, _ in _threads_ns(pids())):
+        wanted, patience_s = (2, _PATIENCE_S) if is_first else (1, _PATIENCE_S / 5)
+        ends_s = time.monotonic() + patience_s * scale
+        while sum(each.is_quiet for each in passes) < wanted and time.monotonic() < ends_s:
+            passes.append(_pass(measure, pids))
+    reported = ([each for each in passes if each.is_quiet] or passes)[-1]
+    if not reported.is_quiet:
+        warnings.warn("its JIT compiler never became idle", Unrepresentative, stacklevel=2)
+    for warning in reported.warned:
+        warnings.warn(warning.message, stacklevel=2)
+    return reported.result
 
 
-def _pass(measure: Callable[[], _Result], pids: Callable[[], Iterable[int]]) -> tuple[_Result, bool]:
-    """Return the result of one pass, and whether it was quiet."""
+def _pass(measure: Callable[[], _Result], pids: Callable[[], Iterable[int]]) -> _Pass[_Result]:
     before = _threads_ns(pids())
-    result = measure()
+    with warnings.catch_warnings(record=True, action="always", category=Unrepresentative) as warned:
+        result = measure()
     used = _threads_ns(pids()) - before
     compiling_ns = sum(ns for (name, _), ns in used.items() if name.startswith(_COMPILERS))
-    return result, compiling_ns <= max(_SHARE_MAX * used.total(), _NEGLIGIBLE_NS)
+    return _Pass(result, compiling_ns <= max(_SHARE_MAX * used.total(), _NEGLIGIBLE_NS), warned or [])
 
 
 def _threads_ns(pids: Iterable[int]) -> Counter[tuple[str, str]]:

@@ -1,0 +1,38 @@
+"""A JVM is judged by the pass whose figures are reported."""
+
+import subprocess
+import sys
+import warnings
+from collections.abc import Iterator
+
+import pytest
+from bench.figures import Unrepresentative
+from bench.warm_up import when_warm
+
+pytestmark = [pytest.mark.integration, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
+_IDLE_COMPILER = "open('/proc/self/comm', 'wb', 0).write(b'C2 Compiler'); print(flush=True); input()"
+
+
+@pytest.fixture
+def jvm() -> Iterator[int]:
+    """Yield the id of an idle process whose thread has the name of a JIT compiler."""
+    command = [sys.executable, "-c", _IDLE_COMPILER]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        assert process.stdout is not None
+        process.stdout.readline()
+        yield process.pid
+        process.kill()
+
+
+@pytest.mark.parametrize(("behind_in", "flaws"), [(1, []), (2, ["it fell behind"])])
+def test_only_a_flaw_of_the_reported_pass_counts(jvm: int, behind_in: int, flaws: list[str]) -> None:
+    passes = iter((1, 2))
+
+    def measure() -> int:
+        if (number := next(passes)) == behind_in:
+            warnings.warn("it fell behind", Unrepresentative, stacklevel=1)
+        return number
+
+    with warnings.catch_warnings(record=True, action="always") as warned:
+        assert when_warm(measure, lambda: [jvm], scale=1) == 2
+    assert [str(warning.message) for warning in warned] == flaws
