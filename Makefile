@@ -114,9 +114,9 @@ buttons: $(VENV)/integration compiled
 fuzz: $(VENV)/integration compiled
 	$(RUN) -m tests.system.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
-# By default, 25 cases that users ask about. Only the other cases need more peers.
-OTHER_PEERS = $(if $(findstring --all,$(ARGS)),$(FRAMEWORKS)/frameworks) build/peers/debezium/complete build/peers/aiven/complete
-bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(if $(filter-out --docs --quick,$(ARGS)),$(OTHER_PEERS))
+# By default, the cases that users ask about. Only the other cases need more peers.
+OTHER_PEERS = $(if $(filter-out --docs --quick --again,$(ARGS)),build/peers/debezium/complete build/peers/aiven/complete)
+bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(FRAMEWORKS)/frameworks $(OTHER_PEERS)
 	@$(RUN) -m bench $(ARGS)
 
 # Check the performance budgets (bench/budgets.toml), in two minutes.

@@ -16,10 +16,14 @@ public class StreamsApp {
         config.put("bootstrap.servers", arguments[1]);
         config.put("application.id", name);
         config.put("state.dir", arguments[3]);
-        config.put("processing.guarantee", "exactly_once_v2");
+        if (step.equals("defaults")) {
+            config.put("commit.interval.ms", 1_000);
+        } else {
+            config.put("processing.guarantee", "exactly_once_v2");
+            config.put("producer.batch.size", 262_144);
+            config.put("consumer.max.poll.records", 10_000);
+        }
         if (step.equals("count")) config.put("statestore.cache.max.bytes", 0);  // the default is 10 MB
-        config.put("producer.batch.size", 262_144);
-        config.put("consumer.max.poll.records", 10_000);
         config.put("auto.offset.reset", "earliest");
         config.put("default.key.serde", Serdes.StringSerde.class);
         config.put("default.value.serde", Serdes.StringSerde.class);
@@ -27,7 +31,7 @@ public class StreamsApp {
         KStream<String, String> stream = builder.stream(name);
         switch (step) {
             case "map" -> stream.mapValues(value -> value + "!").to(out);
-            case "count", "cached" -> stream.groupByKey()
+            case "count", "cached", "defaults" -> stream.groupByKey()
                 .count(Materialized.<String, Long, KeyValueStore<Bytes, byte[]>>as("counts"))
                 .toStream().to(out, Produced.valueSerde(Serdes.Long()));
             case "windows" -> stream.groupByKey()

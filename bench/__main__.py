@@ -11,9 +11,9 @@ from bench import documents
 from bench.before import check_out, slower
 from bench.budgets import above_limits, short_of_kafka
 from bench.contenders import BUILT
-from bench.measuring import is_optimized, measure
+from bench.measuring import absent_peers, is_optimized, measure
 from bench.nodes import ROOT
-from bench.results import Results
+from bench.results import Results, flaws_of
 from bench.sections import SECTIONS, chosen
 
 RESULTS = BUILT / "results.json"
@@ -32,9 +32,11 @@ def main() -> int:
         results.write(RESULTS)
         if options.docs:
             documents.update(results)
-        for title, reason in (results.absent | results.failed).items():
-            print(f"{title}: {reason}")
-        for flaw in results.flaws:
+        for title, reason in results.absent.items():
+            print(f"skipped: {title}: {reason}")
+        for title, reason in results.failed.items():
+            print(f"failed: {title}: {reason}")
+        for flaw in flaws_of(results.rows):
             print(f"no ratio: {flaw}")
         for verdict in short_of_kafka(results.rows) + above_limits(results.rows):
             print(f"over the budget: {verdict}")
@@ -47,7 +49,9 @@ def main() -> int:
 
 
 def _why_unpublishable() -> str | None:
-    """Return why this Python is not like that of the image, or None."""
+    """Return why a peer is missing or this Python is not like that of the image, or None."""
+    for title, reason in absent_peers().items():
+        return f"--docs needs {title}, but {reason}"
     [wanted] = re.findall(r"^ARG BASE=python:(\d+\.\d+)", (ROOT / "Dockerfile").read_text(), re.MULTILINE)
     if is_optimized() and platform.python_version().startswith(f"{wanted}."):
         return None
@@ -77,7 +81,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--docs",
         action="store_true",
-        help="write the results of a complete run into docs/",
+        help="write the results of a complete run into docs/ and the READMEs",
     )
     parser.add_argument(
         "--again", action="store_true", help="report the last results without measuring again"

@@ -59,7 +59,11 @@ class Comparison:
             if number == 0 or not case.once
             for contender in contenders
         )
-        self.measurements = [each for each in planned if each.is_possible]
+        self.measurements = sorted(
+            (each for each in planned if each.is_possible),
+            key=lambda each: contenders.index(each.contender) if each.case.alone else 0,
+        )
+        self._contenders = contenders
         self._measured: dict[str, dict[str, list[_Result]]] = {}
         self._used: dict[Measurement, set[Nodes]] = {}
         self.failed: dict[str, str] = {}
@@ -87,6 +91,9 @@ class Comparison:
 
     def _measure(self, measurement: Measurement) -> None:
         case, contender = measurement
+        for other in self._contenders:
+            if case.alone and other is not contender:
+                other.tidy()
         sources = str(contender.checkout / "src")
         try:
             with (
@@ -99,7 +106,9 @@ class Comparison:
         else:
             by = self._measured.setdefault(case.title, {})
             flaws = [str(warning.message) for warning in warned if warning.category is Unrepresentative]
-            by.setdefault(measurement.subject, []).append(_Result(figures, next(iter(flaws), "")))
+            by.setdefault(measurement.subject, []).append(
+                _Result(figures, ", and ".join(dict.fromkeys(flaws)))
+            )
 
     def _figures(self, measurement: Measurement) -> Figures:
         """Measure, and do it again if this is the first measurement and a short one.

@@ -4,64 +4,79 @@ import re
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from itertools import groupby
+from pathlib import Path
 from textwrap import fill
 
 from bench import sizing
 from bench.before import without_before
 from bench.budgets import above_limits, short_of_kafka
 from bench.chart import chart
-from bench.figures import shown
-from bench.highlights import found
+from bench.figures import BUSIEST_BROKER, CPU_OF_NODES, MACHINE_IDLE, P50, P99, RESIDENT, shown
+from bench.highlights import ENGLISH, MEMORY, SPANISH, START, Language, found
 from bench.nodes import ROOT
-from bench.results import KAFKA, OURS, Results, Row, main_figures, titles_of
+from bench.results import KAFKA, OURS, Results, Row, flaws_of, main_figures, titles_of
 from bench.standings import NOISE, standings
 from ottla import KAFKA_VERSION
 
-_MARKED_SECTION = re.compile(r"(<!-- make bench -->\n).*?(?=<!-- end -->)", re.DOTALL)
+_MARKED_SECTION = re.compile(r"(<!-- make bench -->).*?(?=<!-- end -->)", re.DOTALL)
 _WIDTH = 120
 _HOSPITAL = "A hospital"
 """The section that the page shows first, in a table of its own."""
+_HOSPITAL_FIGURES = (CPU_OF_NODES, P50, P99, RESIDENT, BUSIEST_BROKER, MACHINE_IDLE)
 _SPANISH_NUMBERS = str.maketrans(",.", ".,")
 
 
-def update(results: Results) -> None:
-    """Write the results of a complete run into docs/performance.md, its charts and the home pages."""
+def update(results: Results, root: Path = ROOT) -> None:
+    """Write the results of a complete run into docs/performance.md, its chart, the home pages and READMEs."""
     results = replace(results, rows=without_before(results.rows))
-    _fill("performance.md", [summary(results), _hospital(results), _sizing(results), sections(results)])
-    _fill("index.md", [english(results)])
-    _fill("es/index.md", [spanish(results)])
+    blocks = {
+        "performance.md": [_hospital(results), summary(results), _sizing(results), sections(results)],
+        "index.md": [_home(results, ENGLISH)],
+        "es/index.md": [_home(results, SPANISH)],
+    }
+    for name, texts in blocks.items():
+        _fill(root / "docs" / name, [f"\n\n{text}\n" for text in texts])
     costs = [(f"{row.case}: {row.figure.name}", row.cost or 1) for row in standings(results.rows)]
-    (ROOT / "docs/images/performance.svg").write_text(chart(costs), encoding="utf-8")
+    (root / "docs/images/performance.svg").write_text(chart(costs), encoding="utf-8")
+    if {START, MEMORY} <= {each for each, row in found(results) if row.cost}:
+        _fill(root / "README.md", ["\n" + _readme(results, ENGLISH)])
+        _fill(root / "README.es.md", ["\n" + _readme(results, SPANISH)])
 
 
-def _fill(name: str, texts: Sequence[str]) -> None:
+def _fill(page: Path, texts: Sequence[str]) -> None:
     """Replace the marked sections of a page by these texts."""
-    page = ROOT / "docs" / name
     remaining = iter(texts)
-    text = _MARKED_SECTION.sub(
-        lambda mark: f"{mark[1]}\n{next(remaining)}\n", page.read_text(encoding="utf-8")
-    )
+    text, count = _MARKED_SECTION.subn(lambda mark: mark[1] + next(remaining, ""), page.read_text("utf-8"))
+    if count != len(texts):
+        raise ValueError(f"{page} has {count} sections marked `<!-- make bench -->`, and needs {len(texts)}")
     page.write_text(text, encoding="utf-8")
 
 
 def summary(results: Results) -> str:
-    """Return in how many cases each side wins, and the origin of all figures."""
+    """Return in how many kinds of work each side wins."""
     costs = [row.cost or 1 for row in standings(results.rows)]
     won = sum(cost < 1 / NOISE for cost in costs)
     lost = sum(cost > NOISE for cost in costs)
     return (
-        f"Ottla is more than a tenth better in {won} of {len(costs)} cases, and its peer in {lost}.\n\n"
-        f"{_origin(results)}"
+        f"Ottla is more than a tenth better in {won} of {len(costs)} kinds of work, and its peer in {lost}.\n"
     )
 
 
 def _hospital(results: Results) -> str:
+    """Return a line for each case and system, the ratios, and the origin of all figures."""
     rows = [row for row in results.rows if row.section == _HOSPITAL]
-    cases = {case: [*figures] for case, figures in groupby(rows, lambda row: row.case)}
-    names = dict.fromkeys(row.figure.name for row in rows)
-    return _head("", *names) + "".join(
-        _line(case, [_cells(row, OURS)[0] for row in figures]) for case, figures in cases.items()
-    )
+    lines = [_head("", *(figure.name for figure in _HOSPITAL_FIGURES))]
+    for case, of_case in groupby(rows, lambda row: row.case):
+        by_figure = {row.figure: row for row in of_case}
+        titles = titles_of(by_figure.values())
+        *medians, ratios = zip(
+            *(_cells(by_figure[figure], *titles) for figure in _HOSPITAL_FIGURES), strict=True
+        )
+        lines.append(_line(f"**{case}**", [""] * len(_HOSPITAL_FIGURES)))
+        lines += map(_line, titles, medians)
+        if any(ratios):
+            lines.append(_line("Ottla / Kafka", ratios))
+    return _paragraphs("".join(lines), _list("Without a ratio", flaws_of(rows)), _origin(results))
 
 
 def _sizing(results: Results) -> str:
@@ -70,26 +85,46 @@ def _sizing(results: Results) -> str:
     )
 
 
-def english(results: Results) -> str:
-    head = _head("What", OURS, KAFKA, "Ottla / Kafka")
-    lines = [_line(each.english, _cells(row, OURS, KAFKA)) for each, row in found(results)]
-    return _origin(results) + "\n" + "".join([head, *lines])
-
-
-def spanish(results: Results) -> str:
-    head = _head("Qué", OURS, KAFKA, "Ottla / Kafka")
+def _home(results: Results, language: Language) -> str:
+    highlights = found(results)
     lines = [
-        _line(each.spanish, [cell.translate(_SPANISH_NUMBERS) for cell in _cells(row, OURS, KAFKA)])
-        for each, row in found(results)
+        _line(
+            each.spanish if language is SPANISH else each.english,
+            _localized(_cells(row, OURS, KAFKA), language),
+        )
+        for each, row in highlights
     ]
-    return _origin(results) + "\n" + "".join([head, *lines])
+    table = "".join([_head(language.what, OURS, KAFKA, "Ottla / Kafka"), *lines])
+    has_flaw = flaws_of(row for _, row in highlights)
+    return _paragraphs(_origin(results), table, f"{language.no_ratio}\n" if has_flaw else "")
+
+
+def _readme(results: Results, language: Language) -> str:
+    """Return the sentence on start and memory, with the command and the date of its run."""
+    rows = dict(found(results))
+    figures = [_cells(rows[each], title)[0] for title in (OURS, KAFKA) for each in (START, MEMORY)]
+    return language.readme.format(*_localized(figures, language), command=results.command, date=results.date)
+
+
+def _localized(cells: list[str], language: Language) -> list[str]:
+    if language is SPANISH:
+        return [cell.translate(_SPANISH_NUMBERS).replace("of a core", "de un núcleo") for cell in cells]
+    return cells
 
 
 def sections(results: Results) -> str:
-    """Return a table for each section."""
-    by_section = groupby(results.rows, lambda row: row.section)
-    tables = [_section(title, [*rows]) for title, rows in by_section if title != _HOSPITAL]
-    return "\n".join([*tables, _list("Without a ratio", results.flaws)]).rstrip() + "\n"
+    """Return a table for each section, and what has no ratio or no figure."""
+    rows = [row for row in results.rows if row.section != _HOSPITAL]
+    tables = [_section(title, [*of_section]) for title, of_section in groupby(rows, lambda row: row.section)]
+    missing = [
+        *(f"{title}: {reason}" for title, reason in results.absent.items()),
+        *(f"{title}: the measurement failed" for title in results.failed),
+    ]
+    return _paragraphs(*tables, _list("Without a ratio", flaws_of(rows)), _list("Not measured", missing))
+
+
+def _paragraphs(*texts: str) -> str:
+    return "\n".join(filter(None, texts))
 
 
 def _list(title: str, items: Sequence[object]) -> str:

@@ -10,6 +10,8 @@ class Figure:
     name: str
     unit: str
     more_is_better: bool = False
+    is_condition: bool = False
+    """It describes the conditions of a measurement, so it is always shown, and has no ratio."""
 
 
 class Unrepresentative(UserWarning):
@@ -27,8 +29,9 @@ FAILOVER = Figure("failover", "s")
 PAUSE = Figure("longest pause", "s")
 LOOP_PAUSE = Figure("longest pause", "ms")
 CPU_SHARE = Figure("CPU", "% of a core")
+CPU_OF_NODES = Figure("CPU of all nodes", "% of a core")
 BUSIEST_BROKER = Figure("busiest broker", "% of a core")
-MACHINE_IDLE = Figure("idle time of the machine", "%", more_is_better=True)
+MACHINE_IDLE = Figure("idle time of the machine", "%", is_condition=True)
 CONTROLLER_CPU = Figure("CPU of the active controller", "% of a core")
 CPU_PER_REQUEST = Figure("CPU per request", "µs")
 CPU_PER_RECORD = Figure("CPU per record", "µs")

@@ -1,13 +1,52 @@
-"""The most important results for small deployments, for the home page."""
+"""The most important results for small deployments, for the home page and the README."""
 
 from typing import NamedTuple
 
-from bench.figures import CPU_PER_REQUEST, P50, PAUSE, RESIDENT, THROUGHPUT, TIME, Figure
+from bench.figures import (
+    CPU_OF_NODES,
+    CPU_PER_RECORD,
+    CPU_PER_REQUEST,
+    MACHINE_IDLE,
+    P50,
+    P99,
+    PAUSE,
+    RESIDENT,
+    THROUGHPUT,
+    TIME,
+    Figure,
+)
 from bench.results import Results, Row
 
 
+class Language(NamedTuple):
+    """The words around the highlights."""
+
+    what: str
+    no_ratio: str
+    readme: str
+    """Its fields are the start time and the memory of Ottla, then those of Apache Kafka."""
+
+
+ENGLISH = Language(
+    what="What",
+    no_ratio="A ratio is left out if Apache Kafka never got warm, fell behind, or saturated the machine.",
+    readme=(
+        "A node starts in {} and uses {}. Apache Kafka needs {} and {}\n"
+        "(`{command}`, [{date}](docs/performance.md#start-and-rest))."
+    ),
+)
+SPANISH = Language(
+    what="Qué",
+    no_ratio="Se omite el cociente si Apache Kafka no llegó a calentarse, se retrasó o saturó la máquina.",
+    readme=(
+        "Un nodo arranca en {} y usa {}. Apache Kafka necesita {} y {}\n"
+        "(`{command}`, [{date}](docs/performance.md#start-and-rest))."
+    ),
+)
+
+
 class Highlight(NamedTuple):
-    """A row of the results with a description that is clear without the rest of the table."""
+    """A row of the results, with a description that needs only the rows above it."""
 
     case: str
     figure: Figure
@@ -15,14 +54,32 @@ class Highlight(NamedTuple):
     spanish: str
 
 
+_SYNCED = "a hospital of 200 beds, with syncs"
+_UNSYNCED = "a hospital of 200 beds, without syncs"
+START = Highlight(
+    "start of a formatted node",
+    TIME,
+    "time from start to the first acknowledged record",
+    "tiempo del arranque al primer registro confirmado",
+)
+MEMORY = Highlight("a node at rest", RESIDENT, "memory of an idle node", "memoria de un nodo en reposo")
 HIGHLIGHTS = [
     Highlight(
-        "start of a formatted node",
-        TIME,
-        "time from start to the first acknowledged record",
-        "tiempo del arranque al primer registro confirmado",
+        _SYNCED,
+        CPU_OF_NODES,
+        "a hospital of 200 beds on six nodes, with syncs: CPU",
+        "un hospital de 200 camas en seis nodos, con sincronización a disco: CPU",
     ),
-    Highlight("a node at rest", RESIDENT, "memory of an idle node", "memoria de un nodo en reposo"),
+    Highlight(
+        _SYNCED, P99, "… latency from gateway to reader, p99", "… latencia de la pasarela al lector, p99"
+    ),
+    Highlight(_SYNCED, RESIDENT, "… memory", "… memoria"),
+    Highlight(_SYNCED, MACHINE_IDLE, "… idle time of the machine", "… tiempo libre de la máquina"),
+    Highlight(_UNSYNCED, CPU_OF_NODES, "the same without syncs: CPU", "lo mismo sin sincronización: CPU"),
+    Highlight(_UNSYNCED, P99, "… latency, p99", "… latencia, p99"),
+    Highlight(_UNSYNCED, MACHINE_IDLE, "… idle time of the machine", "… tiempo libre de la máquina"),
+    START,
+    MEMORY,
     Highlight("kafka-topics --list", TIME, "`kafka-topics --list`", "`kafka-topics --list`"),
     Highlight(
         "produce 100 B, 64 connections",
@@ -43,7 +100,12 @@ HIGHLIGHTS = [
         "time until a record is acknowledged, median",
         "tiempo hasta que se confirma un registro, mediana",
     ),
-    Highlight("three nodes, memory", RESIDENT, "memory of three nodes", "memoria de tres nodos"),
+    Highlight(
+        "Streams: count with default settings",
+        CPU_PER_RECORD,
+        "CPU time per record of a count in Streams, default settings",
+        "tiempo de CPU por registro de un recuento en Streams, ajustes por defecto",
+    ),
     Highlight(
         "kill -9 of a broker that leads",
         PAUSE,

@@ -12,11 +12,13 @@ from contextlib import ExitStack
 from datetime import UTC, datetime
 from pathlib import Path
 
+from tests.support.paths import FRAMEWORKS
+
 from bench.before import Before
 from bench.cases.case import BOTH, Case
 from bench.comparison import Comparison
 from bench.contenders import Contender, build
-from bench.results import Results
+from bench.results import QUIX, Results
 from bench.table import table
 from ottla.host.open_files import raise_open_files_limit
 
@@ -44,7 +46,7 @@ def measure(
             machine=_machine(),
             command=command,
             repetitions=repetitions,
-            absent={kind.title: reason for kind in BOTH if (reason := kind.prepare())},
+            absent=absent_peers(),
         )
         present = [kind(directory / kind.title, scale) for kind in BOTH if kind.title not in results.absent]
         if before is not None:
@@ -52,10 +54,20 @@ def measure(
         for contender in present:
             stack.callback(contender.close)
         for section, cases in sections.items():
-            _section(section, cases, present, results)
+            _section(
+                section, [case for case in cases if case.library not in results.absent], present, results
+            )
             results.duration_s = time.monotonic() - began_s
             results.write(keep)
     return results
+
+
+def absent_peers() -> dict[str, str]:
+    """Return why peers can't run on this machine, by title."""
+    absent = {kind.title: reason for kind in BOTH if (reason := kind.prepare())}
+    if not (FRAMEWORKS / "frameworks").exists():
+        absent[QUIX] = "it is not installed: run `make build/frameworks/frameworks`"
+    return absent
 
 
 def _section(section: str, cases: Sequence[Case], contenders: Sequence[Contender], results: Results) -> None:

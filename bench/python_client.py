@@ -2,7 +2,7 @@
 
 Run as `python -m bench.python_client LIBRARY VERB BOOTSTRAP TOPIC COUNT`. VERB is `writes` or `reads`.
 The last line of the output has the elapsed seconds and the CPU seconds as JSON. Each client has the settings
-that made it fastest.
+that made it fastest, and its default guarantee: Ottla's producer is idempotent, confluent-kafka's is not.
 """
 
 import asyncio
@@ -46,9 +46,7 @@ async def _ottla_read(bootstrap: str, topic: str, count: int) -> None:
 async def _aiokafka_write(bootstrap: str, topic: str, count: int) -> None:
     from aiokafka import AIOKafkaProducer
 
-    async with AIOKafkaProducer(
-        bootstrap_servers=bootstrap, linger_ms=5, max_batch_size=262_144, enable_idempotence=True
-    ) as producer:
+    async with AIOKafkaProducer(bootstrap_servers=bootstrap, linger_ms=5, max_batch_size=262_144) as producer:
         for key, value in _records(count):
             await producer.send(topic, value, key)
 
@@ -88,14 +86,8 @@ def _kafka_python_read(bootstrap: str, topic: str, count: int) -> None:
 def _confluent_producer(bootstrap: str, topic: str) -> Any:
     from confluent_kafka import Producer
 
-    producer = Producer(
-        {
-            "bootstrap.servers": bootstrap,
-            "enable.idempotence": True,
-            "queue.buffering.max.messages": 1_000_000,
-        }
-    )
-    producer.list_topics(topic)  # otherwise it waits up to a second for the topic and its producer id
+    producer = Producer({"bootstrap.servers": bootstrap, "queue.buffering.max.messages": 1_000_000})
+    producer.list_topics(topic)  # otherwise it waits up to a second for the topic
     return producer
 
 

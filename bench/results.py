@@ -15,6 +15,7 @@ OURS = "Ottla"
 KAFKA = "Apache Kafka"
 CONFLUENT = "confluent-kafka"
 """Titles of contenders that others are compared with."""
+QUIX = "Quix Streams"
 Budgets = Mapping[str, Mapping[str, float]]
 """Budgets by the name of the figure, then by the title of the case."""
 BUDGETS: Mapping[str, Budgets] = tomllib.loads(Path(__file__).with_name("budgets.toml").read_text("utf-8"))
@@ -68,7 +69,7 @@ class Row:
         """Return the median of `one` divided by that of `other`, or None if one is missing or flawed."""
         if one not in self.by or other not in self.by or not self.by[other].median:
             return None
-        if self.by[one].flaw or self.by[other].flaw:
+        if self.figure.is_condition or self.by[one].flaw or self.by[other].flaw:
             return None
         return self.by[one].median / self.by[other].median
 
@@ -87,17 +88,6 @@ class Results:
     failed: dict[str, str] = field(default_factory=dict)
     duration_s: float = 0
 
-    @property
-    def flaws(self) -> list[str]:
-        """One sentence for each case and contender whose figures have no ratio."""
-        flaws = (
-            f"{row.case}, {title}: {summary.flaw}"
-            for row in self.rows
-            for title, summary in row.by.items()
-            if summary.flaw
-        )
-        return [*dict.fromkeys(flaws)]
-
     def write(self, path: Path) -> None:
         path.write_text(self.json(), encoding="utf-8")
 
@@ -110,15 +100,28 @@ class Results:
         return cls(**results | {"rows": [_row(**row) for row in results["rows"]]})
 
 
+def flaws_of(rows: Iterable[Row]) -> list[str]:
+    """Return one sentence for each case and contender whose figures have no ratio."""
+    flaws = (
+        f"{row.case}, {title}: {summary.flaw}"
+        for row in rows
+        for title, summary in row.by.items()
+        if summary.flaw
+    )
+    return [*dict.fromkeys(flaws)]
+
+
 def titles_of(rows: Iterable[Row]) -> list[str]:
     """Return the titles of all that these rows have figures for."""
     return [*{title: None for row in rows for title in row.by}]
 
 
 def main_figures(rows: Iterable[Row]) -> Iterator[Row]:
-    """Yield the first two figures of each case, which are the most important ones, and those with a goal."""
+    """Yield the first two figures of each case, which are most important, its conditions and its goals."""
     for _, figures in groupby(rows, lambda row: row.case):
-        yield from (row for at, row in enumerate(figures) if at < 2 or row.has_goal)
+        yield from (
+            row for at, row in enumerate(figures) if at < 2 or row.figure.is_condition or row.has_goal
+        )
 
 
 def _row(figure: dict[str, Any], by: dict[str, Any], **rest: str) -> Row:

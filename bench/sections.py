@@ -25,7 +25,7 @@ from bench.cases import (
     transactions,
 )
 from bench.cases.case import Case
-from bench.results import CONFLUENT, KAFKA, OURS
+from bench.results import CONFLUENT, KAFKA, OURS, QUIX
 
 SECTIONS: dict[str, list[Case]] = {
     "A hospital": hospital.CASES,
@@ -48,44 +48,43 @@ SECTIONS: dict[str, list[Case]] = {
     "Scale": scale.CASES,
     "Change capture": change_capture.CASES,
 }
-DEFAULT = (
-    "a hospital of 1,000 beds",
-    "a hospital of 10,000 beds",
-    "start of a formatted node",
-    "a node at rest",
-    "kafka-topics --list",
-    "produce 100 B, 64 connections",
-    "fetch 100 B, 64 connections",
-    "offset commit, 8 connections",
-    "librdkafka produces 1 kB",
-    "librdkafka consumes 1 kB",
-    "a Python client writes 100 B",
-    "a Python client reads 100 B",
-    "Streams: count",
-    "Streams: count with a record cache",
-    "start of a worker",
-    "file to file, RegexRouter, text",
-    "librdkafka produces one after the other",
-    "50 producers commit transactions",
-    "librdkafka produces 1 kB over TLS",
-    "1,000 topics in one call",
-    "back up 2 GB",
-    "three nodes, memory",
-    "kill -9 of a broker that leads",
-    "three nodes, librdkafka produces 1 kB, acks=all",
-    "three nodes, produce 100 B, acks=all, 1 connection",
+WORKS = (
+    tuple(case.title for case in hospital.CASES),
+    ("start of a formatted node",),
+    ("a node at rest", "three nodes, memory"),
+    ("kafka-topics --list",),
+    ("produce 100 B, 64 connections",),
+    ("fetch 100 B, 64 connections",),
+    ("offset commit, 8 connections",),
+    (
+        "librdkafka produces 1 kB",
+        "librdkafka produces 1 kB over TLS",
+        "three nodes, librdkafka produces 1 kB, acks=all",
+    ),
+    ("librdkafka consumes 1 kB",),
+    ("a Python client writes 100 B",),
+    ("a Python client reads 100 B",),
+    ("Streams: count with default settings",),
+    ("start of a worker",),
+    ("file to file, RegexRouter, text",),
+    ("librdkafka produces one after the other", "three nodes, produce 100 B, acks=all, 1 connection"),
+    ("50 producers commit transactions",),
+    ("1,000 topics in one call",),
+    ("back up 2 GB",),
+    ("kill -9 of a broker that leads",),
 )
-"""The cases that users ask about."""
+"""The kinds of work that users ask about. The cases of one kind differ only in their set-up or size."""
+DEFAULT = frozenset(title for titles in WORKS for title in titles)
 
 
 def chosen(words: list[str], *, is_all: bool) -> dict[str, list[Case]]:
     """Return the cases whose title or section contains one of these words.
 
-    Without words, return the `DEFAULT` cases. `is_all` adds all other cases, and libraries besides the peer.
+    Without words, return the `DEFAULT` cases. `is_all` adds all other cases, and more Python clients.
     """
 
     def is_chosen(section: str, case: Case) -> bool:
-        if not is_all and case.library not in (None, OURS, KAFKA, CONFLUENT):
+        if not is_all and case.library not in (None, OURS, KAFKA, CONFLUENT, QUIX):
             return False
         return _has(f"{section} {case.title}", words) if words else is_all or case.title in DEFAULT
 

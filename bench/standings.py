@@ -1,20 +1,22 @@
-"""Where Ottla stands beside its peers, by the most important figures of each case."""
+"""Where Ottla stands beside its peers, in each kind of work."""
 
 from collections.abc import Iterable
-from itertools import groupby
 
 from bench.results import Row, main_figures
+from bench.sections import WORKS
 
 NOISE = 1.1
 """Smaller differences change their direction from run to run."""
 
 
 def standings(rows: Iterable[Row]) -> list[Row]:
-    """Return the main figure in which each case with a peer does worst, the best case first."""
-    compared = (row for row in main_figures(rows) if row.cost is not None)
-    return sorted(
-        (max(figures, key=_cost) for _, figures in groupby(compared, lambda row: row.case)), key=_cost
-    )
+    """Return one row for each kind of work that has a ratio: the main figure in which Ottla does worst.
+
+    The best kind of work is first.
+    """
+    compared = [row for row in main_figures(rows) if row.cost is not None]
+    by_work = ([row for row in compared if row.case in titles] for titles in WORKS)
+    return sorted((max(figures, key=_cost) for figures in by_work if figures), key=_cost)
 
 
 def _cost(row: Row) -> float:

@@ -7,6 +7,10 @@ key), `windows` (a count per key and minute), `join` (with the table `NAME-table
 
 `StreamsApp.java` does the same with Kafka Streams in Java. All applications process each record exactly
 once. Other settings are those that made the library fastest.
+
+The exception is the STEP `defaults`, a count with the default settings of each library. Java and Quix Streams
+then process each record at least once, and Java has a record cache. Only their commit interval is changed,
+from 30 s and 5 s to 1 s, because progress is measured at commits.
 """
 
 import sys
@@ -16,17 +20,18 @@ from functools import partial
 from typing import Any
 
 
-def _ottla(step: str, bootstrap: str, name: str, directory: str, guarantee: Any = "exactly_once_v2") -> None:
+def _ottla(step: str, bootstrap: str, name: str, directory: str, **settings: Any) -> None:
     from ottla.streams import App, TimeWindows, Topic, windowed
 
     minute = timedelta(minutes=1)
-    cache: dict[str, Any] = {"statestore_cache_max_bytes": 10_485_760} if step == "cached" else {}
-    app = App(name, bootstrap_servers=bootstrap, processing_guarantee=guarantee, state_dir=directory, **cache)
+    if step == "cached":
+        settings["statestore_cache_max_bytes"] = 10_485_760
+    app = App(name, bootstrap_servers=bootstrap, state_dir=directory, **settings)
     stream = app.stream(Topic(name, key=str, value=str))
     match step:
         case "map":
             stream.map_values(_exclaim).to(Topic(f"{name}-out", key=str, value=str))
-        case "count" | "cached":
+        case "count" | "cached" | "defaults":
             stream.group_by_key().count("counts").to(Topic(f"{name}-out", key=str, value=int))
         case "windows":
             counts = stream.group_by_key().windowed_by(TimeWindows(minute)).count("counts")
@@ -47,22 +52,25 @@ def _quix(step: str, bootstrap: str, name: str, directory: str) -> None:
         state.set("count", counted)
         return counted
 
+    tuning = {
+        "processing_guarantee": "exactly-once",
+        "consumer_extra_config": {"fetch.queue.backoff.ms": 5},
+        "producer_extra_config": {"linger.ms": 100},
+    }
     app = Application(
         bootstrap,
         consumer_group=name,
         auto_offset_reset="earliest",
         state_dir=directory,
-        processing_guarantee="exactly-once",
-        commit_interval=1,  # progress is measured at commits, and its default of 5 s gives too few
-        consumer_extra_config={"fetch.queue.backoff.ms": 5},
-        producer_extra_config={"linger.ms": 100},
+        commit_interval=1,
+        **({} if step == "defaults" else tuning),
     )
     text = {"key_deserializer": "str", "value_deserializer": "str"}
     frame = app.dataframe(app.topic(name, **text))
     match step:
         case "map":
             frame = frame.apply(_exclaim)
-        case "count":
+        case "count" | "defaults":
             frame = frame.apply(count, stateful=True)
         case "windows":
             frame = frame.tumbling_window(timedelta(minutes=1)).count().current()
@@ -83,7 +91,7 @@ def _both(value: str, other: str) -> str:
 
 LIBRARIES: dict[str, Callable[..., None]] = {
     "ottla.streams": _ottla,
-    "ottla.streams at least once": partial(_ottla, guarantee="at_least_once"),
+    "ottla.streams at least once": partial(_ottla, processing_guarantee="at_least_once"),
     "Quix Streams": _quix,
 }
 

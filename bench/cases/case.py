@@ -24,6 +24,8 @@ class Case:
     """Measure only once, because the case takes long."""
     library: str | None = None
     """The title of its figures, if the case measures a library instead of the contender."""
+    alone: bool = False
+    """Measure one contender after the other, because idle nodes of another would change the figures."""
 
 
 def case(

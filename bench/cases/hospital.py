@@ -1,24 +1,44 @@
-"""The load of a hospital on the production set-up: three controllers, and three brokers that sync."""
+"""The load of a hospital on three controllers and three brokers, with and without syncs.
+
+The CPU time follows the number of requests more than that of records. So the small hospital has fewer
+gateways and transactions, and leaves two cores some idle time. All cases share one cluster and its warm-up.
+"""
 
 import asyncio
+import math
 import multiprocessing
+import os
 import time
+import warnings
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, closing, contextmanager
+from dataclasses import dataclass
 from functools import partial
+from itertools import cycle
 from pathlib import Path
+from statistics import median
 from typing import NamedTuple
 
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, KafkaException, Producer
 
-from bench.cases.case import Case
+from bench.cases.case import BOTH, Case
 from bench.cases.clients import text
 from bench.cases.latency import percentiles
 from bench.contenders import Contender
-from bench.figures import BUSIEST_BROKER, MACHINE_IDLE, P50, P99, RESIDENT, Figures
-from bench.nodes import TIMEOUT_S, cpu_s
+from bench.figures import (
+    BUSIEST_BROKER,
+    CPU_OF_NODES,
+    MACHINE_IDLE,
+    P50,
+    P99,
+    RESIDENT,
+    Figures,
+    Unrepresentative,
+)
+from bench.nodes import TIMEOUT_S, Nodes, cpu_s
 from ottla import client
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 
 
 class Flow(NamedTuple):
@@ -30,62 +50,148 @@ class Flow(NamedTuple):
 
 
 FLOWS = (Flow("vitals", 1_000, 300), Flow("waveforms", 400, 2_000), Flow("hl7", 20, 2_000))
-_GATEWAYS = 10
 _GROUPS = 3
 _PARTITIONS = 6
-_TICKS_PER_SECOND = 10
-"""In each tick, each gateway sends its records, and a service commits at most one transaction."""
-_TURNS_PER_SECOND = _GATEWAYS * _TICKS_PER_SECOND
-_SETTLING_S = 5
+_SENDS_PER_SECOND = 10
+"""Of each gateway."""
+_SETTLING_S = 3
 _MEASURED_S = 10
-_QUIET_S = 2
-_PRODUCTION = {"log.flush.interval.messages": "1", "min.insync.replicas": "2"}
+_BEHIND_MS = 1_000
+"""If most of the last records take longer, they wait in a queue that grows."""
+_IDLE_PERCENT_MIN = 5
+_WARM_UP_FACTOR = 15
+"""The head start of the cluster, as a multiple of that of a single node."""
 
 
-def _hospital(contender: Contender, beds: int) -> Figures:
+class _Load(NamedTuple):
+    """The size of a hospital. Its gateways send in turn."""
+
+    beds: int
+    gateways: int
+    bills_per_second: int
+
+    @property
+    def turns_per_second(self) -> int:
+        return self.gateways * _SENDS_PER_SECOND
+
+    def records(self, turn: int) -> Iterator[tuple[str, int, bytes]]:
+        """Yield the topic, the bed and the value of each record that is due in this turn."""
+        for topic, per_second, size in FLOWS:
+            first, end = (self._count(per_second, turns) for turns in (turn, turn + 1))
+            value = text(size)
+            yield from ((topic, number % self.beds, value) for number in range(first, end))
+
+    def total(self, turns: int) -> int:
+        """Return the number of records in the first turns."""
+        return sum(self._count(flow.per_second, turns) for flow in FLOWS)
+
+    def _count(self, per_second: int, turns: int) -> int:
+        return turns * per_second * self.beds // (1_000 * self.turns_per_second)
+
+
+_SMALL = _Load(beds=200, gateways=2, bills_per_second=2)
+_USUAL = _Load(beds=1_000, gateways=10, bills_per_second=10)
+_LARGE = _USUAL._replace(beds=10_000)
+_WARM_UP = _USUAL._replace(bills_per_second=100)
+"""A JVM compiles a method after thousands of calls, which ten transactions a second reach too late."""
+
+
+@dataclass
+class _Hospital:
+    """A running cluster with the topics of a hospital, and the clients that outlast a measurement."""
+
+    nodes: Nodes
+    readers: ProcessPoolExecutor
+    billing: Producer
+
+    def run(self, load: _Load, seconds: float, *, syncs: bool) -> tuple[Figures, bool]:
+        """Return the figures of `seconds` of this load, and whether the cluster fell behind."""
+        bootstrap = self.nodes.bootstrap
+        asyncio.run(_set_syncs(bootstrap, syncs=syncs))
+        turns = int((_SETTLING_S + seconds) * load.turns_per_second)
+        first_s = math.ceil(time.time())
+        read = partial(_read, bootstrap, first_s=first_s, count=load.total(turns))
+        reading = [self.readers.submit(read, group) for group in range(_GROUPS)]
+        with ThreadPoolExecutor() as writers:
+            writing = [
+                writers.submit(asyncio.run, _send(bootstrap, load, first_s, turns)),
+                writers.submit(_bill, self.billing, load, first_s + _SETTLING_S + seconds),
+            ]
+            time.sleep(max(0.0, first_s + _SETTLING_S - time.time()))
+            usage = self._usage(seconds)
+        for writer in writing:
+            writer.result()
+        by_group = [reader.result() for reader in reading]
+        latencies = percentiles([latency for group in by_group for latency in group])
+        is_behind = any(median(group[-len(group) // 10 :]) > _BEHIND_MS for group in by_group)
+        main = {CPU_OF_NODES: usage[CPU_OF_NODES], P99: latencies[P99], P50: latencies[P50]}
+        return main | usage, is_behind
+
+    def _usage(self, seconds: float) -> Figures:
+        """Wait, and return what the nodes and the machine have used meanwhile."""
+        nodes = self.nodes
+        before = [cpu_s(node) for node in nodes.each]
+        all_before_s = nodes.cpu_s
+        idle_before_s = _idle_s()
+        began_s = time.monotonic()
+        time.sleep(seconds)
+        percent = 100 / (time.monotonic() - began_s)
+        busiest_s = max(cpu_s(node) - earlier for node, earlier in zip(nodes.each, before, strict=True))
+        return {
+            CPU_OF_NODES: (nodes.cpu_s - all_before_s) * percent,
+            BUSIEST_BROKER: busiest_s * percent,
+            MACHINE_IDLE: (_idle_s() - idle_before_s) * percent,
+            RESIDENT: nodes.memory_mb(),
+        }
+
+
+def _measure(contender: Contender, load: _Load, *, syncs: bool) -> Figures:
+    hospital = contender.enter_once("hospital", _running(contender))
+    contender.used.add(hospital.nodes)
+    figures, is_behind = hospital.run(load, _MEASURED_S * contender.scale, syncs=syncs)
+    if is_behind:
+        warnings.warn("it fell behind the gateways", Unrepresentative, stacklevel=1)
+    elif figures[MACHINE_IDLE] < _IDLE_PERCENT_MIN:
+        warnings.warn("the machine had almost no idle time", Unrepresentative, stacklevel=1)
+    return figures
+
+
+@contextmanager
+def _running(contender: Contender) -> Iterator[_Hospital]:
+    """Start the cluster, and give it a head start. `when_warm` completes the warm-up for each case."""
     with (
-        contender.new(3, _PRODUCTION, controllers=3) as nodes,
+        contender.new(3, {"min.insync.replicas": "2"}, controllers=3) as nodes,
         ProcessPoolExecutor(_GROUPS, multiprocessing.get_context("spawn")) as readers,
-        ThreadPoolExecutor() as writers,
     ):
         nodes.start()
         nodes.create([*(flow.topic for flow in FLOWS), "bills"], _PARTITIONS)
-        list(readers.map(time.sleep, [1] * _GROUPS))  # starts the processes
         billing = Producer(
             {"bootstrap.servers": nodes.bootstrap, "transactional.id": "bills", "log_level": 0}
         )
         billing.init_transactions(TIMEOUT_S)
-        began_s = time.time() + _SETTLING_S
-        ends_s = began_s + _MEASURED_S * contender.scale
-        reading = [readers.submit(_read, nodes.bootstrap, group, began_s, ends_s) for group in range(_GROUPS)]
-        writing = [
-            writers.submit(asyncio.run, _send(nodes.bootstrap, beds, ends_s)),
-            writers.submit(_bill, billing, ends_s),
-        ]
-        time.sleep(began_s - time.time())
-        before = [cpu_s(node) for node in nodes.each]
-        idle_before_s = _idle_s()
-        time.sleep(max(0.0, ends_s - time.time()))
-        busiest_s = max(cpu_s(node) - earlier for node, earlier in zip(nodes.each, before, strict=True))
-        idle_s = _idle_s() - idle_before_s
-        for writer in writing:
-            writer.result()
-        latencies = percentiles([latency for reader in reading for latency in reader.result()])
-        return {
-            BUSIEST_BROKER: busiest_s / (ends_s - began_s) * 100,
-            RESIDENT: nodes.memory_mb(),
-            P50: latencies[P50],
-            P99: latencies[P99],
-            MACHINE_IDLE: idle_s / (ends_s - began_s) * 100,
-        }
+        hospital = _Hospital(nodes, readers, billing)
+        enough_s = nodes.cpu_s + contender.warm_up_cpu_s * _WARM_UP_FACTOR * contender.scale
+        syncs = cycle((False, True))
+        while nodes.cpu_s < enough_s:
+            hospital.run(_WARM_UP, _MEASURED_S, syncs=next(syncs))
+        yield hospital
+
+
+async def _set_syncs(bootstrap: str, *, syncs: bool) -> None:
+    """Let all brokers sync each write before they acknowledge it, or restore Kafka's default."""
+    key = "log.flush.interval.messages"
+    async with client.Admin(bootstrap_servers=bootstrap) as admin:
+        brokers = ConfigResource(ConfigResourceType.BROKER, "")
+        await admin.alter_configs(brokers, {key: "1"} if syncs else {}, [] if syncs else [key])
 
 
 def _idle_s() -> float:
-    """Return the time for which an average core has been idle since the machine started."""
-    return float(Path("/proc/uptime").read_text().split()[1]) / multiprocessing.cpu_count()
+    """Return the time for which an average core has been idle, also while a process waited for the disk."""
+    idle, waiting = map(int, Path("/proc/stat").read_text().split()[4:6])
+    return (idle + waiting) / os.sysconf("SC_CLK_TCK") / multiprocessing.cpu_count()
 
 
-async def _send(bootstrap: str, beds: int, ends_s: float) -> None:
+async def _send(bootstrap: str, load: _Load, first_s: int, turns: int) -> None:
     """Let the gateways send in turn. The timestamp of a record is the time at which it was due.
 
     They use Ottla's client. Idempotent producers of librdkafka take most of two cores when acknowledgements
@@ -94,50 +200,52 @@ async def _send(bootstrap: str, beds: int, ends_s: float) -> None:
     async with AsyncExitStack() as stack:
         gateways = [
             await stack.enter_async_context(client.Producer(bootstrap_servers=bootstrap))
-            for _ in range(_GATEWAYS)
+            for _ in range(load.gateways)
         ]
-        began_s = time.time()
-        for turn in range(int((ends_s + 1 - began_s) * _TURNS_PER_SECOND)):
-            due_s = began_s + turn / _TURNS_PER_SECOND
+        for turn in range(turns):
+            due_s = first_s + turn / load.turns_per_second
             await asyncio.sleep(due_s - time.time())
-            await gateways[turn % _GATEWAYS].enqueue_all(
-                (topic, bed % _PARTITIONS, b"bed-%d" % bed, value, int(due_s * 1e3), ())
-                for topic, bed, value in _records(turn, beds)
+            await gateways[turn % load.gateways].enqueue_all(
+                (topic, bed % _PARTITIONS, b"bed-%d" % bed, value, round(due_s * 1e3), ())
+                for topic, bed, value in load.records(turn)
             )
         for gateway in gateways:
             await gateway.flush()
 
 
-def _records(turn: int, beds: int) -> Iterator[tuple[str, int, bytes]]:
-    """Yield the topic, the bed and the value of each record that is due in this turn."""
-    for topic, per_second, size in FLOWS:
-        first, end = (at * per_second * beds // (1_000 * _TURNS_PER_SECOND) for at in (turn, turn + 1))
-        value = text(size)
-        yield from ((topic, number % beds, value) for number in range(first, end))
-
-
-def _bill(producer: Producer, ends_s: float) -> None:
+def _bill(producer: Producer, load: _Load, ends_s: float) -> None:
     while (began_s := time.time()) < ends_s:
         producer.begin_transaction()
         producer.produce("bills", text(1_000))
         producer.commit_transaction(TIMEOUT_S)
-        time.sleep(max(0.0, began_s + 1 / _TICKS_PER_SECOND - time.time()))
+        time.sleep(max(0.0, began_s + 1 / load.bills_per_second - time.time()))
 
 
-def _read(bootstrap: str, group: int, began_s: float, ends_s: float) -> list[float]:
-    """Return the latencies in ms of the records that were due between two times."""
+def _read(bootstrap: str, group: int, *, first_s: int, count: int) -> list[float]:
+    """Read `count` records that were due from `first_s` on. Return the latencies after settling, in ms."""
     settings = {"group.id": f"ward-{group}", "auto.offset.reset": "earliest", "log_level": 0}
-    consumer = Consumer({"bootstrap.servers": bootstrap, **settings})
-    consumer.subscribe([flow.topic for flow in FLOWS])
     latencies = []
-    while (message := consumer.poll(_QUIET_S if time.time() > ends_s else TIMEOUT_S)) is not None:
-        if began_s < (due_s := message.timestamp()[1] / 1e3) <= ends_s:
-            latencies.append((time.time() - due_s) * 1e3)
-    consumer.close()
+    with closing(Consumer({"bootstrap.servers": bootstrap, **settings})) as consumer:
+        consumer.subscribe([flow.topic for flow in FLOWS])
+        while count:
+            if (message := consumer.poll(TIMEOUT_S)) is None:
+                raise TimeoutError(f"{count} records did not arrive within {TIMEOUT_S} s")
+            if error := message.error():
+                raise KafkaException(error)
+            due_s = message.timestamp()[1] / 1e3
+            if due_s >= first_s:
+                count -= 1
+            if due_s >= first_s + _SETTLING_S:
+                latencies.append((time.time() - due_s) * 1e3)
     return latencies
 
 
+def _case(load: _Load, on: tuple[type[Contender], ...], *, syncs: bool) -> Case:
+    title = f"a hospital of {load.beds:,} beds, {'with' if syncs else 'without'} syncs"
+    return Case(title, partial(_measure, load=load, syncs=syncs), on, alone=True)
+
+
 CASES = [
-    Case(f"a hospital of {beds:,} beds", partial(_hospital, beds=beds), (Contender,))
-    for beds in (1_000, 10_000)
+    *(_case(load, BOTH, syncs=syncs) for load in (_SMALL, _USUAL) for syncs in (True, False)),
+    _case(_LARGE, (Contender,), syncs=True),
 ]

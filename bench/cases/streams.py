@@ -8,7 +8,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from functools import partial
 from itertools import cycle, islice, repeat
 from pathlib import Path
@@ -25,7 +25,7 @@ from bench.cases.latency import percentiles
 from bench.contenders import Contender
 from bench.figures import CPU_PER_RECORD, RECORDS, TIME, Figures
 from bench.nodes import ROOT
-from bench.results import KAFKA, OURS
+from bench.results import KAFKA, OURS, QUIX
 from bench.warm_up import when_warm
 from ottla import client
 from ottla.client import Admin
@@ -39,6 +39,8 @@ _JAVA = "Kafka Streams in Java"
 _COLUMNS = {_OTTLA: OURS, _AT_LEAST_ONCE: OURS, _JAVA: KAFKA}
 _JAVA_APP = ROOT / "bench/StreamsApp.java"
 _BACKLOG = 3_000_000
+_BACKLOG_OF_JAVA = 6_000_000
+"""With its defaults, Java is about as fast as the writer, and a measurement needs several of its commits."""
 _KEYS = 1_000
 _BATCH_BYTES = 250_000
 _START_S = 60
@@ -62,18 +64,23 @@ class _Sample(NamedTuple):
 def _run(contender: Contender, library: str, step: str) -> Figures:
     """Measure an application with a backlog. Each pass first replaces the records that the last one read."""
     nodes = contender.shared()
-    backlog = int(_BACKLOG * contender.scale)
+    is_fast = (library, step) == (_JAVA, "defaults")
+    backlog = _BACKLOG_OF_JAVA if is_fast else int(_BACKLOG * contender.scale)
     written = read = 0
 
     def measure() -> Figures:
         nonlocal written, read
-        _write(nodes.bootstrap, topic, read + backlog - written, first_ms=written + 1)
+        with _paused(pid) if is_fast else nullcontext():
+            _write(nodes.bootstrap, topic, read + backlog - written, first_ms=written + 1)
         written = read + backlog
         samples = [*_samples(nodes.bootstrap, topic, pid, written)]
+        read = samples[-1].offset if samples else read
+        samples = [
+            sample for sample in samples if sample.offset < written
+        ]  # it is idle before its last commit
         if len(samples) < 3:
             raise RuntimeError(f"it committed only {len(samples)} times")
         _, first, *_, last = samples  # the first commit may be long ago
-        read = last.offset
         records = last.offset - first.offset
         return {
             CPU_PER_RECORD: (last.cpu_s - first.cpu_s) / records * 1e6,
@@ -85,6 +92,16 @@ def _run(contender: Contender, library: str, step: str) -> Figures:
         _write(nodes.bootstrap, f"{topic}-table", _KEYS)
         with _running(library, step, nodes.bootstrap, topic, directory) as pid:
             return when_warm(measure, lambda: [pid], contender.scale)
+
+
+@contextmanager
+def _paused(pid: int) -> Iterator[None]:
+    """Pause a process, so that it leaves a backlog. An open transaction might time out meanwhile."""
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
 
 
 def _write(
@@ -249,16 +266,16 @@ def _cases(title: str, measure: Callable[..., Figures], *libraries: str, once: b
             f"Streams: {title}", partial(measure, library=each), (Contender,), once, _COLUMNS.get(each, each)
         )
         for each in libraries
-        if each in _COLUMNS or FRAMEWORKS.exists()
     ]
 
 
 CASES = [
-    *_cases("map", partial(_run, step="map"), _OTTLA, _JAVA, "Quix Streams"),
-    *_cases("count", partial(_run, step="count"), _OTTLA, _JAVA, "Quix Streams"),
+    *_cases("count with default settings", partial(_run, step="defaults"), _OTTLA, _JAVA, QUIX),
+    *_cases("map", partial(_run, step="map"), _OTTLA, _JAVA, QUIX),
+    *_cases("count without a record cache", partial(_run, step="count"), _OTTLA, _JAVA, QUIX),
     *_cases("count with a record cache", partial(_run, step="cached"), _OTTLA, _JAVA),
-    *_cases("count per minute", partial(_run, step="windows"), _OTTLA, _JAVA, "Quix Streams"),
-    *_cases("join with a table", partial(_run, step="join"), _OTTLA, _JAVA, "Quix Streams"),
+    *_cases("count per minute", partial(_run, step="windows"), _OTTLA, _JAVA, QUIX),
+    *_cases("join with a table", partial(_run, step="join"), _OTTLA, _JAVA, QUIX),
     *_cases("a result, exactly once", _latency, _OTTLA, _JAVA),
     *_cases("a result, at least once", _latency, _AT_LEAST_ONCE),
     *_cases("start with 1 GB of state", _restart, _OTTLA, _JAVA, once=True),

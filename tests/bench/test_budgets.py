@@ -31,4 +31,4 @@ def test_every_budget_belongs_to_a_case() -> None:
 
 def test_the_default_cases_exist_and_include_all_highlights() -> None:
     titles = {case.title for cases in chosen([], is_all=False).values() for case in cases}
-    assert titles == set(DEFAULT) >= {highlight.case for highlight in HIGHLIGHTS}
+    assert titles == DEFAULT >= {highlight.case for highlight in HIGHLIGHTS}

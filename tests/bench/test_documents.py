@@ -1,0 +1,75 @@
+"""`make bench ARGS=--docs` writes what was measured, and claims no more."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+from bench.figures import BUSIEST_BROKER, CPU_OF_NODES, MACHINE_IDLE, P50, P99, RESIDENT, TIME, Figure
+from bench.results import KAFKA, OURS, QUIX, Results, Row, Summary
+
+from bench import documents
+from tests.support.paths import ROOT
+
+PAGES = ("README.md", "README.es.md", "docs/index.md", "docs/es/index.md", "docs/performance.md")
+SMALL = "a hospital of 200 beds, with syncs"
+
+
+def row(section: str, case: str, figure: Figure, ours: float, theirs: float, flaw: str = "") -> Row:
+    return Row(section, case, figure, {OURS: Summary.of([ours]), KAFKA: Summary.of([theirs], flaw)})
+
+
+def hospital(case: str, ours: float, theirs: float, flaw: str = "") -> list[Row]:
+    figures = (CPU_OF_NODES, P99, P50, BUSIEST_BROKER, MACHINE_IDLE, RESIDENT)
+    return [row("A hospital", case, figure, ours, theirs, flaw) for figure in figures]
+
+
+def results_of(rows: list[Row]) -> Results:
+    start = row("Start and rest", "start of a formatted node", TIME, 0.5, 4)
+    rest = row("Start and rest", "a node at rest", RESIDENT, 40, 1_200)
+    return Results("2030-01-02", "a machine", "make bench", 3, [*rows, start, rest])
+
+
+def written(results: Results, root: Path) -> dict[str, str]:
+    """Return the text of each page, after an update of a copy."""
+    for directory in ("docs/es", "docs/images"):
+        (root / directory).mkdir(parents=True)
+    for page in PAGES:
+        shutil.copy(ROOT / page, root / page)
+    documents.update(results, root)
+    return {page: (root / page).read_text("utf-8") for page in PAGES}
+
+
+def test_the_hospital_has_ratios_except_for_the_idle_time(tmp_path: Path) -> None:
+    page = written(results_of(hospital(SMALL, 30, 20)), tmp_path)["docs/performance.md"]
+    assert "| Ottla / Kafka | **1.50** | **1.50** | **1.50** | **1.50** | **1.50** |  |\n" in page
+
+
+def test_a_peer_that_fell_behind_gets_no_ratio_and_the_pages_say_why(tmp_path: Path) -> None:
+    pages = written(results_of(hospital(SMALL, 30, 20, "it fell behind")), tmp_path)
+    assert not any("1.50" in page or "1,50" in page for page in pages.values())
+    assert f"- {SMALL}, Apache Kafka: it fell behind\n" in pages["docs/performance.md"]
+    assert "A ratio is left out if" in pages["docs/index.md"]
+
+
+def test_the_variants_of_a_work_count_once_with_the_worst_for_ottla() -> None:
+    rows = [*hospital(SMALL, 10, 20), *hospital("a hospital of 200 beds, without syncs", 30, 20)]
+    assert "better in 2 of 3 kinds of work, and its peer in 1." in documents.summary(results_of(rows))
+
+
+def test_the_readmes_have_their_figures_with_the_command_and_the_date(tmp_path: Path) -> None:
+    pages = written(results_of([]), tmp_path)
+    assert "4.00 s and 1,200 MB\n(`make bench`, [2030-01-02]" in pages["README.md"]
+    assert "4,00 s y 1.200 MB\n(`make bench`, [2030-01-02]" in pages["README.es.md"]
+
+
+def test_the_page_names_a_peer_that_was_skipped(tmp_path: Path) -> None:
+    results = results_of([])
+    results.absent[QUIX] = "it is not installed"
+    assert "- Quix Streams: it is not installed\n" in written(results, tmp_path)["docs/performance.md"]
+
+
+def test_a_page_that_has_lost_its_marks_is_an_error(tmp_path: Path) -> None:
+    written(results_of([]), tmp_path)
+    (tmp_path / "README.md").write_text("It is light.")
+    with pytest.raises(ValueError, match=r"README\.md has 0 sections"):
+        documents.update(results_of([]), tmp_path)
