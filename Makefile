@@ -117,6 +117,7 @@ fuzz: $(VENV)/integration compiled
 # By default, the cases that users ask about. Only the other cases need more peers.
 OTHER_PEERS = $(if $(filter-out --docs --quick --again,$(ARGS)),build/peers/debezium/complete build/peers/aiven/complete)
 bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(FRAMEWORKS)/frameworks $(OTHER_PEERS)
+	@$(if $(findstring --before,$(ARGS)),$(INSTALL) compile)
 	@$(RUN) -m bench $(ARGS)
 
 # Check the performance budgets (bench/budgets.toml), in two minutes.
