@@ -1,8 +1,6 @@
 """Run three nodes, a Connect worker and a registry under churn, and sample what each process uses."""
 
 import asyncio
-import gc
-import os
 import time
 from collections import defaultdict
 from collections.abc import Callable, Mapping
@@ -13,7 +11,7 @@ from ottla.client import Admin, Producer
 from tests.support.nodes.our_cluster import our_cluster
 from tests.system.connect.worker_process import WorkerProcess, distributed
 from tests.system.endurance.churn import LASTING, Churn
-from tests.system.endurance.usage import Usage, usage_of
+from tests.system.endurance.usage import Usage, grow_interned_strings, own_usage, usage_of
 from tests.system.registry.registry_process import RegistryProcess
 
 Samples = Mapping[str, list[Usage]]
@@ -71,8 +69,7 @@ def run(
                 assert process.poll() is None, f"{name} has exited"
                 samples[name].append(usage_of([process.pid]))
             samples["worker's children"].append(usage_of(worker.descendants()))
-            gc.collect()  # closed clients are cycles
-            samples["clients"].append(usage_of([os.getpid()]))
+            samples["clients"].append(own_usage())
             show_progress(samples)
 
         async def run_rounds() -> None:
@@ -87,5 +84,6 @@ def run(
                     await asyncio.gather(churn.run_round(f"round-{next(numbers)}"), asyncio.sleep(round_s))
                     sample()
 
+        grow_interned_strings()
         asyncio.run(run_rounds())
     return samples

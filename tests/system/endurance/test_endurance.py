@@ -5,13 +5,25 @@ from pathlib import Path
 import pytest
 
 from tests.system.endurance.scenario import run
-from tests.system.endurance.usage import Usage, is_flat, quarters
+from tests.system.endurance.usage import Usage, is_flat, own_usage, quarters
 
 
 @pytest.mark.slow
 def test_no_process_grows_while_clients_topics_and_connectors_come_and_go(tmp_path: Path) -> None:
     samples = run(360, 2, tmp_path)
     assert not {name: quarters(series) for name, series in samples.items() if not is_flat(series)}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("leaks", [False, True])
+def test_memory_counts_until_it_is_freed_even_if_the_heap_cannot_shrink(*, leaks: bool) -> None:
+    samples, kept = [], []
+    for number in range(1, 5):
+        blocks = [bytearray(b"x") * 100_000 for _ in range(100 * number)]
+        kept.append(blocks if leaks else blocks[-1:])  # the last block is at the end of the heap
+        del blocks
+        samples.append(own_usage())
+    assert is_flat(samples) is not leaks
 
 
 def test_growth_in_the_first_half_and_single_peaks_count_as_flat() -> None:

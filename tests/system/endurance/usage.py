@@ -1,5 +1,9 @@
 """The memory and the open files of processes, and the rule that says whether they are flat."""
 
+import ctypes
+import gc
+import os
+import sys
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -25,6 +29,26 @@ def usage_of(pids: Iterable[int]) -> Usage:
             kib += int(Path(f"/proc/{pid}/status").read_text().split("RssAnon:")[1].split()[0])
             files += len(list(Path(f"/proc/{pid}/fd").iterdir()))
     return Usage(kib * 1024 / 1e6, files)
+
+
+def own_usage() -> Usage:
+    """Return the usage of this process, without the memory that it has freed.
+
+    LMDB allocates 3 MB for each Streams task. After the task is closed, glibc keeps that memory for reuse. If
+    small objects have split it by then, the heap grows by another block, although no more memory is in use.
+    """
+    gc.collect()  # closed clients are cycles
+    ctypes.CDLL(None).malloc_trim(0)
+    return usage_of([os.getpid()])
+
+
+def grow_interned_strings() -> None:
+    """Bring Python's table of interned strings to its lasting size.
+
+    `pathlib` interns each new name. The strings are freed again, but the table doubles once, by 1 MB.
+    """
+    for number in range(100_000):
+        sys.intern(f"name {number}")
 
 
 def quarters(samples: Sequence[Usage]) -> list[Usage]:
