@@ -9,7 +9,10 @@ from pathlib import Path
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 
+from tests.support.waiting import wait_until
+
 WIDTHS = {"phone": 390, "tablet": 820, "desktop": 1360}
+_OVERFLOWS = Path(__file__).with_name("overflows.js").read_text()
 
 
 @contextmanager
@@ -38,8 +41,13 @@ def new_page(browser: Browser) -> Iterator[Page]:
     assert not faults
 
 
+def overflows(page: Page) -> list[str]:
+    """Return the texts that leave their box or are cut off, also in frames."""
+    return [text for frame in page.frames for text in frame.evaluate(_OVERFLOWS)]
+
+
 def check_page(page: Page, name: str) -> None:
-    """Assert that axe finds no violation, and that the page fits a phone.
+    """Assert that axe finds no violation, that the page fits a phone, and that no text leaves its box.
 
     If OTTLA_SCREENSHOTS names a folder, check both themes in three widths, and save pictures there.
     """
@@ -53,5 +61,6 @@ def check_page(page: Page, name: str) -> None:
             assert page.evaluate("document.documentElement.scrollWidth") <= width, (
                 f"{name} is wider than a {device}"
             )
+            wait_until(lambda: overflows(page), equals=[], timeout_s=5, details=lambda: name)
         results = Axe().run(page)
         assert not results.violations_count, results.generate_report()

@@ -103,7 +103,7 @@ def test_an_open_transaction_is_shown_and_aborted(page: Page, url: str, kafka: K
     producer = kafka._loop.run(leave_open())
     try:
         page.goto(f"{url}/map?q={topic}")
-        expect(page.locator(".box.producer text").first).to_have_text("<i>billing</i>")
+        expect(page.locator(".box.producer .label").first).to_have_text("<i>billing</i>")
         page.goto(f"{url}/transactions")
         expect(page.get_by_role("row", name="<i>billing</i>")).to_contain_text(f"{topic}-0")
         check_page(page, "transactions")

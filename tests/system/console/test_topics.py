@@ -3,6 +3,7 @@
 import pytest
 from playwright.sync_api import Page, expect
 
+from ottla.client.blocking import Producer
 from ottla.testing import Kafka
 from tests.system.console.browser import check_page
 
@@ -62,3 +63,11 @@ def test_the_theme_and_the_language_stay_as_chosen(page: Page, url: str) -> None
     page.get_by_title("Español").click()
     expect(page.get_by_role("heading", level=1)).to_have_text("Resumen")
     check_page(page, "overview-spanish")
+
+
+def test_a_wide_name_stays_inside_its_box_in_the_map(page: Page, url: str, kafka: Kafka) -> None:
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        producer.send("W" * 100, b"")
+    page.goto(f"{url}/map?q=WWW")
+    expect(page.locator(".box.topic", has_text="WWW")).to_be_visible()
+    check_page(page, "map-wide-name")

@@ -5,7 +5,7 @@ from itertools import accumulate, pairwise
 from statistics import fmean
 from typing import Final, NamedTuple
 
-BOX_WIDTH: Final = 176
+BOX_WIDTH: Final = 184
 BOX_HEIGHT: Final = 46
 _COLUMN_GAP: Final = 44
 _ROW_GAP: Final = 14
