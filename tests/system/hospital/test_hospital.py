@@ -18,7 +18,7 @@ from tests.support.console import Visitor
 from tests.support.http_calls import call
 from tests.support.nodes.our_cluster import our_cluster
 from tests.support.waiting import wait_until
-from tests.system.console.browser import chromium
+from tests.system.console.browser import chromium, overflows
 from tests.system.hospital.running import ENVIRONMENT, EXAMPLE, Hospital, running_hospital
 
 
@@ -173,6 +173,7 @@ def test_a_pulse_of_zero_reaches_the_board_in_the_language_of_the_browser(tmp_pa
         page = browser.new_page(locale="es-MX")
         page.goto(hospital.board)
         page.frame_locator("#panel").get_by_text("Añadir un broker").wait_for()
+        wait_until(lambda: overflows(page), equals=[], interval_s=0.5)
         bed = call(f"{hospital.admissions}/admissions?current=true").body[-2]["bed"]
         single(f"ward/{bed}/vitals", '{"pulse": 0}', qos=1, port=hospital.ports[6])
         page.locator("[data-state='no pulse']", has_text="Sin pulso").click()

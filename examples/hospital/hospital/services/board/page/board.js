@@ -90,5 +90,9 @@ async function update() {
   setTimeout(update, 1000);
 }
 
+// The panel has another origin, so it has to report its height. Its border takes 2 px.
+addEventListener("message", ({ source, data }) => {
+  if (source === $("#panel").contentWindow) $("#panel").height = data.height + 2;
+});
 $(`a[lang=${language}]`).hidden = true;
 update();
