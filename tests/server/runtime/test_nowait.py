@@ -34,7 +34,7 @@ def test_written_bytes_are_read_at_any_position(read: nowait.Read, tmp_path: Pat
             if error.errno in (errno.EOPNOTSUPP, errno.EAGAIN):
                 pytest.skip("this file system can't tell what is cached")
             raise
-        assert (count, target[1:8]) == (7, b"records")
+        assert (count, bytes(target[1:8])) == (7, b"records")
         assert read(file.fileno(), target[:0], _POSITION) == 0
 
 
