@@ -22,15 +22,6 @@ _TOPICS_MAX: Final = 30
 _PARTIES_MAX: Final = 60
 _CONNECT_S: Final = 1
 """Timeout for Connect. After it, the map appears without connectors."""
-_STATES: Final = {
-    "RUNNING": Text("Running"),
-    "STALLED": Text("Stalled"),
-    "FAILED": Text("Failed"),
-    "PAUSED": Text("Paused"),
-    "STOPPED": Text("Stopped"),
-    "RESTARTING": Text("Restarting"),
-    "UNASSIGNED": Text("Unassigned"),
-}
 
 
 class Party(NamedTuple):
@@ -128,9 +119,9 @@ async def _connectors(request: ConsoleRequest) -> list[Party]:
         return [
             Party(
                 Box(
-                    "connector failed" if connector.overall_state in ("FAILED", "STALLED") else "connector",
+                    "connector failed" if connector.badge.tone == "bad" else "connector",
                     connector.name,
-                    _STATES.get(connector.overall_state, connector.overall_state),
+                    connector.badge.label,
                     request.url("connectors", connector.name),
                 ),
                 reads=used if connector.type == "sink" else (),

@@ -2,15 +2,34 @@
 
 import re
 from http import HTTPStatus
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec import Struct, field
 
 from ottla.config.foreign_secrets import is_ottla, without_secrets
 from ottla.console.watching.services import RestService
+from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 
 _EXCEPTION: Final = re.compile(r"^(?:Caused by: )?(?:\w+\.)+\w*(?:Exception|Error)\b", re.MULTILINE)
+
+
+class Badge(NamedTuple):
+    """How the console shows the state of a connector or a task."""
+
+    label: str
+    tone: str = ""
+
+
+_BADGES: Final = {
+    "RUNNING": Badge(Text("Running"), "good"),
+    "STALLED": Badge(Text("Stalled"), "bad"),
+    "FAILED": Badge(Text("Failed"), "bad"),
+    "PAUSED": Badge(Text("Paused"), "warn"),
+    "STOPPED": Badge(Text("Stopped")),
+    "RESTARTING": Badge(Text("Restarting"), "warn"),
+    "UNASSIGNED": Badge(Text("Unassigned"), "warn"),
+}
 
 
 class TaskStatus(Struct):
@@ -30,6 +49,10 @@ class TaskStatus(Struct):
     @property
     def overall_state(self) -> str:
         return "STALLED" if self.is_stalled else self.state
+
+    @property
+    def badge(self) -> Badge:
+        return _BADGES.get(self.overall_state, Badge(self.overall_state))
 
     @property
     def has_further_error(self) -> bool:
@@ -52,6 +75,10 @@ class Connector(Struct):
         """The state including the tasks. Connect reports RUNNING even if all tasks have failed or stall."""
         states = {task.overall_state for task in self.tasks}
         return next((state for state in ("FAILED", "STALLED") if state in states), self.state)
+
+    @property
+    def badge(self) -> Badge:
+        return _BADGES.get(self.overall_state, Badge(self.overall_state))
 
     def total(self, number: str) -> int | None:
         known = [value for task in self.tasks if (value := getattr(task, number)) is not None]
