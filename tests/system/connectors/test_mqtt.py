@@ -161,7 +161,7 @@ def test_keep_alives_go_on_while_the_source_can_not_read(tmp_path: Path, name: s
     payloads = numbers(17_000)  # more than the driver and the inbox take
     with (
         Mosquitto(tmp_path, "log_type all") as server,
-        subscribed(server, name, {"mqtt.keepalive.interval.seconds": 2}) as source,
+        subscribed(server, name, {"mqtt.keepalive.interval.seconds": 8}) as source,
         Device(server.port) as device,
     ):
         device.publish(name, payloads, qos=0)
