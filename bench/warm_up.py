@@ -54,6 +54,11 @@ def when_warm(
     return reported.result
 
 
+def compiling_s(pid: int) -> float:
+    """Return the CPU time so far of the JIT compilers of a process. It is 0 without a JVM."""
+    return sum(ns for (name, _), ns in _threads_ns([pid]).items() if name.startswith(_COMPILERS)) / 1e9
+
+
 def _pass(measure: Callable[[], _Result], pids: Callable[[], Iterable[int]]) -> _Pass[_Result]:
     before = _threads_ns(pids())
     with warnings.catch_warnings(record=True, action="always", category=Unrepresentative) as warned:

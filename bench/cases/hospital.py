@@ -2,6 +2,7 @@
 
 The CPU time follows the number of requests more than that of records. So the small hospital has fewer
 gateways and transactions, and leaves two cores some idle time. All cases share one cluster and its warm-up.
+Six JVMs never stop compiling, so the time of their compilers is not counted, and `when_warm` is not used.
 """
 
 import asyncio
@@ -37,6 +38,7 @@ from bench.figures import (
     Unrepresentative,
 )
 from bench.nodes import TIMEOUT_S, Nodes, cpu_s
+from bench.warm_up import compiling_s
 from ottla import client
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 
@@ -60,7 +62,7 @@ _BEHIND_MS = 1_000
 """If most of the last records take longer, they wait in a queue that grows."""
 _IDLE_PERCENT_MIN = 5
 _WARM_UP_FACTOR = 15
-"""The head start of the cluster, as a multiple of that of a single node."""
+"""The warm-up of the cluster, as a multiple of the head start of a single node."""
 
 
 class _Load(NamedTuple):
@@ -130,24 +132,28 @@ class _Hospital:
     def _usage(self, seconds: float) -> Figures:
         """Wait, and return what the nodes and the machine have used meanwhile."""
         nodes = self.nodes
-        before = [cpu_s(node) for node in nodes.each]
-        all_before_s = nodes.cpu_s
+        before = _work_s(nodes)
         idle_before_s = _idle_s()
         began_s = time.monotonic()
         time.sleep(seconds)
         percent = 100 / (time.monotonic() - began_s)
-        busiest_s = max(cpu_s(node) - earlier for node, earlier in zip(nodes.each, before, strict=True))
+        used_s = [now_s - earlier_s for now_s, earlier_s in zip(_work_s(nodes), before, strict=True)]
         return {
-            CPU_OF_NODES: (nodes.cpu_s - all_before_s) * percent,
-            BUSIEST_BROKER: busiest_s * percent,
+            CPU_OF_NODES: sum(used_s) * percent,
+            BUSIEST_BROKER: max(used_s[: len(nodes.each)]) * percent,
             MACHINE_IDLE: (_idle_s() - idle_before_s) * percent,
             RESIDENT: nodes.memory_mb(),
         }
 
 
+def _work_s(nodes: Nodes) -> list[float]:
+    """Return the CPU time so far of each broker and then of each controller, without JIT compilers."""
+    pairs = zip((*nodes.each, *nodes.controllers), nodes.pids(), strict=True)
+    return [cpu_s(node) - compiling_s(pid) for node, pid in pairs]
+
+
 def _measure(contender: Contender, load: _Load, *, syncs: bool) -> Figures:
     hospital = contender.enter_once("hospital", _running(contender))
-    contender.used.add(hospital.nodes)
     figures, is_behind = hospital.run(load, _MEASURED_S * contender.scale, syncs=syncs)
     if is_behind:
         warnings.warn("it fell behind the gateways", Unrepresentative, stacklevel=1)
@@ -158,7 +164,7 @@ def _measure(contender: Contender, load: _Load, *, syncs: bool) -> Figures:
 
 @contextmanager
 def _running(contender: Contender) -> Iterator[_Hospital]:
-    """Start the cluster, and give it a head start. `when_warm` completes the warm-up for each case."""
+    """Start the cluster, and warm it up."""
     with (
         contender.new(3, {"min.insync.replicas": "2"}, controllers=3) as nodes,
         ProcessPoolExecutor(_GROUPS, multiprocessing.get_context("spawn")) as readers,

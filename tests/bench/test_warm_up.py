@@ -1,5 +1,6 @@
 """A JVM is judged by the pass whose figures are reported."""
 
+import os
 import subprocess
 import sys
 import warnings
@@ -7,7 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 from bench.figures import Unrepresentative
-from bench.warm_up import when_warm
+from bench.warm_up import compiling_s, when_warm
 
 pytestmark = [pytest.mark.integration, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
 _IDLE_COMPILER = "open('/proc/self/comm', 'wb', 0).write(b'C2 Compiler'); print(flush=True); input()"
@@ -36,3 +37,8 @@ def test_only_a_flaw_of_the_reported_pass_counts(jvm: int, behind_in: int, flaws
     with warnings.catch_warnings(record=True, action="always") as warned:
         assert when_warm(measure, lambda: [jvm], scale=1) == 2
     assert [str(warning.message) for warning in warned] == flaws
+
+
+def test_only_the_threads_of_compilers_count_as_compiling(jvm: int) -> None:
+    assert compiling_s(jvm) > 0
+    assert compiling_s(os.getpid()) == 0
