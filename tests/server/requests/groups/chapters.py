@@ -9,6 +9,7 @@ from ottla.protocol.wire.messages.heartbeat_request import HeartbeatRequest
 from ottla.protocol.wire.messages.join_group_request import JoinGroupRequestProtocol
 from ottla.protocol.wire.messages.list_groups_request import ListGroupsRequest
 from tests.server.requests.groups.transcript import RANGE, Connection, Transcript, subscription
+from tests.support.waiting import wait_until
 
 OTHER = [JoinGroupRequestProtocol(name="other", metadata=b"")]
 CHANGED = [JoinGroupRequestProtocol(name="range", metadata=subscription("u"))]
@@ -101,10 +102,21 @@ def dynamic(transcript: Transcript) -> None:
         _one_member(transcript, version, f"dyn{version}", f"v{version}")
 
 
+def _wait_for_group(connection: Connection, group: str) -> None:
+    """Apache Kafka gives the first member its id before it has committed the new group."""
+
+    def exists() -> bool:
+        connection.send("describe_groups", 6, DescribeGroupsRequest(groups=[group]))
+        return not connection.receive().groups[0].error_code
+
+    wait_until(exists)
+
+
 def _one_member(transcript: Transcript, version: int, group: str, v: str) -> None:
     sync, beat, describe = min(version, 5), min(version, 4), min(version, 6)
     joined = transcript.join(f"join {v}", version, group)
     if version >= 4:
+        _wait_for_group(transcript.connection, group)
         described(transcript, f"describe {v} with a pending member", describe, group)
         joined = transcript.join(f"join {v} again", version, group, joined.member_id)
     member = joined.member_id
