@@ -165,7 +165,9 @@ def composed(tmp_path: Path) -> Iterator[Path]:
 
 @pytest.mark.needs("docker-compose")
 def test_the_compose_commands_start_six_healthy_services(composed: Path) -> None:
-    run_docker_blocks(blocks(ROOT / "docs/operations/starting.md"), PageRunner(composed, timeout_s=600))
+    repeated = "until docker-compose ps | grep -c '(healthy)' | grep 6; do :; done"
+    runner = PageRunner(composed, lambda text: text.replace("docker-compose ps", repeated), timeout_s=600)
+    run_docker_blocks(blocks(ROOT / "docs/operations/starting.md"), runner)
     wait_until(lambda: run("docker-compose", "ps", within=composed).count("(healthy)"), equals=6)
 
 
