@@ -88,6 +88,11 @@ def test_the_page_has_the_result_of_each_test(
     assert expected in page(attempts, changes)
 
 
+def test_the_page_names_a_failed_test_that_its_mend_has_renamed(attempts: list[Result]) -> None:
+    mend = Change("1234567", "a better name", ["tests/test_it.py::test_old_name"])
+    assert "test_old_name`: a better name" in page(attempts, [mend])
+
+
 def test_the_page_names_no_subject_whose_tests_were_all_skipped(attempts: list[Result]) -> None:
     skipped = attempts[0]._replace(test="tests/docs/test_kubernetes.py::test_it", outcome="skipped")
     assert "Helm chart" not in page([*attempts, skipped], [])

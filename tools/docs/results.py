@@ -63,8 +63,7 @@ class Change(NamedTuple):
 def page(attempts: Sequence[Result], changes: Sequence[Change]) -> str:
     """Return the page for the results in a journal."""
     final = counted(attempts, changes)
-    failed_first = {attempt.test for attempt in attempts if attempt.outcome == "failed"}
-    passed = {result.test for result in final if result.outcome == "passed"}
+    not_passed = {result.test for result in final if result.outcome != "passed"}
     figures = [f"{name}: {value}" for result in final for name, value in result.figures.items()]
     failed = [f"`{result.test}`" for result in final if result.outcome == "failed"]
     skipped = [f"`{result.test}`: {result.skip_reason}" for result in final if result.outcome == "skipped"]
@@ -72,7 +71,7 @@ def page(attempts: Sequence[Result], changes: Sequence[Change]) -> str:
         f"`{test}`: {change.subject} (`{change.commit}`)"
         for change in changes
         for test in change.mends
-        if test in failed_first & passed
+        if test not in not_passed
     ]
     lines = [
         *_summary(attempts, final),
