@@ -8,7 +8,7 @@ import struct
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -156,11 +156,15 @@ def test_a_start_imports_only_modules_that_the_first_record_needs(tmp_path: Path
 
 @pytest.mark.slow
 @pytest.mark.alone
-def test_the_first_record_is_acknowledged_within_300_ms(tmp_path: Path, port: int) -> None:
+def test_the_first_record_is_acknowledged_within_a_second(
+    tmp_path: Path, port: int, record_property: Callable[[str, object], None]
+) -> None:
+    """`make budgets` has the closer limit, which is relative to the speed of the machine."""
     took_ms = []
     for _ in range(7):
         began = time.perf_counter()
         with node(tmp_path, port):
             produce(port)
             took_ms.append(round(1000 * (time.perf_counter() - began)))
-    assert min(took_ms) <= 300, took_ms
+    record_property("From a start to the first acknowledged record, best of 7", f"{min(took_ms)} ms")
+    assert min(took_ms) < 1_000, took_ms
