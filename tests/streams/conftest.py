@@ -8,8 +8,13 @@ from ottla.server.config.definitions import TOPOLOGY_DESCRIPTIONS
 from ottla.testing import broker
 from tests.support.oracle.apache_kafka import apache_kafka
 
+_A_DAY_MS = "86400000"
 SETTINGS = {
-    "log_retention_ms": "-1",  # tests write records with timestamps of 1970
+    # Tests write records with timestamps of 1970, so no retention may be checked: the changelog of a window
+    # store has one of its own. Apache Kafka checks that of compacted topics in its cleaner.
+    "log_retention_ms": "-1",
+    "log_retention_check_interval_ms": _A_DAY_MS,
+    "log_cleaner_backoff_ms": _A_DAY_MS,
     "offsets_topic_num_partitions": "3",
     "group_streams_initial_rebalance_delay_ms": "0",
     "group_streams_assignment_interval_ms": "0",
