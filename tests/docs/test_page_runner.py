@@ -44,7 +44,7 @@ def test_commands_run_in_another_terminal_while_a_block_stays_open(
 
 def test_a_console_session_is_repeated_prompt_by_prompt(runner: PageRunner) -> None:
     with_input = "$ printf '>'; read name; echo hello $name\n>ana\nhello ana\n"
-    interrupted = "$ sh -c 'echo ready; sleep 1000'\nready\n^C\n"
+    interrupted = "$ echo ready | cat - /dev/tty\nready\n^C\n"
     runner.run_block(Block(1, "console", f"$ sh\n\n{with_input}{interrupted}$ echo over\nover\n", ""))
 
 
