@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from tools.docs.results import Change, changes_since, page
+from tools.docs.results import Change, changes_since, page, without_removed
 from tools.journal import Result, read_results
 
 from tests.support.paths import ROOT
@@ -91,6 +91,15 @@ def test_the_page_has_the_result_of_each_test(
 def test_the_page_names_a_failed_test_that_its_mend_has_renamed(attempts: list[Result]) -> None:
     mend = Change("1234567", "a better name", ["tests/test_it.py::test_old_name"])
     assert "test_old_name`: a better name" in page(attempts, [mend])
+
+
+@pytest.mark.parametrize(("mends", "count"), [([], 1), (["removed"], 0)])
+def test_the_failure_of_a_removed_test_counts_until_a_change_mends_it(
+    attempts: list[Result], mends: list[str], count: int
+) -> None:
+    failure = attempts[0]._replace(test="removed", outcome="failed")
+    change = Change("1234567", "remove it", mends)
+    assert len(without_removed([failure], [change], start_s=failure.ended_s + 1)) == count
 
 
 def test_the_page_names_no_subject_whose_tests_were_all_skipped(attempts: list[Result]) -> None:

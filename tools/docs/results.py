@@ -97,6 +97,17 @@ def counted(attempts: Iterable[Result], changes: Iterable[Change]) -> list[Resul
     return list(final.values())
 
 
+def without_removed(attempts: Sequence[Result], changes: Iterable[Change], start_s: float) -> list[Result]:
+    """Leave out renamed and removed tests: they have neither passed, nor run since the Unix time `start_s`.
+
+    A failure stays until a change mends it, so that removing a test can't hide it.
+    """
+    mended = {test for change in changes for test in change.mends}
+    kept = {attempt.test for attempt in attempts if attempt.outcome == "passed" or attempt.ended_s > start_s}
+    kept |= {attempt.test for attempt in attempts if attempt.outcome == "failed"} - mended
+    return [attempt for attempt in attempts if attempt.test in kept]
+
+
 def _summary(attempts: Sequence[Result], final: Sequence[Result]) -> Iterator[str]:
     outcomes = Counter(result.outcome for result in final)
     yield "# Test results\n"
@@ -165,13 +176,8 @@ def changes_since(commit: str, checkout: Path) -> list[Change]:
 def main() -> None:
     journal, start = map(Path, sys.argv[1:])
     attempts = read_results(journal)
-    # A test that has neither passed nor been repeated was renamed or removed.
-    start_s = start.stat().st_mtime
-    existing = {
-        attempt.test for attempt in attempts if attempt.outcome == "passed" or attempt.ended_s > start_s
-    }
-    attempts = [attempt for attempt in attempts if attempt.test in existing]
     changes = changes_since(attempts[0].commit, _PAGE.parent)
+    attempts = without_removed(attempts, changes, start.stat().st_mtime)
     _PAGE.write_text(page(attempts, changes), encoding="utf-8")
     print("The results are in docs/test-results.md.")
     if failed := sum(result.outcome == "failed" for result in counted(attempts, changes)):
