@@ -10,8 +10,8 @@ from tests.support.oracle.apache_kafka import apache_kafka
 
 _A_DAY_MS = "86400000"
 SETTINGS = {
-    # Tests write records with timestamps of 1970, so no retention may be checked: the changelog of a window
-    # store has one of its own. Apache Kafka checks that of compacted topics in its cleaner.
+    # Tests write records with timestamps of 1970, which must not expire. Changelogs of windows set their own
+    # retention, so the checks are put off too. For compacted topics, Apache Kafka's cleaner makes them.
     "log_retention_ms": "-1",
     "log_retention_check_interval_ms": _A_DAY_MS,
     "log_cleaner_backoff_ms": _A_DAY_MS,
