@@ -8,7 +8,6 @@ from contextlib import redirect_stderr, redirect_stdout
 
 from ottla.cli.main import run
 from tests.cli.kafka.masks import masked
-from tests.cli.kafka.steps import output_until_line
 from tests.cli.kafka.transcript import TOOLS, Output
 from tests.support.paths import ROOT
 
@@ -18,13 +17,6 @@ def output_of(arguments: list[str], stdin: list[str], variables: dict[str, str])
     command = [TOOLS[arguments[0]].command, *arguments[1:]]
     out, err, code = _run_in_subprocess(command, stdin) if stdin else _run_in_this_process(command)
     return Output(masked(out, variables), masked(err, variables), code)
-
-
-def output_until(text: str, arguments: list[str], variables: dict[str, str]) -> Output:
-    """Run a command until it prints a line with `text`, then kill it. Returns its masked output."""
-    command = [sys.executable, "-m", "ottla", TOOLS[arguments[0]].command, *arguments[1:]]
-    out, err = output_until_line(text, command, _environment())
-    return Output(masked(out, variables), masked(err, variables), 0)
 
 
 def start(arguments: list[str]) -> "subprocess.Popen[bytes]":

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from tests.cli.kafka.kafka_tools import LOG4J, KafkaTools, kafka_tools
 from tests.cli.kafka.masks import masked, with_sorted_operations
-from tests.cli.kafka.steps import Node, addresses, change_node, output_until_line, write_file
+from tests.cli.kafka.steps import Node, addresses, change_node, write_file
 from tests.cli.kafka.transcript import (
     DATA,
     GOLDEN,
@@ -110,9 +110,6 @@ class _Recorder:
             write_file(step, self.directory, self.variables)
         elif step.kind == "?":
             wait_until(lambda: step.awaited in self._output_of(step)[0], step.text)
-        elif step.kind == "%":
-            out, err = output_until_line(step.awaited, self._java(step))
-            step.out, step.err = masked(out, self.variables), masked(err, self.variables)
         elif step.kind == "$":
             out, err, step.code = self._output_of(step)
             step.out, step.err = masked(out, self.variables), masked(err, self.variables)

@@ -1,7 +1,5 @@
 """Steps of a transcript that are the same for the nodes and tools of Kafka and Ottla."""
 
-import subprocess
-import tempfile
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Protocol
@@ -27,31 +25,6 @@ def addresses(nodes: Mapping[int, Node], controller: int) -> dict[str, str]:
     """
     brokers = {f"$B{id_}": node.bootstrap for id_, node in nodes.items() if id_ not in (1, controller)}
     return {**brokers, "$B": nodes[1].bootstrap, "$C": f"127.0.0.1:{nodes[controller].controller_port}"}
-
-
-def output_until_line(
-    text: str, command: list[str], environment: dict[str, str] | None = None
-) -> tuple[str, str]:
-    """Run a command until it prints a line with `text`, then kill it. Returns standard output and error."""
-    with tempfile.TemporaryFile("w+") as errors:
-        process = subprocess.Popen(
-            command,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=errors,
-            text=True,
-            env=environment,
-        )
-        assert process.stdout is not None, "stdout is a pipe"
-        with process, process.stdout as output:
-            lines = []
-            for line in output:
-                lines.append(line)
-                if text in line:
-                    break
-            process.kill()
-        errors.seek(0)
-        return "".join(lines), errors.read()
 
 
 def write_file(step: Step, directory: Path, variables: dict[str, str]) -> None:

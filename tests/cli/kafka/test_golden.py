@@ -73,12 +73,8 @@ def _differences(step: Step, directory: Path, variables: dict[str, str], stack: 
         wait_until(
             lambda: step.awaited in our_tools.output_of(step.words(variables), [], variables).out, step.text
         )
-    elif step.kind in "$%":
-        ours = (
-            our_tools.output_of(step.words(variables), step.stdin, variables)
-            if step.kind == "$"
-            else our_tools.output_until(step.awaited, step.words(variables), variables)
-        )
+    elif step.kind == "$":
+        ours = our_tools.output_of(step.words(variables), step.stdin, variables)
         expected = _without_unsupported(step.expected, ours)
         if ours != expected:
             yield f"{step.kind} {step.text}"

@@ -7,7 +7,6 @@
     = 0                                                          its exit code
     & kafka-console-consumer …                                   runs in the background to the end
     ? kafka-consumer-groups … ~ Stable                           repeated until it prints the text
-    % kafka-replica-verification … ~ max lag                     killed when it prints the text
     file NAME                                                    a file in `$T`; its lines follow after `|`
     without a node                                               no node runs; `$D` is tests/cli/kafka/data
     with 3 brokers                                               and a controller; `$B2` is broker 2
@@ -59,7 +58,6 @@ TOOLS = {
     "kafka-broker-api-versions": Tool(f"{_TOOLS}BrokerApiVersionsCommand", "broker-api-versions"),
     "kafka-leader-election": Tool(f"{_TOOLS}LeaderElectionCommand", "leader-election"),
     "kafka-reassign-partitions": Tool(f"{_TOOLS}reassign.ReassignPartitionsCommand", "reassign-partitions"),
-    "kafka-replica-verification": Tool(f"{_TOOLS}ReplicaVerificationTool", "replica-verification"),
     "kafka-producer-perf-test": Tool(f"{_TOOLS}ProducerPerformance", "producer-perf-test"),
     "kafka-consumer-perf-test": Tool(f"{_TOOLS}ConsumerPerformance", "consumer-perf-test"),
     "kafka-e2e-latency": Tool(f"{_TOOLS}EndToEndLatency", "e2e-latency"),
@@ -97,14 +95,14 @@ class Step:
 
     def words(self, variables: dict[str, str]) -> list[str]:
         """Return the command, split into words, with its variables replaced. The first word is the tool."""
-        text = self.text.rpartition(" ~ ")[0] if self.kind in "?%" else self.text
+        text = self.text.rpartition(" ~ ")[0] if self.kind == "?" else self.text
         for variable, value in variables.items():
             text = text.replace(variable, value)
         return shlex.split(text)
 
     @property
     def awaited(self) -> str:
-        """The text that a `?` or `%` step waits for."""
+        """The text that a `?` step waits for."""
         return self.text.rpartition(" ~ ")[2]
 
 
@@ -112,7 +110,7 @@ def read_transcript(path: Path) -> list[Step]:
     steps: list[Step] = []
     for line in path.read_text().splitlines():
         sign, _, rest = line.partition(" ")
-        if sign in ("$", "&", "?", "%", "file") or _NODE_STEP.fullmatch(line):
+        if sign in ("$", "&", "?", "file") or _NODE_STEP.fullmatch(line):
             steps.append(Step(sign, rest))
         elif sign in ("<", "|"):
             steps[-1].stdin.append(rest)
@@ -153,10 +151,9 @@ def _lines(step: Step) -> Iterator[str]:
         return
     yield f"{step.kind} {step.text}"
     yield from (f"{'|' if step.kind == 'file' else '<'} {line}".rstrip() for line in step.stdin)
-    if step.kind in "$%":
+    if step.kind == "$":
         yield from _stream(">", step.out)
         yield from _stream("!", step.err)
-    if step.kind == "$":
         yield f"= {step.code}"
 
 

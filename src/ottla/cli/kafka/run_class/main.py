@@ -36,7 +36,6 @@ COMMANDS: Final = {
     "MetadataShell": "metadata-shell",
     "ProducerPerformance": "producer-perf-test",
     "ReassignPartitionsCommand": "reassign-partitions",
-    "ReplicaVerificationTool": "replica-verification",
     "ShareConsumerPerformance": "share-consumer-perf-test",
     "ShareGroupCommand": "share-groups",
     "StorageTool": "storage",

@@ -1,1 +1,0 @@
-"""Kafka's tool `kafka-replica-verification.sh`."""
