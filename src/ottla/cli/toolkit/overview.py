@@ -26,7 +26,7 @@ view_options = combined(
 )
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)  # with slots, `Overview[State](…)` raises a TypeError on Python 3.11 and early 3.12
 class Overview(Generic[State]):
     """How a command presents a state."""
 
