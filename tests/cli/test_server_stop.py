@@ -12,3 +12,11 @@ def test_help_stops_no_node(
     monkeypatch.setenv("PATH", "")  # without `ps` no node is found, should this test ever fail
     assert run([option]) == 0
     assert capsys.readouterr().out.startswith("Stop the nodes on this machine")
+
+
+def test_the_error_without_ps_names_its_package(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setenv("PATH", "")
+    assert run([]) == 1
+    assert "procps" in capsys.readouterr().err

@@ -43,7 +43,11 @@ def run(arguments: list[str]) -> int:
         sys.stdout.write(
             "When both node-id and process-role are provided, the value for node-id will take precedence\n"
         )
-    nodes = running_nodes(_processes())
+    try:
+        nodes = running_nodes(_processes())
+    except FileNotFoundError:
+        sys.stderr.write("Can't find the nodes without the program ps. Install the package procps.\n")
+        return 1
     if not nodes:
         sys.stdout.write("No kafka server to stop\n")
         return 1
