@@ -21,6 +21,7 @@ _REQUIRED: Final = {
     "list": (),
 }
 """Required options of each action."""
+_ACTIONS: Final = tuple(_REQUIRED)
 _PERMITTED: Final = {
     "generate": ("disable-rack-aware",),
     "execute": (
@@ -57,9 +58,9 @@ def run(arguments: list[str]) -> int:
 
 
 def _action(usage: Usage, options: Options) -> str:
-    actions = [action for action in _REQUIRED if options.has(action)]
+    actions = [action for action in _ACTIONS if options.has(action)]
     if len(actions) != 1:
-        names = ", ".join(f"--{action}" for action in _REQUIRED)
+        names = ", ".join(f"--{action}" for action in _ACTIONS)
         usage.end(f"Command must include exactly one action: {names}")
     if options.has("bootstrap-server") and options.has("bootstrap-controller"):
         usage.end("Please don't specify both --bootstrap-server and --bootstrap-controller")
