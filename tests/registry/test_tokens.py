@@ -1,5 +1,7 @@
 """How the client of a registry gets its bearer token."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from threading import Thread
@@ -22,6 +24,17 @@ OAUTH = {
     "bearer.auth.client.secret": "tiger",
     "bearer.auth.scope": "schemas",
 }
+
+
+@contextmanager
+def serving(handler: type[BaseHTTPRequestHandler]) -> Iterator[str]:
+    """Run an HTTP server, and yield its URL."""
+    with HTTPServer(("127.0.0.1", 0), handler) as server:
+        Thread(target=server.serve_forever, args=(0.01,)).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
 
 
 def test_a_token_of_an_identity_provider_is_renewed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -53,9 +66,28 @@ def test_keys_that_give_no_token_are_refused(key: str, text: str, error: str) ->
         SchemaRegistry.from_properties(OAUTH | {f"bearer.auth.{key}": text})
 
 
-@pytest.mark.parametrize("source", ["STATIC_TOKEN", "OAUTHBEARER"])
-def test_a_converter_has_the_keys_for_tokens(source: str) -> None:
-    AvroConverter.configured(OAUTH | {"bearer.auth.credentials.source": source, "bearer.auth.token": "t"})
+@pytest.mark.parametrize(("source", "token"), [("STATIC_TOKEN", "fixed"), ("OAUTHBEARER", "issued")])
+def test_a_converter_sends_the_token_of_its_source(
+    source: str, token: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    class Registry(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            self.send_response_only(200 if self.headers["Authorization"] == f"Bearer {token}" else 401)
+            self.end_headers()
+            self.wfile.write(rb'{"schema": "\"int\""}')
+
+    file = tmp_path / "token"
+    file.write_text("issued")
+    monkeypatch.setenv("KAFKA_OPTS", allowing(file))
+    with serving(Registry) as url:
+        keys = {
+            "schema.registry.url": url,
+            "bearer.auth.credentials.source": source,
+            "bearer.auth.token": "fixed",
+            "bearer.auth.issuer.endpoint.url": file.as_uri(),
+        }
+        _, value = AvroConverter.configured(OAUTH | keys).deserialize("beds", b"\0\0\0\0\1\x0e")
+    assert value == 7
 
 
 @pytest.mark.parametrize("token", [b"tiger", lambda: ("tiger", 60), lambda: None])
@@ -75,9 +107,5 @@ def test_a_client_waits_while_the_registry_has_too_many_logins(monkeypatch: pyte
             self.wfile.write(body)
 
     monkeypatch.setattr("ottla.client.schemas.rest_client._BUSY_PAUSE_S", 0)
-    with HTTPServer(("127.0.0.1", 0), Busy) as server:
-        Thread(target=server.serve_forever, args=(0.01,)).start()
-        try:
-            assert SchemaRegistry(f"http://127.0.0.1:{server.server_port}").find_blocking(1).text == '"int"'
-        finally:
-            server.shutdown()
+    with serving(Busy) as url:
+        assert SchemaRegistry(url).find_blocking(1).text == '"int"'

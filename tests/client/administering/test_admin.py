@@ -155,9 +155,9 @@ def test_the_active_controller_can_not_be_unregistered(ottla_servers: str) -> No
 
 def test_the_blocking_client_creates_a_topic(bootstrap: str, topic: str) -> None:
     with BlockingAdmin(bootstrap_servers=bootstrap) as admin:
-        admin.create_topic(topic)
-        while topic not in {each.name for each in admin.list_topics()}:
-            pass
+        admin.create_topic(topic, 3)
+        wait_until(lambda: topic in {each.name for each in admin.list_topics()})
+        assert len(admin.describe_topics([topic])[0].partitions) == 3
 
 
 def test_the_blocking_client_has_the_same_methods() -> None:

@@ -6,9 +6,12 @@ import pytest
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.topics import METADATA_TOPIC
+from ottla.protocol.uuid import ZERO
 from ottla.protocol.wire.messages import describe_quorum_request as describe_messages
 from ottla.protocol.wire.messages import fetch_snapshot_request as snapshot_messages
 from ottla.protocol.wire.messages import update_raft_voter_request as update_messages
+from ottla.protocol.wire.messages.describe_quorum_response import DescribeQuorumResponse
+from ottla.protocol.wire.primitives import Reader
 from ottla.server.core.raft.effects import RespondFromSnapshot
 from ottla.server.core.raft.events import SnapshotCreated
 from ottla.server.core.raft.positions import EpochAndOffset
@@ -127,9 +130,18 @@ def test_only_the_leader_describes_the_quorum() -> None:
     assert partition.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
-def test_descriptions_have_the_fields_of_their_version() -> None:
-    for version in (0, 1, 2):
-        leader_with_snapshot().response_to(describe(), version).write(bytearray(), version)
+@pytest.mark.parametrize("version", [0, 1, 2])
+def test_descriptions_have_the_fields_of_their_version(version: int) -> None:
+    leader = leader_with_snapshot()
+    leader.ask(fetch_request(9, 1, last_epoch=1, max_wait_ms=0))
+    frame = bytearray()
+    leader.response_to(describe(), version).write(frame, version)
+    response = DescribeQuorumResponse.read(Reader(bytes(frame)), version)
+    [observer] = response.topics[0].partitions[0].observers
+    assert observer.log_end_offset == 1
+    assert observer.last_fetch_timestamp == (1_000_000 + leader.now_ms if version >= 1 else -1)
+    assert observer.replica_directory_id == (directory(9) if version >= 2 else ZERO)
+    assert [node.node_id for node in response.nodes] == ([1, 2, 3] if version >= 2 else [])
 
 
 def update(
