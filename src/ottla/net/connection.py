@@ -13,7 +13,7 @@ from ottla import __version__
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.catalogue import response_class
 from ottla.protocol.wire.frame_memory import FrameMemory
-from ottla.protocol.wire.index import BY_KEY
+from ottla.protocol.wire.index import BY_KEY, REQUESTS
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from ottla.protocol.wire.messages.api_versions_response import ApiVersionsResponse
@@ -27,7 +27,7 @@ from ottla.protocol.wire.primitives import (
 
 _HEAD = struct.Struct(">ihhi")
 _SIZE = struct.Struct(">i")
-_API_VERSIONS = 18
+_API_VERSIONS = REQUESTS["api_versions"].key
 _ALLOCATED_BYTES_MAX = 16 * 1024 * 1024
 """The most bytes to allocate before they have arrived, because a faulty node can announce any size."""
 

@@ -8,7 +8,7 @@ import struct
 from struct import Struct
 from typing import NamedTuple
 
-from ottla.protocol.wire.index import BY_KEY
+from ottla.protocol.wire.index import BY_KEY, REQUESTS
 from ottla.protocol.wire.primitives import (
     ProtocolError,
     Reader,
@@ -19,7 +19,7 @@ from ottla.protocol.wire.primitives import (
 
 _START = Struct(">hhih")
 _CORRELATION = Struct(">i")
-_API_VERSIONS = 18
+_API_VERSIONS = REQUESTS["api_versions"].key
 
 
 class RequestHeader(NamedTuple):

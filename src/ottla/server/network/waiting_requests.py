@@ -10,11 +10,12 @@ import asyncio
 from struct import Struct
 
 from ottla.protocol.authorization import Session
+from ottla.protocol.wire.index import REQUESTS
 from ottla.server.network.receive_buffers import SIZE_BYTES, ReceiveBuffers
 from ottla.server.network.request_memory import SMALL_BYTES_MAX, RequestMemory
 
 _SIZE = Struct(">i").unpack_from
-_PRODUCE_KEY = b"\0\0"
+_PRODUCE_KEY = REQUESTS["produce"].key.to_bytes(2)
 
 
 class WaitingRequests:

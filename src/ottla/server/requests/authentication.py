@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final, TypeVar
 
 from ottla.protocol.authorization import ANONYMOUS, Principal, Session
-from ottla.protocol.wire.index import BY_KEY
+from ottla.protocol.wire.index import BY_KEY, REQUESTS
 from ottla.protocol.wire.primitives import ProtocolError
 from ottla.server.core.security.sasl.authenticator import SaslServerAuthenticator, SaslStep
 from ottla.server.core.security.sasl.mechanism import AuthenticationError, AuthenticationRefused, Identity
@@ -18,9 +18,9 @@ from ottla.server.requests.context import Services
 from ottla.server.runtime.limited_log import LimitedLog
 
 _log = logging.getLogger("org.apache.kafka.common.network.Selector")
-_HANDSHAKE = 17
-_API_VERSIONS = 18
-_AUTHENTICATE = 36
+_HANDSHAKE = REQUESTS["sasl_handshake"].key
+_API_VERSIONS = REQUESTS["api_versions"].key
+_AUTHENTICATE = REQUESTS["sasl_authenticate"].key
 _EARLY_REQUESTS_MAX: Final = 10
 """Limit for requests before authentication. Kerberos needs six: 2 ApiVersions, 1 handshake, 3 tokens."""
 _TEXT_CHARACTERS_MAX: Final = 500

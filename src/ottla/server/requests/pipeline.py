@@ -16,6 +16,7 @@ from typing import Any
 from ottla.protocol.authorization import Session
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.headers import RequestHeader, read_header
+from ottla.protocol.wire.index import REQUESTS
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.primitives import (
     ProtocolError,
@@ -44,10 +45,10 @@ from ottla.server.requests.throttler import Used, is_charged
 from ottla.server.runtime.limited_log import LimitedLog
 
 _log = logging.getLogger("ottla.server")
-_PRODUCE = 0
-_FETCH = 1
-_API_VERSIONS = 18
-_ENVELOPE = 58
+_PRODUCE = REQUESTS["produce"].key
+_FETCH = REQUESTS["fetch"].key
+_API_VERSIONS = REQUESTS["api_versions"].key
+_ENVELOPE = REQUESTS["envelope"].key
 _STEPS_AT_ONCE = range(100)
 """Steps that run immediately. A handler with more steps counts as a large request."""
 _HEAD = Struct(">ii")

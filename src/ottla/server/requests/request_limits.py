@@ -3,6 +3,7 @@
 from typing import Final
 
 from ottla.protocol.authorization import CLUSTER, Operation
+from ottla.protocol.wire.index import REQUESTS
 from ottla.protocol.wire.primitives import ELEMENTS_MAX, Bytes, ProtocolError, Reader
 from ottla.server.requests.context import RequestContext
 
@@ -15,8 +16,7 @@ _IN_STEPS: Final = 20_000
 """Additional elements that a request may have if its handler works in steps (`steps.py`)."""
 _FORWARDED_BYTES_PER_ELEMENT: Final = 500
 """Bytes allowed per element, so that a forwarded request fits a controller's default request size."""
-_WITH_OFFSET_METADATA: Final = frozenset({8, 28})
-"""The API keys of OffsetCommit and TxnOffsetCommit."""
+_WITH_OFFSET_METADATA: Final = frozenset({REQUESTS["offset_commit"].key, REQUESTS["txn_offset_commit"].key})
 _OFFSET_METADATA_BYTES_MAX: Final = 20_000_000
 
 

@@ -8,6 +8,7 @@ returns UNSUPPORTED_VERSION in version 0. Permission: none.
 """
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.wire.index import REQUESTS
 from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from ottla.protocol.wire.messages.api_versions_response import (
     ApiVersion,
@@ -18,7 +19,7 @@ from ottla.protocol.wire.messages.api_versions_response import (
 from ottla.server.core.metadata.features import KRAFT_VERSION, SUPPORTED
 from ottla.server.requests.context import RequestContext
 
-_PRODUCE = 0
+_PRODUCE = REQUESTS["produce"].key
 _LEGAL = frozenset("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-")
 
 
