@@ -6,7 +6,6 @@ import pytest
 
 from ottla.client.core.admin.reassignments import alter_reassignments
 from ottla.overview.cluster.stop_check import check_stop
-from ottla.server.node.monitoring.readiness import Readiness
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 
 pytestmark = pytest.mark.integration
@@ -42,10 +41,10 @@ def test_a_broker_is_not_ready_until_it_has_caught_up() -> None:
         await follower.stop()
         await cluster.produce(10)
         leader.kill()  # nothing can be copied until another broker leads
-        readiness = Readiness(await follower.start())
-        assert readiness.reason_not_ready() == "Replicas that are still catching up: 1."
+        node = await follower.start()
+        assert node.reason_not_ready() == "Replicas that are still catching up: 1."
         await asyncio.sleep(15)
-        assert readiness.reason_not_ready() is None
+        assert node.reason_not_ready() is None
 
     in_a_cluster(check)
 
@@ -58,12 +57,11 @@ def test_nodes_that_start_at_once_become_ready_and_stay_ready_when_others_fail()
             machine.kill()
         nodes = await asyncio.gather(*(machine.start() for machine in machines))
         await asyncio.sleep(3)
-        probes = [Readiness(node) for node in nodes]
-        assert not any(probe.reason_not_ready() for probe in probes)
+        assert not any(node.reason_not_ready() for node in nodes)
         for machine in machines[1:-1]:
             machine.kill()
         await asyncio.sleep(15)
-        assert (probes[0].reason_not_ready(), probes[-1].reason_not_ready()) == (None, None)
+        assert (nodes[0].reason_not_ready(), nodes[-1].reason_not_ready()) == (None, None)
 
     in_a_cluster(check, controllers=3)
 

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 
 from ottla.host.ports import ObjectStore
 from ottla.server.node.configuration.node_config import NodeConfig
-from ottla.server.node.node import Node, Platform
+from ottla.server.node.node import Node
+from ottla.server.node.roles.resources import Platform
 from ottla.server.node.storage.formatter import FormatOptions, NodeToFormat, format_storage
 from ottla.server.runtime.loop.clock import Clock
 from ottla.sim.disk import SimDisk

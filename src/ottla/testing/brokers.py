@@ -23,7 +23,8 @@ from ottla.server.node.first_start.quick_start import (
     choose_ports,
     format_on_first_use,
 )
-from ottla.server.node.node import Node, Platform
+from ottla.server.node.node import Node
+from ottla.server.node.roles.resources import Platform
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.disk.open_files import divide_open_files
 from ottla.server.runtime.loop.clock import Clock

@@ -33,7 +33,8 @@ from ottla.protocol.wire.messages.produce_request import (
 from ottla.protocol.wire.primitives import Reader
 from ottla.server.node.configuration.node_config import node_config
 from ottla.server.node.first_start.quick_start import alone_properties, choose_ports, format_on_first_use
-from ottla.server.node.node import Node, Platform
+from ottla.server.node.node import Node
+from ottla.server.node.roles.resources import Platform
 from ottla.server.requests.request_metrics import RequestMetrics
 from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.loop.clock import Clock

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from ottla.config.quorum_addresses import HostPort
@@ -11,7 +12,6 @@ from ottla.server.node.system.ports import PortTaken
 
 if TYPE_CHECKING:
     from ottla.server.node.monitoring.endpoint import Endpoint
-    from ottla.server.node.node import Node
 
 _LINE_BYTES_MAX: Final = 8 * 1024
 _BACKLOG: Final = 16
@@ -20,10 +20,9 @@ _BACKLOG: Final = 16
 class MetricsListener:
     """The port for `/metrics`, `/health` and `/ready`."""
 
-    def __init__(self, node: "Node", address: HostPort) -> None:
-        self._node = node
+    def __init__(self, address: HostPort, new_endpoint: Callable[[], "Endpoint"]) -> None:
         self._address = address
-        self._opened = node.platform.clock.now()
+        self._new_endpoint = new_endpoint
         self._server: asyncio.Server | None = None
         self._endpoint: Endpoint | None = None
 
@@ -53,7 +52,5 @@ class MetricsListener:
 
     def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         if self._endpoint is None:
-            from ottla.server.node.monitoring.endpoint import Endpoint
-
-            self._endpoint = Endpoint(self._node, self._address.host, self._opened)
+            self._endpoint = self._new_endpoint()
         self._endpoint.accept(reader, writer)

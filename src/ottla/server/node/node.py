@@ -1,12 +1,10 @@
 """One node: starts and stops its metadata log, controller and broker in Kafka's order."""
 
 import logging
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
-from ottla.host.ports import Disk, Entropy, ObjectStore
 from ottla.net.dialer import Dialer
 from ottla.server.config.broker_checks import connections_per_ip, metrics_listener
 from ottla.server.config.broker_configs import BrokerConfigs
@@ -14,6 +12,7 @@ from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.listeners import inter_broker_listener
 from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.state_machine.now import Now
 from ottla.server.network.acceptor import Acceptor
 from ottla.server.network.listener import Listener
 from ottla.server.node.configuration.node_config import NodeConfig
@@ -23,6 +22,7 @@ from ottla.server.node.roles.broker_assembly import build_broker
 from ottla.server.node.roles.broker_server import BrokerServer
 from ottla.server.node.roles.controller_server import ControllerServer, build_controller
 from ottla.server.node.roles.quorum_replica import QuorumReplica, build_replica
+from ottla.server.node.roles.resources import Platform, Resources
 from ottla.server.node.security.authorization import build_authorizer
 from ottla.server.node.security.peer_security import peer_security
 from ottla.server.node.security.server_security import server_security
@@ -33,7 +33,6 @@ from ottla.server.requests.context import Services
 from ottla.server.requests.fast.gathered_produce import start_together
 from ottla.server.requests.pipeline import RequestPipeline
 from ottla.server.requests.throttler import Throttler
-from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.publishers.node_configs import update_node_configs
@@ -41,26 +40,13 @@ from ottla.server.runtime.response_memory import ResponseMemory
 
 if TYPE_CHECKING:
     from ottla.net.tls.current_context import CurrentContext
+    from ottla.server.node.monitoring.endpoint import Endpoint
     from ottla.server.node.monitoring.readiness import Readiness
+    from ottla.server.node.monitoring.scrapes import Scrapes
 
 _log = logging.getLogger("kafka.server.KafkaRaftServer")
 _HANDOVER_TIMEOUT_MS = 5_000
 """Time limit for handing over the leadership of the quorum when the node stops."""
-
-
-@dataclass(slots=True)
-class Platform:
-    """The machine as a node sees it: real in a process, simulated in the simulation."""
-
-    disk: Disk
-    entropy: Entropy
-    clock: Clock
-    halt: Callable[[str], None]
-    """Called when the node cannot continue. Must terminate the node immediately."""
-    sockets_max: int = 2**31 - 1
-    """How many connections the node can accept, and still open its files."""
-    object_store: ObjectStore | None = None
-    """Replaces the store of tiered storage that the configuration names."""
 
 
 class Node:
@@ -94,16 +80,41 @@ class Node:
             sockets_max=platform.sockets_max,
             backlog=config.values.number("socket.listen.backlog.size"),
         )
+        self._resources = Resources(
+            self.config, platform, self.configs, self.deadlines, self.tasks, self.dialer, self.acceptor
+        )
         self._hosts_with_quotas = HostAddresses(self.tasks, self.acceptor.rates.use_hosts)
         self._hosts_with_limits = HostAddresses(self.tasks, self.acceptor.limits.use_hosts)
         if sum(listener.kind == "broker" for listener in config.listeners) > 1:
             self.acceptor.inter_broker_listener = inter_broker_listener(config.values, config.protocols)
 
+    def reason_not_ready(self) -> str | None:
+        """Return why the node is not ready, in one sentence, or None if it is ready."""
+        metadata = self.replica.metadata if self.has_started and self.replica is not None else None
+        return self._readiness.reason_not_ready(metadata, is_stopping=self.is_stopping)
+
     @cached_property
-    def readiness(self) -> "Readiness":
+    def _readiness(self) -> "Readiness":
         from ottla.server.node.monitoring.readiness import Readiness  # most nodes of tests are never asked
 
-        return Readiness(self)
+        return Readiness(self.config.node_id)
+
+    def _endpoint(self, host: str, started: Now) -> "Endpoint":
+        from ottla.server.node.monitoring.endpoint import Endpoint
+
+        return Endpoint(host, self.tasks, self.reason_not_ready, partial(self._scrapes, started))
+
+    def _scrapes(self, started: Now) -> "Scrapes":
+        from ottla.server.node.monitoring.scrapes import Scrapes  # probes alone do not need it
+
+        return Scrapes(
+            self._resources,
+            started,
+            tls_contexts=self.tls_contexts,
+            replica=lambda: self.replica,
+            services=lambda: self.services,
+            reason_not_ready=self.reason_not_ready,
+        )
 
     async def start(self) -> None:
         """Start the node. When this returns, the node is ready for clients.
@@ -113,7 +124,8 @@ class Node:
         config = self.config
         platform = self.platform
         if (address := metrics_listener(config.values)) is not None:
-            self._metrics_listener = MetricsListener(self, address)
+            new_endpoint = partial(self._endpoint, address.host, platform.clock.now())
+            self._metrics_listener = MetricsListener(address, new_endpoint)
             await self._metrics_listener.open()  # first, so that /health succeeds while long logs load
         found = prepare_log_directories(
             platform.disk,
@@ -137,7 +149,7 @@ class Node:
         )
         services.configs = self.configs
         services.configs.follow(self._follow)
-        replica = self.replica = build_replica(self, meta)
+        replica = self.replica = build_replica(self._resources, meta)
         replica.metadata.subscribe(self._apply_quotas)
         if "broker" not in config.roles:  # a broker applies them in order with its partitions
             replica.metadata.subscribe(
@@ -149,23 +161,23 @@ class Node:
             services.audit_log = open_audit_log(config.values, platform.clock)
         services.authorizer = build_authorizer(config, replica.metadata)
         if "controller" in config.roles:
-            self.controller = build_controller(self, services, replica)
-            await self.controller.listen(early=True)
+            self.controller = build_controller(self._resources, services, replica)
+            await self.controller.open_listeners(self._listen, early=True)
         replica.start()
         if self.controller is not None:
-            await self.controller.listen(early=False)
+            await self.controller.open_listeners(self._listen, early=False)
         if "broker" in config.roles:
-            self.broker = build_broker(self, services, replica.metadata, found.formatted)
-            await self.broker.start()
+            self.broker = build_broker(self._resources, services, replica.metadata, found.formatted)
+            await self.broker.start(self._listen)
         if self.controller is not None:
             self.controller.announce()
         replica.driver.log.use_workers()
         self.has_started = True
         _log.info("[KafkaRaftServer nodeId=%d] Kafka Server started", config.node_id)
 
-    async def listen(self, listener: Listener, apis: Mapping[int, Api], services: Services) -> None:
+    async def _listen(self, listener: Listener, apis: Mapping[int, Api], services: Services) -> None:
         """Open a listener. Raises OSError."""
-        security = await server_security(self, listener, services.image)
+        security = await server_security(listener, self.config, self.configs, services, self.tls_contexts)
         pipeline = RequestPipeline(apis, listener, services, security)
         await self.acceptor.listen(listener, pipeline, security.tls)
 

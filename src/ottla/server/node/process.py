@@ -22,7 +22,8 @@ from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.log.recovery import SegmentOverflow
 from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.node.configuration.support import check_node_supported, warn_about_ignored
-from ottla.server.node.node import Node, Platform
+from ottla.server.node.node import Node
+from ottla.server.node.roles.resources import Platform
 from ottla.server.node.storage.directory_locks import DirectoryLocks
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.server.node.system.garbage_collection import freezing_on_growth
@@ -101,7 +102,7 @@ def _count_logs_and_partitions(node: Node) -> int:
 
 async def _serve_and_report_health(node: Node, on_started: Callable[[Node], None] | None) -> None:
     async def find_problem() -> str | None:
-        return node.readiness.reason_not_ready()
+        return node.reason_not_ready()
 
     async with reporting_health(find_problem):
         await _serve(node, on_started)

@@ -10,7 +10,7 @@ from ottla.protocol.uuid import uuid_text
 from ottla.server.config.broker_checks import metrics_listener
 from ottla.server.config.definitions import TOPOLOGY_DESCRIPTIONS
 from ottla.server.node.configuration.node_config import NodeConfig
-from ottla.server.node.node import Platform
+from ottla.server.node.roles.resources import Platform
 from ottla.server.node.system.ports import free_port, is_free
 
 _log = logging.getLogger("kafka.server.KafkaRaftServer")

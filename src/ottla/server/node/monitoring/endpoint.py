@@ -2,18 +2,18 @@
 
 import asyncio
 from collections import Counter
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 from ottla.metrics.prometheus import CONTENT_TYPE
-from ottla.server.core.state_machine.now import Now
 from ottla.server.node.monitoring.http import Request, Response, is_local, parse_request, text_response
+from ottla.server.runtime.loop.tasks import Tasks
 
 if TYPE_CHECKING:
     from ottla.server.node.monitoring.scrapes import Scrapes
-    from ottla.server.node.node import Node
 
 CONNECTIONS_MAX: Final = 16
 """Limit for open connections. Each uses a reserved file descriptor, and may hold a response in memory."""
@@ -31,10 +31,18 @@ class _Client:
 class Endpoint:
     """The connections to `ottla.metrics.listener`."""
 
-    def __init__(self, node: "Node", host: str, started: Now) -> None:
-        self._node = node
+    def __init__(
+        self,
+        host: str,
+        tasks: Tasks,
+        reason_not_ready: Callable[[], str | None],
+        new_scrapes: Callable[[], "Scrapes"],
+    ) -> None:
+        """`new_scrapes` is called at the first request for metrics."""
+        self._tasks = tasks
+        self._reason_not_ready = reason_not_ready
+        self._new_scrapes = new_scrapes
         self._is_local = is_local(host)
-        self._started = started
         self._clients: dict[_Client, asyncio.Task[None]] = {}
         """The task of each connected client, oldest connection first."""
         self._scrapes: Scrapes | None = None
@@ -45,7 +53,7 @@ class Endpoint:
             self._close(self._client_to_evict())
         writer.transport.set_write_buffer_limits(0)  # so `drain` waits until the kernel has all bytes
         client = _Client((writer.get_extra_info("peername") or ("",))[0], writer)
-        task = self._clients[client] = self._node.tasks.start_for_client(self._serve(client, reader))
+        task = self._clients[client] = self._tasks.start_for_client(self._serve(client, reader))
         task.add_done_callback(lambda _: self._close(client))
 
     def _client_to_evict(self) -> _Client:
@@ -84,16 +92,14 @@ class Endpoint:
             case "/health":
                 return text_response(HTTPStatus.OK, "The node is running.")
             case "/ready":
-                reason = self._node.readiness.reason_not_ready()
+                reason = self._reason_not_ready()
                 status = HTTPStatus.OK if reason is None else HTTPStatus.SERVICE_UNAVAILABLE
                 return text_response(status, reason or "The node is ready.")
         return text_response(HTTPStatus.NOT_FOUND, "This port has /metrics, /health and /ready.")
 
     async def _metrics(self) -> Response:
         if self._scrapes is None:
-            from ottla.server.node.monitoring.scrapes import Scrapes  # probes alone do not need it
-
-            self._scrapes = Scrapes(self._node, self._started)
+            self._scrapes = self._new_scrapes()
         body = await self._scrapes.next_body()
         if body is None:
             text = "The metrics can't be collected. The log of the node has the reason."

@@ -5,6 +5,7 @@ Concurrent HTTP requests share one scrape, so more requests do not cause more wo
 
 import asyncio
 import logging
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Final
 
 from ottla import __version__
@@ -24,9 +25,12 @@ from ottla.server.node.monitoring import (
 )
 from ottla.server.node.monitoring.event_loop import EventLoopMeter
 from ottla.server.node.monitoring.slices import Slices
+from ottla.server.node.roles.quorum_replica import QuorumReplica
+from ottla.server.node.roles.resources import Resources
+from ottla.server.requests.context import Services
 
 if TYPE_CHECKING:
-    from ottla.server.node.node import Node
+    from ottla.net.tls.current_context import CurrentContext
 
 _log = logging.getLogger("ottla.server")
 _REST_PER_WORK: Final = 9
@@ -40,9 +44,23 @@ _PIECE_BYTES: Final = 64 * 1024
 class Scrapes:
     """Runs one scrape at a time, with a pause after each."""
 
-    def __init__(self, node: "Node", started: Now) -> None:
-        self._node = node
-        self._clock = node.platform.clock
+    def __init__(
+        self,
+        resources: Resources,
+        started: Now,
+        *,
+        tls_contexts: Mapping[str, "CurrentContext"],
+        replica: Callable[[], QuorumReplica | None],
+        services: Callable[[], Services | None],
+        reason_not_ready: Callable[[], str | None],
+    ) -> None:
+        """`replica` and `services` return None until the starting node has built them."""
+        self._resources = resources
+        self._tls_contexts = tls_contexts
+        self._replica = replica
+        self._services = services
+        self._reason_not_ready = reason_not_ready
+        self._clock = resources.platform.clock
         self._started = started
         self._event_loop = EventLoopMeter(self._clock, started.mono_ms / 1000)
         self._quorum_rates = Rates(started.mono_ms / 1000)
@@ -50,7 +68,7 @@ class Scrapes:
         self._next: asyncio.Task[list[bytes] | None] | None = None
         """The scrape that has not begun yet."""
         self._rests_until_s = 0.0
-        node.tasks.start_for_client(self._event_loop.measure_lag())
+        resources.tasks.start_for_client(self._event_loop.measure_lag())
 
     async def next_body(self) -> list[bytes] | None:
         """Return the text of a scrape that begins after this call, in pieces.
@@ -58,7 +76,7 @@ class Scrapes:
         Return None if the scrape fails.
         """
         if self._next is None:
-            self._next = self._node.tasks.start_for_client(self._scrape())
+            self._next = self._resources.tasks.start_for_client(self._scrape())
         return await asyncio.shield(self._next)
 
     async def _scrape(self) -> list[bytes] | None:
@@ -76,18 +94,21 @@ class Scrapes:
                 self._rests_until_s = self._clock.mono_s() + rest_s
 
     async def _families(self, slices: Slices) -> list[Family]:
-        node = self._node
         families = await asyncio.to_thread(self._read_system)
-        families += [*self._identity(), *self._event_loop.families(), requests.connections(node.acceptor)]
-        families += certificates.families(node.tls_contexts)
-        if node.replica is not None:
-            families += quorum.replica_families(node.replica, self._quorum_rates, self._clock.mono_s())
-        if node.services is None:
+        families += [
+            *self._identity(),
+            *self._event_loop.families(),
+            requests.connections(self._resources.acceptor),
+        ]
+        families += certificates.families(self._tls_contexts)
+        if (replica := self._replica()) is not None:
+            families += quorum.replica_families(replica, self._quorum_rates, self._clock.mono_s())
+        if (services := self._services()) is None:
             return families
-        families += requests.families(node.services.request_metrics)
-        if (controller := node.services.controller) is not None:
+        families += requests.families(services.request_metrics)
+        if (controller := services.controller) is not None:
             families += await quorum.controller_families(controller, slices)
-        if (broker := node.services.broker) is not None:
+        if (broker := services.broker) is not None:
             families += await topics.families(broker.partitions, slices)
             families += await partitions.families(broker, slices)
             families += await transactions.families(broker, self._clock.now().wall_ms, slices)
@@ -98,17 +119,17 @@ class Scrapes:
 
     def _read_system(self) -> list[Family]:
         """Read metrics from the operating system. Runs in a thread, because a failing disk may block."""
-        config = self._node.config
+        config = self._resources.config
         paths = (*(config.log_dirs if "broker" in config.roles else ()), config.metadata_log_dir)
-        families = [*process_families(), *disks.space(self._node.platform.disk, dict.fromkeys(paths))]
+        families = [*process_families(), *disks.space(self._resources.platform.disk, dict.fromkeys(paths))]
         for name, total in disk_traffic().items():
             text = "Bytes that the process has moved between memory and disk."
             families.append(gauge(f"kafka_server_kafkaserver_linux_disk_{name}", text, total))
         return families
 
     def _identity(self) -> list[Family]:
-        config = self._node.config
-        services = self._node.services
+        config = self._resources.config
+        services = self._services()
         labels: dict[str, str | int] = {
             "node_id": config.node_id,
             "roles": ",".join(sorted(config.roles)),
@@ -117,9 +138,7 @@ class Scrapes:
         }
         return [
             gauge("ottla_node_info", "Always 1. The labels describe the node.", [(labels, 1)]),
-            gauge(
-                "ottla_node_ready", "1 if /ready succeeds.", self._node.readiness.reason_not_ready() is None
-            ),
+            gauge("ottla_node_ready", "1 if /ready succeeds.", self._reason_not_ready() is None),
             gauge("process_start_time_seconds", "When the node started.", self._started.wall_ms / 1000),
         ]
 

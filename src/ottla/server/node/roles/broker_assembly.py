@@ -35,6 +35,7 @@ from ottla.server.node.configuration.settings import (
     upkeep_schedule,
 )
 from ottla.server.node.roles.broker_server import BrokerServer
+from ottla.server.node.roles.resources import Resources
 from ottla.server.node.storage.meta_properties import MetaProperties
 from ottla.server.requests.auto_creation import AutoCreation
 from ottla.server.requests.broker import Broker
@@ -76,17 +77,16 @@ from ottla.server.runtime.quorum.node_metadata import NodeMetadata
 from ottla.server.runtime.shares.share_partitions import SharePartitions
 
 if TYPE_CHECKING:
-    from ottla.server.node.node import Node
     from ottla.server.runtime.tiering.manager import RemoteLogManager
 
 Config = TypeVar("Config")
 
 
 def build_broker(
-    node: "Node", services: Services, metadata: NodeMetadata, formatted: Mapping[str, MetaProperties]
+    resources: Resources, services: Services, metadata: NodeMetadata, formatted: Mapping[str, MetaProperties]
 ) -> BrokerServer:
     """Return the broker that the configuration describes, and add it to `services`."""
-    return _Assembly(node, services, metadata, formatted).build()
+    return _Assembly(resources, services, metadata, formatted).build()
 
 
 class _Assembly:
@@ -97,30 +97,30 @@ class _Assembly:
 
     def __init__(
         self,
-        node: "Node",
+        resources: Resources,
         services: Services,
         metadata: NodeMetadata,
         formatted: Mapping[str, MetaProperties],
     ) -> None:
         assert services.configs is not None, "read before anything is built"
-        self._node = node
+        self._resources = resources
         self._services = services
         self._metadata = metadata
         self._formatted = formatted
         self._dynamic = services.configs
-        self._config = node.config
-        self._platform = node.platform
-        self._tasks = node.tasks
-        self._id = BrokerId(node.config.node_id)
+        self._config = resources.config
+        self._platform = resources.platform
+        self._tasks = resources.tasks
+        self._id = BrokerId(resources.config.node_id)
 
     def build(self) -> BrokerServer:
         self._services.broker = self._broker()
         self._dynamic.follow(partial(throttle_replication, self._partitions.throttles))
         if self._tiering is not None:
             self._partitions.on_log_changed = self._tiering.update
-        upkeep = _upkeep(self._node, self._partitions, self._logs, self._dynamic.follow)
+        upkeep = _upkeep(self._resources, self._partitions, self._logs, self._dynamic.follow)
         return BrokerServer(
-            self._node,
+            self._resources,
             self._services,
             self._lifecycle,
             self._configs,
@@ -164,7 +164,7 @@ class _Assembly:
             lambda: self._metadata.image,
             replication,
             self._platform.clock,
-            self._node.deadlines,
+            self._resources.deadlines,
             self._partition_failed,
             self._propose_isr,
         )
@@ -177,7 +177,7 @@ class _Assembly:
     def _lifecycle(self) -> BrokerLifecycle:
         heartbeats = self._channel("heartbeat")
         return _lifecycle(
-            self._node,
+            self._resources,
             self._services.cluster_id,
             lambda: self._publisher.offset(self._metadata.image),
             self._directories,
@@ -198,7 +198,7 @@ class _Assembly:
             self._marker_writer,
             lambda: self._metadata.image,
             self._broker_channels("transaction-markers"),
-            self._node.deadlines,
+            self._resources.deadlines,
             self._tasks,
             config.request_timeout_ms / 1000,
         )
@@ -217,7 +217,7 @@ class _Assembly:
             self._dead_letter_queues,
             lambda: self._metadata.image,
             self._platform.clock,
-            self._node.deadlines,
+            self._resources.deadlines,
             self._workers,
         )
 
@@ -232,7 +232,7 @@ class _Assembly:
             self._shares,
             lambda: self._metadata.image,
             self._broker_channels("share-states"),
-            self._node.deadlines,
+            self._resources.deadlines,
             self._tasks,
             entropy=self._platform.entropy,
             create_topic=self._create_topic,
@@ -262,7 +262,7 @@ class _Assembly:
             return self._metadata.image
 
         return build_tiering(
-            self._node,
+            self._resources,
             image,
             self._broker_channels("tiering"),
             self._create_topics,
@@ -283,7 +283,7 @@ class _Assembly:
         return MarkerWriter(self._partitions, self._groups, self._platform.clock, timeout_ms)
 
     def _coordinators(self, type_: CoordinatorType[Config, Any, Any, Any]) -> Coordinators[Config]:
-        coordinators = Coordinators(type_, self._platform.clock, self._node.deadlines)
+        coordinators = Coordinators(type_, self._platform.clock, self._resources.deadlines)
         coordinators.use_image(self._metadata.image)
         self._metadata.subscribe(lambda image, delta: coordinators.use_image(image))
         return coordinators
@@ -295,7 +295,7 @@ class _Assembly:
         """
         listener = inter_broker_listener(self._config.values, self._config.protocols)
         client_id = f"broker-{self._id}-{purpose}"
-        return BrokerChannels(lambda: self._metadata.image, listener, client_id, self._node.dialer)
+        return BrokerChannels(lambda: self._metadata.image, listener, client_id, self._resources.dialer)
 
     @cached_property
     def _producer_ids(self) -> ProducerIds:
@@ -319,7 +319,7 @@ class _Assembly:
             inter_broker_listener(self._config.values, self._config.protocols),
             self._partitions,
             self._platform.clock,
-            self._node.dialer,
+            self._resources.dialer,
             self._tasks,
             None if self._tiering is None else self._tiering.skip_remote_prefix,
         )
@@ -370,7 +370,7 @@ class _Assembly:
                 self._transactions,
                 lambda: self._metadata.image,
                 self._broker_channels("transaction-verifier"),
-                self._node.deadlines,
+                self._resources.deadlines,
                 self._tasks,
                 entropy=self._platform.entropy,
             ),
@@ -394,7 +394,7 @@ class _Assembly:
     def _failures(self) -> StorageFailures:
         halt = self._platform.halt
         timeout_ms = self._config.values.number("log.dir.failure.timeout.ms")
-        report = FailedDirectories(self._lifecycle, self._node.deadlines, timeout_ms, halt).report
+        report = FailedDirectories(self._lifecycle, self._resources.deadlines, timeout_ms, halt).report
         return StorageFailures(
             self._partitions,
             self._logs,
@@ -439,7 +439,7 @@ class _Assembly:
             f"broker-{self._id}-{purpose}",
             self._config.controller_listener_name,
             self._metadata.leader_address,
-            self._node.dialer,
+            self._resources.dialer,
             self._tasks,
             entropy=self._platform.entropy,
         )
@@ -457,7 +457,7 @@ def _directory_id(meta: MetaProperties | None) -> Uuid:
 
 
 def _lifecycle(
-    node: "Node",
+    resources: Resources,
     cluster_id: str,
     metadata_offset: Callable[[], int],
     directories: Sequence[LogDirectory],
@@ -465,8 +465,8 @@ def _lifecycle(
     heartbeats: ControllerChannel,
     offline_dirs: Callable[[], list[Uuid]],
 ) -> BrokerLifecycle:
-    config = node.config
-    incarnation = node.platform.entropy.uuid()
+    config = resources.config
+    incarnation = resources.platform.entropy.uuid()
 
     def registration() -> BrokerRegistrationRequest:
         return BrokerRegistrationRequest(
@@ -488,7 +488,7 @@ def _lifecycle(
         channel=heartbeats,
         registration=registration,
         metadata_offset=metadata_offset,
-        clock=node.platform.clock,
+        clock=resources.platform.clock,
         heartbeat_interval_ms=config.values.number("broker.heartbeat.interval.ms"),
         session_timeout_ms=config.values.number("broker.session.timeout.ms"),
         registration_timeout_ms=config.values.number("initial.broker.registration.timeout.ms"),
@@ -510,14 +510,14 @@ def _listeners(config: NodeConfig) -> list[Listener]:
 
 
 def _upkeep(
-    node: "Node",
+    resources: Resources,
     partitions: Partitions,
     logs: LogDirectories,
     follow: Callable[[Callable[[BrokerValues], None]], None],
 ) -> Upkeep:
     """Return the periodic work on logs: retention, flushing, checkpoints and compaction."""
-    values = node.config.values
-    platform = node.platform
+    values = resources.config.values
+    platform = resources.platform
     cleaner = Cleaner(
         partitions,
         logs,
@@ -541,6 +541,6 @@ def _upkeep(
         cleaner if values.flag("log.cleaner.enable") else None,
         upkeep_schedule(values),
         platform.clock,
-        node.deadlines,
-        node.tasks,
+        resources.deadlines,
+        resources.tasks,
     )

@@ -1,13 +1,13 @@
 """The broker role of a node: registers the broker, loads its logs, and opens its listeners."""
 
 from functools import partial
-from typing import TYPE_CHECKING
 
 import ottla.server.requests.apis
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import Uuid
 from ottla.server.core.metadata.delta import MetadataDelta, between
 from ottla.server.core.metadata.image import EMPTY, MetadataImage
+from ottla.server.node.roles.resources import Listen, Resources
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.server.requests.api import served_apis
 from ottla.server.requests.context import Services
@@ -20,16 +20,13 @@ from ottla.server.runtime.peers.replica_fetchers import ReplicaFetchers
 from ottla.server.runtime.publishers.broker_metadata_publisher import BrokerMetadataPublisher
 from ottla.server.runtime.publishers.configs_publisher import ConfigsPublisher
 
-if TYPE_CHECKING:
-    from ottla.server.node.node import Node
-
 
 class BrokerServer:
     """Starts and stops a broker in Kafka's order."""
 
     def __init__(
         self,
-        node: "Node",
+        resources: Resources,
         services: Services,
         lifecycle: BrokerLifecycle,
         configs: ConfigsPublisher,
@@ -39,7 +36,7 @@ class BrokerServer:
         fetchers: ReplicaFetchers,
         moves: DirectoryMoves,
     ) -> None:
-        self._node = node
+        self._resources = resources
         self._services = services
         self._logs = logs
         self._upkeep = upkeep
@@ -51,29 +48,29 @@ class BrokerServer:
         self._loaded = False
         """Whether all logs were loaded. Only then can they be marked as cleanly closed."""
 
-    async def start(self) -> None:
+    async def start(self, listen: Listen) -> None:
         lifecycle = self.lifecycle
         broker = self._services.broker
         assert broker is not None, "built before it is started"
         self._logs.read_last_shutdown()
         await lifecycle.register()
         broker.metadata.subscribe(self._report_progress)
-        self._node.tasks.start(lifecycle.run())
+        self._resources.tasks.start(lifecycle.run())
         await lifecycle.caught_up.wait()
         await broker.metadata.caught_up.wait()  # until then, the image may be from an old snapshot
         if broker.tiering is None:
-            _refuse_tiered_topics(broker.image, self._node.config.node_id)
+            _refuse_tiered_topics(broker.image, self._resources.config.node_id)
         else:
             from ottla.server.node.roles.tiering_assembly import prepare_store  # other brokers start sooner
 
-            prepare_store(self._node, broker.image)
+            prepare_store(self._resources, broker.image)
         self._configs.publish(broker.image, between(EMPTY, broker.image))
         await self._logs.load(
             lambda partition, topic_id: _is_assigned(
-                broker.image, self._node.config.node_id, partition, topic_id
+                broker.image, self._resources.config.node_id, partition, topic_id
             )
         )
-        self._logs.finish_moves(partial(_reported_directory, broker.image, self._node.config.node_id))
+        self._logs.finish_moves(partial(_reported_directory, broker.image, self._resources.config.node_id))
         self._publisher.publish(broker.image, between(EMPTY, broker.image))
         broker.metadata.subscribe(self._publisher.publish)
         await self._publisher.wait()
@@ -81,7 +78,7 @@ class BrokerServer:
         self._loaded = True
         lifecycle.set_ready()
         await lifecycle.unfenced.wait()
-        await self._listen()
+        await self._open_listeners(listen)
         self._upkeep.start()
         self._moves.resume()
         if broker.tiering is not None:
@@ -90,11 +87,11 @@ class BrokerServer:
     async def stop(self) -> bool:
         """Hand over partitions and close the logs. Return False if no controller confirmed the shutdown."""
         is_confirmed = True
-        if self.lifecycle.epoch >= 0 and self._node.config.values.flag("controlled.shutdown.enable"):
+        if self.lifecycle.epoch >= 0 and self._resources.config.values.flag("controlled.shutdown.enable"):
             is_confirmed = await self.lifecycle.leave()
         broker = self._services.broker
         assert broker is not None, "built before it is stopped"
-        await self._node.acceptor.close_clients()
+        await self._resources.acceptor.close_clients()
         await broker.workers.stop()
         await self._publisher.stop()
         await self._upkeep.stop()
@@ -114,11 +111,11 @@ class BrokerServer:
         if not self.lifecycle.unfenced.is_set():
             self.lifecycle.send_heartbeat_soon()
 
-    async def _listen(self) -> None:
+    async def _open_listeners(self, listen: Listen) -> None:
         apis = served_apis(ottla.server.requests.apis, "broker")
-        for listener in self._node.config.listeners:
+        for listener in self._resources.config.listeners:
             if listener.kind == "broker":
-                await self._node.listen(listener, apis, self._services)
+                await listen(listener, apis, self._services)
 
 
 def _refuse_tiered_topics(image: MetadataImage, broker: int) -> None:

@@ -12,6 +12,7 @@ from ottla.server.core.raft.upgrade import upgraded_voters
 from ottla.server.node.configuration.rules import NodeConfigRules
 from ottla.server.node.configuration.settings import controller_config
 from ottla.server.node.roles.quorum_replica import QuorumReplica
+from ottla.server.node.roles.resources import Listen, Resources
 from ottla.server.node.storage.bootstrap_checkpoint import read_bootstrap
 from ottla.server.requests.api import served_apis
 from ottla.server.requests.context import Services
@@ -22,31 +23,30 @@ if TYPE_CHECKING:
     from ottla.protocol.wire.messages.controller_registration_request import ControllerRegistrationRequest
     from ottla.server.network.listener import Listener
     from ottla.server.node.configuration.node_config import NodeConfig
-    from ottla.server.node.node import Node
 
 
 class ControllerServer:
     """The controller of a node."""
 
-    def __init__(self, node: "Node", services: Services, replica: QuorumReplica) -> None:
-        self._node = node
+    def __init__(self, resources: Resources, services: Services, replica: QuorumReplica) -> None:
+        self._resources = resources
         self._services = services
         self._metadata = replica.metadata
 
-    async def listen(self, *, early: bool) -> None:
+    async def open_listeners(self, listen: Listen, *, early: bool) -> None:
         """Open either the early listeners, or the listeners that must wait until the ACLs are loaded.
 
         Early listeners open before the quorum starts, so that peers can connect.
         """
         apis = served_apis(ottla.server.requests.apis, "controller")
-        for listener in self._node.config.listeners:
+        for listener in self._resources.config.listeners:
             if listener.kind == "controller" and self._starts_early(listener) is early:
                 if not early:
                     await self._metadata.caught_up.wait()
-                await self._node.listen(listener, apis, self._services)
+                await listen(listener, apis, self._services)
 
     def _starts_early(self, listener: "Listener") -> bool:
-        values = self._node.config.values
+        values = self._resources.config.values
         key = "early.start.listeners"
         waits = self._services.authorizer is not None and values.is_given(key)
         return not waits or listener.name in values.words(key)
@@ -56,20 +56,20 @@ class ControllerServer:
         from ottla.server.runtime.peers.controller_channel import ControllerChannel
         from ottla.server.runtime.peers.controller_registration_manager import ControllerRegistrationManager
 
-        node = self._node
-        config = self._node.config
+        resources = self._resources
+        config = self._resources.config
         metadata = self._metadata
         channel = ControllerChannel(
             f"controller-{config.node_id}-registration",
             config.controller_listener_name,
             metadata.leader_address,
-            node.dialer,
-            node.tasks,
-            entropy=node.platform.entropy,
+            resources.dialer,
+            resources.tasks,
+            entropy=resources.platform.entropy,
         )
-        request = _registration(config, node.platform.entropy.uuid())
+        request = _registration(config, resources.platform.entropy.uuid())
         registration = ControllerRegistrationManager(
-            channel, lambda: request, node.tasks, entropy=node.platform.entropy
+            channel, lambda: request, resources.tasks, entropy=resources.platform.entropy
         )
         metadata.subscribe(registration.publish)
         if config.values.flag("ottla.dead.process.detection.enable"):
@@ -78,26 +78,26 @@ class ControllerServer:
     def _watch_brokers(self) -> None:
         from ottla.server.runtime.quorum.broker_watch import BrokerWatch
 
-        node = self._node
+        resources = self._resources
         controller = self._services.controller
         metadata = self._metadata
         assert controller is not None, "set when the controller was built"
         watch = BrokerWatch(
-            node.config.node_id,
+            resources.config.node_id,
             controller.active_controller,
-            node.platform.clock,
-            node.dialer,
-            node.tasks,
-            entropy=node.platform.entropy,
+            resources.platform.clock,
+            resources.dialer,
+            resources.tasks,
+            entropy=resources.platform.entropy,
         )
         watch.publish(metadata.image, between(EMPTY, metadata.image))
         metadata.subscribe(watch.publish)
 
 
-def build_controller(node: "Node", services: Services, replica: QuorumReplica) -> ControllerServer:
+def build_controller(resources: Resources, services: Services, replica: QuorumReplica) -> ControllerServer:
     """Return the controller that the configuration describes."""
-    config = node.config
-    platform = node.platform
+    config = resources.config
+    platform = resources.platform
     raft = replica.driver.core.replica
 
     def quorum() -> Quorum:
@@ -112,14 +112,14 @@ def build_controller(node: "Node", services: Services, replica: QuorumReplica) -
         ),
         platform.entropy,
         platform.clock,
-        node.deadlines,
+        resources.deadlines,
         [
             MetadataRecord(record, 0)
             for record in read_bootstrap(platform.disk, config.metadata_log_dir).records
         ],
     )
     services.controller = Controller(replica.driver, replica.metadata, controller)
-    return ControllerServer(node, services, replica)
+    return ControllerServer(resources, services, replica)
 
 
 def _registration(config: "NodeConfig", incarnation_id: bytes) -> "ControllerRegistrationRequest":

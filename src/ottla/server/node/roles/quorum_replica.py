@@ -29,6 +29,7 @@ from ottla.server.node.configuration.settings import (
     snapshot_retention,
     snapshot_schedule,
 )
+from ottla.server.node.roles.resources import Resources
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.server.node.storage.meta_properties import MetaProperties
 from ottla.server.runtime.loop.disk_steps import complete
@@ -41,7 +42,6 @@ from ottla.server.runtime.quorum.snapshot_generator import SnapshotGenerator
 
 if TYPE_CHECKING:
     from ottla.server.node.configuration.node_config import NodeConfig
-    from ottla.server.node.node import Node
 
 _log = logging.getLogger("kafka.server.SharedServer")
 
@@ -69,10 +69,10 @@ class QuorumReplica:
         await complete(self.driver.log.close())
 
 
-def build_replica(node: "Node", meta: MetaProperties) -> QuorumReplica:
+def build_replica(resources: Resources, meta: MetaProperties) -> QuorumReplica:
     """Return the voter or observer that the configuration describes."""
-    config = node.config
-    platform = node.platform
+    config = resources.config
+    platform = resources.platform
     directory = f"{config.metadata_log_dir}/{METADATA_TOPIC}-0"
     identity = _identity(config, meta)
 
@@ -81,7 +81,7 @@ def build_replica(node: "Node", meta: MetaProperties) -> QuorumReplica:
 
     try:
         committed = CommittedBatchFile(platform.disk, directory, halt)
-        log = MetadataLog(platform.disk, directory, _open(node, directory), platform.clock.now)
+        log = MetadataLog(platform.disk, directory, _open(resources, directory), platform.clock.now)
         log.recover()
         voters = log.voters(VoterSet.static(identity.listener, config.static_voters()))
         settings = quorum_config(config.values, is_alone=voters.last.is_only_voter(identity.key))
@@ -107,11 +107,11 @@ def build_replica(node: "Node", meta: MetaProperties) -> QuorumReplica:
         f"raft-client-{config.node_id}",
         identity.listener,
         settings.request_timeout_ms,
-        node.dialer,
-        node.tasks,
+        resources.dialer,
+        resources.tasks,
         on_outcome,
     )
-    driver = QuorumDriver(core, log, peers.send, platform.clock, node.deadlines, halt)
+    driver = QuorumDriver(core, log, peers.send, platform.clock, resources.deadlines, halt)
 
     def on_applied(size: int) -> None:
         snapshot_generator.applied(size)
@@ -126,8 +126,8 @@ def build_replica(node: "Node", meta: MetaProperties) -> QuorumReplica:
         snapshot_schedule(config.values, platform.clock.mono_ms()),
         snapshot_retention(config.values),
         platform.clock,
-        node.deadlines,
-        node.tasks,
+        resources.deadlines,
+        resources.tasks,
     )
     snapshot_generator.start()
     return QuorumReplica(driver, metadata, peers)
@@ -149,15 +149,15 @@ def _failure_text(error: Exception) -> str:
     return f"metadata log: {error}"
 
 
-def _open(node: "Node", directory: str) -> PartitionLog:
+def _open(resources: Resources, directory: str) -> PartitionLog:
     """Open and recover the metadata log. It is small, and recovered even after a clean shutdown."""
-    platform = node.platform
+    platform = resources.platform
     platform.disk.make_dir(directory)
     loading = open_log(
         platform.disk,
         directory,
         TopicPartition(METADATA_TOPIC, 0),
-        metadata_log_config(node.config.values),
+        metadata_log_config(resources.config.values),
         entropy=platform.entropy,
         now=platform.clock.now(),
         clean=False,

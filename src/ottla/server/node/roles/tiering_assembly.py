@@ -3,7 +3,6 @@
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from ottla.config.config_exception import ConfigException
 from ottla.host.object_stores.directory import DirectoryObjects, make_directory
@@ -13,6 +12,7 @@ from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.tiering import StoreSettings, metadata_topic_settings, store_settings
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.replication.throttle import Throttle
+from ottla.server.node.roles.resources import Resources
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.server.runtime.peers.broker_channels import BrokerChannels
 from ottla.server.runtime.tiering.abandoned_copies import AbandonedCopies
@@ -23,32 +23,31 @@ from ottla.server.runtime.tiering.objects import Objects
 from ottla.server.runtime.tiering.problems import Problems
 from ottla.server.runtime.tiering.tier import Tier
 
-if TYPE_CHECKING:
-    from ottla.server.node.node import Node
-
 
 def build_tiering(
-    node: "Node",
+    resources: Resources,
     image: Callable[[], MetadataImage],
     channels: BrokerChannels,
     create_topics: Callable[[Iterable[CreatableTopic]], None],
     catch_up: Callable[[], Awaitable[bool]],
 ) -> RemoteLogManager:
     """Raises StorageError if the keys or a package are missing. The store itself may be unavailable."""
-    values = node.config.values
-    broker = node.config.node_id
-    clock = node.platform.clock
+    values = resources.config.values
+    broker = resources.config.node_id
+    clock = resources.platform.clock
     settings = store_settings(values)
     uploads = _throttle(values, "copy")
     downloads = _throttle(values, "fetch")
     try:
-        objects = Objects(node.platform.object_store or _open(settings), settings, clock, uploads, downloads)
+        objects = Objects(
+            resources.platform.object_store or _open(settings), settings, clock, uploads, downloads
+        )
     except (ConfigException, StoreUnavailable) as error:
         raise StorageError(str(error)) from None
     problems = Problems(clock)
     tier = Tier(
         objects=objects,
-        downloads=Downloads(objects, problems, clock, node.tasks),
+        downloads=Downloads(objects, problems, clock, resources.tasks),
         metadata=MetadataTopic(
             broker, metadata_topic_settings(values), image, create_topics, channels, clock
         ),
@@ -57,7 +56,7 @@ def build_tiering(
         interval_s=values.number("remote.log.manager.task.interval.ms") / 1000,
     )
     abandoned = AbandonedCopies(tier, image, catch_up)
-    manager = RemoteLogManager(broker, tier, abandoned, channels, node.platform.entropy, node.tasks)
+    manager = RemoteLogManager(broker, tier, abandoned, channels, resources.platform.entropy, resources.tasks)
 
     def follow(values: BrokerValues) -> None:
         uploads.bytes_per_s = values.number("remote.log.manager.copy.max.bytes.per.second")
@@ -65,17 +64,17 @@ def build_tiering(
         tier.downloads.wait_ms_max = values.number("remote.fetch.max.wait.ms")
         manager.prefers_longest_prefix = values.flag("follower.fetch.last.tiered.offset.enable")
 
-    node.configs.follow(follow)
+    resources.configs.follow(follow)
     return manager
 
 
-def prepare_store(node: "Node", image: MetadataImage) -> None:
+def prepare_store(resources: Resources, image: MetadataImage) -> None:
     """Create the directory of the store, unless a topic is tiered already.
 
     A missing directory may then be a share that is not mounted. Copies in its place would be lost.
     """
-    url = store_settings(node.config.values).url
-    is_directory = node.platform.object_store is None and not url.startswith("s3://")
+    url = store_settings(resources.config.values).url
+    is_directory = resources.platform.object_store is None and not url.startswith("s3://")
     is_used = any(image.configs.is_tiered(topic.name) for topic in image.topics.sorted_by_name())
     if is_directory and not is_used:
         with suppress(OSError):  # the first copy reports it, and the other topics work meanwhile

@@ -2,13 +2,12 @@
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from ottla.config.config_exception import ConfigException
 from ottla.net.sasl.jaas import parse_jaas
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.listener_values import login_module, mechanism_text
-from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.security.sasl.authenticator import EnabledMechanism
 from ottla.server.core.security.sasl.mechanism import SaslServer
 from ottla.server.core.security.sasl.plain import PlainServer, users_of
@@ -16,9 +15,7 @@ from ottla.server.core.security.sasl.scram import ScramServer
 from ottla.server.core.security.sasl.scram_users import ScramUsers
 from ottla.server.node.configuration.settings import token_secret
 from ottla.server.node.security.token_rules import required_url, token_rules
-
-if TYPE_CHECKING:
-    from ottla.server.node.node import Node
+from ottla.server.requests.context import Services
 
 _SESSION_MAX: Final = "connections.max.reauth.ms"
 
@@ -26,16 +23,10 @@ _SESSION_MAX: Final = "connections.max.reauth.ms"
 class MechanismFactory:
     """Creates the mechanisms of one listener."""
 
-    def __init__(
-        self, node: "Node", listener: str, values: BrokerValues, image: Callable[[], MetadataImage]
-    ) -> None:
-        self._node = node
+    def __init__(self, services: Services, listener: str, values: BrokerValues) -> None:
+        self._services = services
         self._listener = listener
         self._values = values
-        self._image = image
-        assert node.services is not None, "created before the listeners"
-        self._cluster_id = node.services.cluster_id
-        self._entropy = node.platform.entropy
 
     async def enabled(self) -> dict[str, EnabledMechanism]:
         """Return the mechanisms by name. Raises ConfigException."""
@@ -69,8 +60,9 @@ class MechanismFactory:
             case "PLAIN":
                 return partial(PlainServer, users_of(login_module(mechanism, self._listener, self._values)))
             case "SCRAM-SHA-256" | "SCRAM-SHA-512":
-                users = ScramUsers(mechanism, self._image, self._cluster_id, token_secret(self._values))
-                return lambda: ScramServer(mechanism, users.find, self._entropy.uuid().hex())
+                services = self._services
+                users = ScramUsers(mechanism, services.image, services.cluster_id, token_secret(self._values))
+                return lambda: ScramServer(mechanism, users.find, services.entropy.uuid().hex())
             case "OAUTHBEARER":
                 return await self._oauth_bearer()
             case "GSSAPI":
@@ -101,12 +93,12 @@ class MechanismFactory:
         values = self._values
         url = required_url(values)
         rules = token_rules(values)
-        clock = self._node.platform.clock
+        clock = self._services.clock
         refresh_ms = values.number("sasl.oauthbearer.jwks.endpoint.refresh.ms")
         jaas = mechanism_text(values, "OAUTHBEARER", "sasl.jaas.config")
         options = {} if jaas is None else parse_jaas(jaas).options
         endpoint = configured_endpoint("sasl.oauthbearer.jwks.endpoint.url", url, options)
-        keys = SigningKeys(endpoint, refresh_ms, clock, self._node.tasks)
+        keys = SigningKeys(endpoint, refresh_ms, clock, self._services.tasks)
         try:
             await keys.start()
         except (OSError, ValueError) as error:

@@ -1,0 +1,48 @@
+"""What a node gives to its roles: the machine, the configuration, timers, tasks and connections."""
+
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from ottla.host.ports import Disk, Entropy, ObjectStore
+from ottla.net.dialer import Dialer
+from ottla.server.config.broker_configs import BrokerConfigs
+from ottla.server.network.acceptor import Acceptor
+from ottla.server.network.listener import Listener
+from ottla.server.node.configuration.node_config import NodeConfig
+from ottla.server.requests.api import Api
+from ottla.server.requests.context import Services
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.loop.tasks import Tasks
+
+Listen = Callable[[Listener, Mapping[int, Api], Services], Awaitable[None]]
+"""Opens a listener that serves these APIs. Raises OSError."""
+
+
+@dataclass(slots=True)
+class Platform:
+    """The machine as a node sees it: real in a process, simulated in the simulation."""
+
+    disk: Disk
+    entropy: Entropy
+    clock: Clock
+    halt: Callable[[str], None]
+    """Called when the node cannot continue. Must terminate the node immediately."""
+    sockets_max: int = 2**31 - 1
+    """How many connections the node can accept, and still open its files."""
+    object_store: ObjectStore | None = None
+    """Replaces the store of tiered storage that the configuration names."""
+
+
+class Resources(NamedTuple):
+    """What the roles of one node share. It exists before the first role, and refers to none of them."""
+
+    config: NodeConfig
+    platform: Platform
+    configs: BrokerConfigs
+    """The settings with their dynamic changes."""
+    deadlines: Deadlines
+    tasks: Tasks
+    dialer: Dialer
+    acceptor: Acceptor
