@@ -20,7 +20,7 @@ from bench.comparison import Comparison
 from bench.contenders import Contender, build
 from bench.results import QUIX, Results
 from bench.table import table
-from ottla.host.open_files import raise_open_files_limit
+from ottla.host.system_calls import raise_open_files_limit
 
 
 def measure(

@@ -1,13 +1,14 @@
 """The socket at which the main process of a container reports its health to `ottla health`.
 
-It is an abstract Unix socket, so the check needs no port, certificate, configuration or writable file.
+On Linux it is an abstract Unix socket, so the check needs no port, certificate, configuration or writable
+file. Other systems have it in the directory for temporary files.
 """
 
 import os
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, closing
-from errno import EADDRINUSE
+from errno import EADDRINUSE, ECONNREFUSED
 from typing import Final
 
 CONTAINER_VARIABLE: Final = "OTTLA_CONTAINER"
@@ -45,7 +46,7 @@ def ask_for_problem() -> str | None:
         try:
             connection.connect(_address())
             response = connection.recv(4096).decode(errors="replace")
-        except ConnectionRefusedError:
+        except (ConnectionRefusedError, FileNotFoundError):
             return "No node or service has started in this container. Its log says what it waits for."
         except OSError:
             response = ""
@@ -54,15 +55,31 @@ def ask_for_problem() -> str | None:
 
 def _bind() -> socket.socket | None:
     """Return the listening socket, or None if another process has it."""
+    address = _address()
+    if not address.startswith("\0"):
+        _remove_if_abandoned(address)
     try:
-        return socket.create_server(_address(), family=socket.AF_UNIX)
+        return socket.create_server(address, family=socket.AF_UNIX)
     except OSError as error:
         if error.errno != EADDRINUSE:
             raise
         return None
 
 
+def _remove_if_abandoned(path: str) -> None:
+    """Remove the file of a socket whose process has ended."""
+    with socket.socket(socket.AF_UNIX) as probe:
+        if probe.connect_ex(path) == ECONNREFUSED:
+            os.remove(path)  # noqa: PTH107
+
+
 def _address() -> str:
-    # Containers that share a network also share these names, but each has its own mount namespace.
-    namespace = os.stat("/proc/self/ns/mnt").st_ino  # noqa: PTH116  # pathlib is slow to import
-    return f"\0{os.environ[CONTAINER_VARIABLE]}-health-{namespace}"
+    name = f"{os.environ[CONTAINER_VARIABLE]}-health"
+    try:
+        # Containers that share a network also share abstract names, but each has its own mount namespace.
+        namespace = os.stat("/proc/self/ns/mnt").st_ino  # noqa: PTH116  # pathlib is slow to import
+    except FileNotFoundError:
+        from tempfile import gettempdir
+
+        return f"{gettempdir()}/{name}"
+    return f"\0{name}-{namespace}"

@@ -1,4 +1,4 @@
-"""Resource usage of this process, with Prometheus' standard metric names. Most values need Linux."""
+"""Resource usage of this process, with Prometheus' standard metric names. Some values need Linux."""
 
 import os
 import resource
@@ -18,7 +18,8 @@ def process_families() -> list[Family]:
     with suppress(OSError):  # there is no /proc
         size = int(_read("statm").split()[1]) * resource.getpagesize()
         families.append(gauge("process_resident_memory_bytes", "Memory of the process.", size))
-        descriptors = os.listdir("/proc/self/fd")  # noqa: PTH208  nodes do not import pathlib
+    with suppress(OSError):  # no descriptor is left for the listing
+        descriptors = os.listdir("/dev/fd")  # noqa: PTH208  nodes do not import pathlib
         families.append(gauge("process_open_fds", "Open files and sockets.", len(descriptors)))
     return families
 

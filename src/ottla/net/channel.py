@@ -3,11 +3,11 @@
 import asyncio
 import contextlib
 import math
-import select
 import ssl
 from collections.abc import Callable
 from typing import Any, cast
 
+from ottla.host.system_calls import has_hung_up
 from ottla.net.connection import OPENED, REOPEN, ClientConnection
 from ottla.net.connection_security import PLAINTEXT, Security, authentication_failed
 from ottla.net.resolver import resolve
@@ -187,7 +187,7 @@ class Channel(asyncio.BufferedProtocol):
         if self._transport is None or self.closed:
             return self._transport is not None
         socket = self._transport.get_extra_info("socket")
-        return socket is not None and _has_hung_up(socket.fileno())
+        return socket is not None and has_hung_up(socket.fileno())
 
     def retire(self) -> None:
         """Close the connection after the last pending response."""
@@ -289,9 +289,3 @@ class Channel(asyncio.BufferedProtocol):
             self._opened.set_result(None)
         else:
             self._opened.set_exception(error)
-
-
-def _has_hung_up(descriptor: int) -> bool:
-    poll = select.poll()
-    poll.register(descriptor, getattr(select, "POLLRDHUP", 0))  # only on Linux
-    return bool(poll.poll(0))

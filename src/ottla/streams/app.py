@@ -15,7 +15,7 @@ from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.health import Health
 from ottla.client.topic import Key, Topic, Value
-from ottla.host.open_files import raise_open_files_limit
+from ottla.host.system_calls import raise_open_files_limit
 from ottla.metrics.sensors import MetricName
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late

@@ -10,6 +10,7 @@ from typing import TypeVar
 
 from ottla.backup.errors import StoreError
 from ottla.host.object_stores.directory import make_directory, sync_directory
+from ottla.host.system_calls import full_sync
 
 Result = TypeVar("Result")
 
@@ -59,7 +60,7 @@ def _create(path: Path, content: bytes) -> bool:
     with NamedTemporaryFile(dir=path.parent, prefix=".") as file:
         file.write(content)
         file.flush()
-        os.fsync(file)
+        full_sync(file.fileno())
         try:
             os.link(file.name, path)  # unlike a rename, a link replaces nothing
         except FileExistsError:

@@ -20,6 +20,7 @@ from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.nodes import NodeToRestore, claim
 from ottla.backup.restoring.staged_logs import CHECKPOINT, read_checkpoint, series_folder
+from ottla.host.system_calls import full_sync
 from ottla.server.core.log.checkpoints import PARTITION_METADATA
 from ottla.server.core.log.leader_epochs import FILE_NAME as EPOCHS_FILE
 from ottla.server.core.log.segment_files import LOG, SEGMENT_SUFFIXES, SNAPSHOT, file_name, offset_of
@@ -96,5 +97,5 @@ def _copy_file(source: Path, target: Path) -> bool:
     except FileNotFoundError:
         return False
     with target.open("rb") as file:
-        os.fsync(file)
+        full_sync(file.fileno())
     return True

@@ -38,6 +38,7 @@ from ottla.client import Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.client.connecting.cluster import Cluster
 from ottla.host.health_socket import reporting_health
+from ottla.host.system_calls import full_sync
 from ottla.ottla_command import ottla_command
 from ottla.protocol.topics import is_internal
 from ottla.server.node.system.stop_signals import on_stop_signal
@@ -283,7 +284,7 @@ def create_key(file: str) -> None:
             file, "x", encoding="ascii", opener=lambda path, flags: os.open(path, flags, 0o600)
         ) as output:
             print(token_urlsafe(32), file=output, flush=True)
-            os.fsync(output)
+            full_sync(output.fileno())
     except OSError as error:
         raise click.ClickException(f"Can't create {file}: {error.strerror}.") from None
     print(

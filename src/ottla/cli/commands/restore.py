@@ -35,7 +35,7 @@ from ottla.cli.toolkit.output import EXIT_PROBLEMS, printable, progress_bar
 from ottla.cli.toolkit.standby import follow, lock_for_restore
 from ottla.client import Admin, Producer
 from ottla.client.configuring.properties import client_properties
-from ottla.host.open_files import raise_open_files_limit
+from ottla.host.system_calls import raise_open_files_limit
 from ottla.ottla_command import ottla_command
 from ottla.server.node.configuration.files import file_properties
 from ottla.server.node.configuration.node_config import NodeConfig, node_config

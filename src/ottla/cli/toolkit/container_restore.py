@@ -16,8 +16,8 @@ from ottla.backup.restoring.nodes import NodeToRestore, check_nodes, restore_nod
 from ottla.backup.restoring.space import check_space, make_room
 from ottla.backup.restoring.stage import Stage, confirming_emptiness, find_stage
 from ottla.cli.toolkit.backup_access import ends_text, read_key, warn_about_point
-from ottla.host.open_files import raise_open_files_limit
 from ottla.host.ports import Disk
+from ottla.host.system_calls import raise_open_files_limit
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_time
 from ottla.server.node.configuration.node_config import NodeConfig

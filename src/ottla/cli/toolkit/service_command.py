@@ -20,7 +20,7 @@ from ottla.cli.toolkit.options import (
     override_option,
 )
 from ottla.config.config_exception import ConfigException
-from ottla.host.open_files import raise_open_files_limit
+from ottla.host.system_calls import raise_open_files_limit
 from ottla.protocol.errors import KafkaError
 from ottla.server.node.system.stop_signals import on_stop_signal
 from ottla.web.cluster_wait import serve_when_cluster_is_ready

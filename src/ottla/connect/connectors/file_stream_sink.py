@@ -13,6 +13,7 @@ from ottla.connect.api.connector import Sink
 from ottla.connect.api.errors import ConnectError, as_connect_error
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.converters.string_converter import StringConverter
+from ottla.host.system_calls import full_sync
 
 
 class FileStreamSink(Sink):
@@ -43,7 +44,7 @@ class FileStreamSink(Sink):
 
     def flush(self) -> None:
         if self._is_on_disk:
-            os.fsync(self._descriptor)
+            full_sync(self._descriptor)
 
     def close(self) -> None:
         os.close(self._descriptor)

@@ -3,7 +3,6 @@
 import asyncio
 import logging
 import os
-import resource
 import select
 import signal
 import socket
@@ -26,6 +25,7 @@ from ottla.connect.hosts.host import Job, Report, Supervision, run_task
 from ottla.connect.hosts.log_lines import log_to_stdout
 from ottla.connect.hosts.pipe import Pipe
 from ottla.connect.tasks.secrets import scrubber
+from ottla.host.system_calls import peak_memory_bytes
 
 TOO_MUCH_MEMORY: Final = 97
 """The exit code of a process that has exceeded `task.memory.max.bytes`."""
@@ -152,7 +152,7 @@ def _watch(memory_max_bytes: int) -> None:
     end_of_worker = select.poll()
     end_of_worker.register(worker.sentinel, select.POLLIN)
     while not end_of_worker.poll(_WATCH_MS):
-        if resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024 > memory_max_bytes:
+        if peak_memory_bytes() > memory_max_bytes:
             os._exit(TOO_MUCH_MEMORY)
     _end_process_group()
 

@@ -18,6 +18,7 @@ from ottla.client.core.stored_offset import is_foreign
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.core.entries import Entry
 from ottla.connect.storage.log import Apply, apply_or_skip
+from ottla.host.system_calls import full_sync
 
 _HASH_MAP: Final = (
     b"\xac\xed\x00\x05sr\x00\x11java.util.HashMap\x05\x07\xda\xc1\xc3\x16\x60\xd1\x03\x00\x02"
@@ -106,11 +107,11 @@ class FileLog:
         with temporary.open("wb") as file:
             file.write(content)
             file.flush()
-            os.fsync(file.fileno())
+            full_sync(file.fileno())
         temporary.replace(self._path)
         directory = os.open(self._path.parent, os.O_RDONLY)
         try:
-            os.fsync(directory)
+            full_sync(directory)
         finally:
             os.close(directory)
 

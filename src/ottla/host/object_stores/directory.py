@@ -8,6 +8,7 @@ from pathlib import Path
 
 from ottla.host.object_stores.threads import consume_in_thread, in_daemon_thread
 from ottla.host.ports import StoreUnavailable
+from ottla.host.system_calls import full_sync
 
 
 class DirectoryObjects:
@@ -31,7 +32,7 @@ class DirectoryObjects:
             with path.open("wb") as file:
                 file.writelines(parts)
                 file.flush()
-                os.fsync(file)
+                full_sync(file.fileno())
             sync_directory(path.parent)
 
     def _read(self, path: Path, positions: range | None) -> bytes | None:
@@ -71,6 +72,6 @@ def make_directory(path: Path) -> None:
 def sync_directory(directory: Path) -> None:
     descriptor = os.open(directory, os.O_RDONLY)
     try:
-        os.fsync(descriptor)
+        full_sync(descriptor)
     finally:
         os.close(descriptor)

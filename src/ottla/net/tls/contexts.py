@@ -1,9 +1,8 @@
 """TLS contexts of servers and clients."""
 
-import os
 import ssl
-from tempfile import NamedTemporaryFile
 
+from ottla.host.system_calls import private_file
 from ottla.net.tls.ambiguous_issuer import with_own_issuer_first
 from ottla.net.tls.settings import TlsError, TlsSettings
 from ottla.net.tls.stores import KeyPair, read_authorities, read_key_pair
@@ -64,12 +63,7 @@ def _load(context: ssl.SSLContext, key_pair: KeyPair) -> None:
     if key_pair.path is not None:
         context.load_cert_chain(key_pair.path, password=password)
         return
-    # OpenSSL reads keys only from files. If Python has `memfd_create`, this one is only in memory.
-    in_memory = getattr(os, "memfd_create", None)
-    with os.fdopen(in_memory("key"), "wb") if in_memory else NamedTemporaryFile() as file:
-        file.write(key_pair.pem)
-        file.flush()
-        path = f"/dev/fd/{file.fileno()}" if in_memory else file.name
+    with private_file(key_pair.pem) as path:  # OpenSSL reads keys only from files
         context.load_cert_chain(path, password=password)
 
 

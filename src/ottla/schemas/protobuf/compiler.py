@@ -29,7 +29,8 @@ _RELATIVE_PATH: Final = re.compile(r"(?:\w[\w.+-]{0,200}/){0,30}\w[\w.+-]{0,200}
 _NO_ERROR: Final = re.compile(r"^W\d{4} |^WARNING|: warning: ")
 _PROTOC: Final = """
 import os, resource, sys
-resource.setrlimit(resource.RLIMIT_DATA, (2**30, 2**30))
+if sys.platform != "darwin":  # macOS refuses this limit
+    resource.setrlimit(resource.RLIMIT_DATA, (2**30, 2**30))
 sys.path.append(sys.argv[1])
 from grpc_tools._protoc_compiler import run_main
 sys.exit(run_main([os.fsencode(argument) for argument in sys.argv[1:]]))

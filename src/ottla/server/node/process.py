@@ -12,7 +12,7 @@ from typing import Final
 
 from ottla.host.entropy import SystemEntropy
 from ottla.host.health_socket import reporting_health
-from ottla.host.open_files import raise_open_files_limit
+from ottla.host.system_calls import raise_open_files_limit
 from ottla.ottla_command import ottla_command
 from ottla.protocol.topics import METADATA_TOPIC
 from ottla.protocol.uuid import uuid_text
@@ -63,7 +63,7 @@ def run_node(
     config = _with_host_name(config)
     raise_open_files_limit()
     if has_tiered_storage(config.values):
-        from ottla.server.node.system.allocator import share_one_arena  # other nodes don't load ctypes
+        from ottla.host.allocator import share_one_arena  # other nodes don't load ctypes
 
         share_one_arena()
     try:

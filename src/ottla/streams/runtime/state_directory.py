@@ -12,9 +12,10 @@ from tempfile import gettempdir
 from typing import BinaryIO, NamedTuple
 
 from ottla.client.runtime.ports import current_ports
+from ottla.host.system_calls import boot_id
 from ottla.protocol.uuid import uuid_text
 from ottla.streams.settings import StreamsSettings, UnusableSetting
-from ottla.streams.state.task_directory import boot_id, try_lock
+from ottla.streams.state.task_directory import try_lock
 
 _log = logging.getLogger("ottla.streams")
 

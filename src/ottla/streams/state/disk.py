@@ -6,11 +6,12 @@ from typing import Any, Final
 
 import lmdb
 
+from ottla.host.system_calls import boot_id
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.state import long_keys
 from ottla.streams.state.long_keys import PREFIX, SHORT_MAX
 from ottla.streams.state.scans import scan_in_blocks
-from ottla.streams.state.task_directory import TaskDirectory, boot_id, decode_offset, encode_offset
+from ottla.streams.state.task_directory import TaskDirectory, decode_offset, encode_offset
 
 _SIZE_MAX: Final = 2**36
 """Address space that is reserved for each task. Files only take the space that they need."""

@@ -16,7 +16,6 @@ from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.open_files import TOO_MANY_FILES, check_reserve
 from ottla.streams.state.task_state import StateFailed
 
-_BOOT_ID: Final = Path("/proc/sys/kernel/random/boot_id")
 _CRASHES_MAX: Final = 3
 """The number of crashes after which the state is assumed to be corrupt.
 
@@ -148,11 +147,6 @@ class TaskDirectory:
     def _read(self, name: str) -> str:
         file = self.path / name
         return file.read_text(errors="replace") if file.exists() else ""
-
-
-def boot_id() -> str:
-    """Return a string that changes when the machine boots. It is empty if the system has no boot id."""
-    return _BOOT_ID.read_text().strip() if _BOOT_ID.exists() else ""
 
 
 def delete_if_unused(path: Path, since_s: float) -> bool:

@@ -97,5 +97,5 @@ def _option(arguments: list[str], name: str) -> str | None:
 
 
 def _processes() -> str:
-    command = ["ps", "-A", "-ww", "-o", "pid=,args="]
+    command = ["ps", "-A", "-ww", "-o", "pid=", "-o", "args="]
     return subprocess.run(command, capture_output=True, text=True, check=False).stdout

@@ -16,7 +16,7 @@ from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.hosts.log_lines import log_to_stdout
 from ottla.connect.rest.validation import validate
 from ottla.connect.worker import Connectors, run_worker
-from ottla.host.open_files import raise_open_files_limit
+from ottla.host.system_calls import raise_open_files_limit
 from ottla.protocol.errors import KafkaError
 
 Setup = tuple[WorkerConfig, Connectors]

@@ -1,10 +1,10 @@
 """One connection that speaks MLLP."""
 
 import asyncio
-import socket
 from contextlib import suppress
 
 from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
+from ottla.host.system_calls import keep_alive
 
 _READ_BYTES = 2**16
 _KEEPALIVE_S = 60
@@ -23,9 +23,7 @@ class Connection:
         # Keep-alives stop firewalls from dropping a connection that is idle for hours.
         if not writer.is_closing() and (own := writer.get_extra_info("socket")):
             writer.transport.set_write_buffer_limits(1, 0)  # `send` leaves nothing that `close` would drop
-            own.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-            if hasattr(socket, "TCP_KEEPIDLE"):
-                own.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, _KEEPALIVE_S)
+            keep_alive(own, _KEEPALIVE_S)
 
     @property
     def is_closed(self) -> bool:

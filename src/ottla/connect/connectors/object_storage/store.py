@@ -11,6 +11,7 @@ from obstore.exceptions import AlreadyExistsError, BaseError
 from obstore.store import LocalStore, ObjectStore
 
 from ottla.connect.connectors.object_storage.errors import translated
+from ottla.host.system_calls import full_sync
 
 _REQUESTS_MAX: Final = 16
 
@@ -97,6 +98,6 @@ def _sync(folder: Path, path: Path) -> None:
     for relative_path in (path, *path.parents):
         descriptor = os.open(folder / relative_path, os.O_RDONLY)
         try:
-            os.fsync(descriptor)
+            full_sync(descriptor)
         finally:
             os.close(descriptor)

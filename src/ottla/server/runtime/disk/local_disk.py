@@ -10,6 +10,7 @@ from functools import partial
 
 from ottla.host.ports import Disk, Done
 from ottla.host.ports import File as FilePort
+from ottla.host.system_calls import full_sync
 from ottla.server.runtime.disk.descriptors import Descriptors, WorkerDescriptors
 from ottla.server.runtime.disk.directory_workers import DirectoryWorkers
 from ottla.server.runtime.disk.local_file import LocalFile, Reads
@@ -189,7 +190,7 @@ def _sync_all(paths: Sequence[str], directories: Sequence[str]) -> None:
                 continue  # its segment was deleted meanwhile
             raise
         try:
-            os.fsync(fd)
+            full_sync(fd)
         finally:
             os.close(fd)
     for directory in directories:

@@ -12,9 +12,9 @@ from functools import partial
 from typing import Final
 
 from ottla.host.ports import CacheOnly, ColdRead, Done
+from ottla.host.system_calls import full_sync, read_nowait
 from ottla.protocol.records.buffer import Buffer
 from ottla.server.runtime.disk.descriptors import Descriptors
-from ottla.server.runtime.disk.nowait import read_nowait
 from ottla.server.runtime.loop.clock import Clock
 
 _UNSUPPORTED: Final = (errno.EOPNOTSUPP, errno.ENOSYS, errno.EINVAL)
@@ -98,7 +98,7 @@ class LocalFile:
         os.utime(self._descriptors.get(self.path), (ms / 1000, ms / 1000))
 
     def sync(self) -> None:
-        os.fsync(self._descriptors.get(self.path))
+        full_sync(self._descriptors.get(self.path))
 
     def pinned(self) -> "LocalFile":
         own = Descriptors()

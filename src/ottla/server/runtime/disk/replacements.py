@@ -11,6 +11,8 @@ from collections.abc import Callable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from typing import NamedTuple
 
+from ottla.host.system_calls import full_sync
+
 _NEW = os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC
 
 
@@ -66,7 +68,7 @@ def replace_all(contents: Mapping[str, bytes]) -> dict[str, OSError]:
             left = left[os.write(fd, left) :]
 
     def sync(path: str) -> None:
-        os.fsync(descriptors[path])
+        full_sync(descriptors[path])
 
     def for_all(step: Callable[[str], None]) -> None:
         for path in contents:
@@ -89,7 +91,7 @@ def sync_dir(path: str) -> None:
     """Sync a directory, so that created and renamed files survive a crash."""
     fd = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
     try:
-        os.fsync(fd)
+        full_sync(fd)
     finally:
         os.close(fd)
 

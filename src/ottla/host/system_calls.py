@@ -1,0 +1,121 @@
+"""The system calls that differ between Linux and macOS, each with its form for both."""
+
+import errno
+import fcntl
+import os
+import resource
+import select
+import socket
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from functools import cache
+from typing import Final
+
+Read = Callable[[int, memoryview, int], int]
+_RWF_NOWAIT: Final = 8
+_NO_FULL_SYNC: Final = (errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.EINVAL)
+_OPEN_FILES_WANTED: Final = (1_048_576, 10_240)
+"""Limits to try in this order. macOS refuses the first one, even if its hard limit is infinite."""
+
+
+def full_sync(descriptor: int) -> None:
+    """Make a file or directory survive a power cut. On macOS, `fsync` leaves it in the cache of the drive."""
+    if (command := getattr(fcntl, "F_FULLFSYNC", None)) is not None:
+        try:
+            fcntl.fcntl(descriptor, command)
+        except OSError as error:
+            if error.errno not in _NO_FULL_SYNC:  # a network file system may have only `fsync`
+                raise
+        else:
+            return
+    os.fsync(descriptor)
+
+
+def _read_through_python(fd: int, target: memoryview, position: int) -> int:
+    return os.preadv(fd, (target,), position, _RWF_NOWAIT)
+
+
+def _read_through_c_library(fd: int, target: memoryview, position: int) -> int:
+    """Python lacks the flag on macOS, and if it was built for an old C library, as that of conda-forge is."""
+    return _preadv2()(fd, target, position)
+
+
+@cache
+def _preadv2() -> Read:
+    import ctypes  # other builds don't load it
+
+    preadv2 = getattr(ctypes.CDLL(None, use_errno=True), "preadv64v2", None)
+    iovec = ctypes.c_size_t * 2
+
+    def read(fd: int, target: memoryview, position: int) -> int:
+        if preadv2 is None:
+            raise OSError(errno.ENOSYS, os.strerror(errno.ENOSYS))
+        address = ctypes.addressof(ctypes.c_char.from_buffer(target)) if target else 0
+        count: int = preadv2(fd, iovec(address, len(target)), 1, ctypes.c_int64(position), _RWF_NOWAIT)
+        if count < 0:
+            raise OSError(code := ctypes.get_errno(), os.strerror(code))
+        return count
+
+    return read
+
+
+read_nowait: Final[Read] = _read_through_python if hasattr(os, "RWF_NOWAIT") else _read_through_c_library
+"""Fill `target` from a position of a descriptor without waiting for the disk. Return the number of bytes.
+
+Raises BlockingIOError if the first byte is not cached, and another OSError if the system can't tell.
+"""
+
+
+@contextmanager
+def private_file(content: bytes) -> Iterator[str]:
+    """Yield the path of a temporary file that only this user can read. On Linux, it is only in memory."""
+    from tempfile import NamedTemporaryFile  # a node without TLS does not load it
+
+    in_memory = getattr(os, "memfd_create", None)
+    with os.fdopen(in_memory("private"), "wb") if in_memory else NamedTemporaryFile() as file:
+        file.write(content)
+        file.flush()
+        yield f"/dev/fd/{file.fileno()}" if in_memory else file.name
+
+
+def raise_open_files_limit() -> None:
+    """Raise the soft limit as far as the system allows, as Java does. Many systems start with 1,024."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    for wanted in _OPEN_FILES_WANTED:
+        limit = wanted if hard == resource.RLIM_INFINITY else min(wanted, hard)
+        if soft == resource.RLIM_INFINITY or soft >= limit:
+            return
+        with suppress(ValueError, OSError):  # the process also works with the limit that it has
+            resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard))
+            return
+
+
+def has_hung_up(descriptor: int) -> bool:
+    """Return whether the peer has closed a connection. macOS reports that as POLLHUP, if it is asked to."""
+    poll = select.poll()
+    poll.register(descriptor, getattr(select, "POLLRDHUP", select.POLLHUP))
+    return bool(poll.poll(0))
+
+
+def keep_alive(connection: socket.socket, idle_s: int) -> None:
+    """Let TCP send probes when a connection has been idle for this long."""
+    with suppress(OSError):  # macOS refuses options once the peer has reset the connection
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+        if option := getattr(socket, "TCP_KEEPIDLE", None) or getattr(socket, "TCP_KEEPALIVE", None):
+            connection.setsockopt(socket.IPPROTO_TCP, option, idle_s)
+
+
+def peak_memory_bytes() -> int:
+    """Return the largest resident size that this process has had."""
+    unit_bytes = 1 if sys.platform == "darwin" else 1024
+    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * unit_bytes
+
+
+def boot_id() -> str:
+    """Return a string that changes when the machine boots. It is empty on systems other than Linux."""
+    try:
+        with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as file:  # noqa: PTH123  slow import
+            return file.read().strip()
+    except OSError:
+        return ""
