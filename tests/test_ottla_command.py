@@ -56,7 +56,7 @@ def test_an_installed_package_suggests_the_ottla_command_of_a_tool(installed: Pa
 
 def test_an_installed_package_suggests_pip_for_a_missing_dependency(installed: Path) -> None:
     text = output(installed, "-m", "ottla", "start", "--temporary", "--port", "0")
-    assert text.endswith("pip install path/to/ottla\n")
+    assert text.endswith(" 'ottla[server]'\n")
 
 
 @pytest.mark.parametrize("name", ["a\nb", "\x1b[2J'\\n$HOME", "é\x85\u202e1"])

@@ -8,7 +8,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends curl && rm -r /
 ENV PIP_CERT=/etc/ssl/certs/ca-certificates.crt PIP_NO_CACHE_DIR=1 PYTHONUNBUFFERED=1
 
 COPY --from=ottla . /src/ottla
-RUN pip install "/src/ottla[schemas,mqtt,postgres]"
+RUN pip install "/src/ottla[server,streams,mqtt,postgres]"
 COPY pyproject.toml /src/hospital/
 COPY hospital /src/hospital/hospital
 RUN pip install /src/hospital && useradd --create-home hospital

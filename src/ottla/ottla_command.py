@@ -25,28 +25,6 @@ def tool_command(tool: str, *words: str) -> str:
     return shlex.join((_shortest(f"{os.path.dirname(_LAUNCHER)}/kafka-{tool}.sh"), *words))
 
 
-def install_command(extra: str) -> str:
-    """Return the command that installs the libraries of an extra such as `mqtt` for this Python."""
-    from importlib.metadata import requires  # slow
-    from importlib.util import find_spec
-
-    if is_checkout():
-        import tomllib
-
-        with open(f"{os.path.dirname(_LAUNCHER)}/../pyproject.toml", "rb") as file:
-            packages = tomllib.load(file)["project"]["optional-dependencies"][extra]
-    else:
-        pairs = [requirement.partition(";") for requirement in requires("ottla") or ()]
-        packages = [name.strip() for name, _, marker in pairs if re.search(f"extra == .{extra}.$", marker)]
-    has_pip = find_spec("pip") is not None
-    pip = (
-        (sys.executable, "-m", "pip", "install")
-        if has_pip
-        else ("uv", "pip", "install", "-p", sys.executable)
-    )
-    return shlex.join((*pip, *packages))
-
-
 def with_runnable_commands(text: str) -> str:
     """Replace `ottla` in each command of `text` by what starts it in the current directory."""
     return _OTTLA.sub(lambda _: ottla_command(), text)

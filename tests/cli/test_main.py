@@ -95,7 +95,7 @@ def test_a_missing_package_is_named_with_the_command_that_installs_it() -> None:
     )
     assert done.returncode == 1
     assert done.stderr.startswith("ottla: The Python package ")
-    assert "make .venv/run" in done.stderr
+    assert done.stderr.endswith(f"make -C {LAUNCHER.parents[1]} .venv/run\n")
     assert "Traceback" not in done.stderr
 
 

@@ -25,7 +25,11 @@ def run(arguments: list[str]) -> int:
     except KeyboardInterrupt:
         return 130
     except ModuleNotFoundError as error:
-        sys.stderr.write(f"ottla: The Python package {error.name} is missing. {_install_advice()}\n")
+        from ottla.extras import MissingExtra  # here, so that other runs start sooner
+
+        extra = "connect" if arguments[:1] == ["connect"] else "server"
+        missing = error if isinstance(error, MissingExtra) else MissingExtra(error.name, extra)
+        sys.stderr.write(f"ottla: {missing}\n")
         return 1
 
 
@@ -40,11 +44,3 @@ def _dispatch(arguments: list[str]) -> int:
     from ottla.cli.root import run_command  # imports click, which Kafka's tools do not need
 
     return run_command(arguments or ["--help"])
-
-
-def _install_advice() -> str:
-    from ottla.ottla_command import is_checkout
-
-    if is_checkout():
-        return "In the checkout, run `make .venv/run`."
-    return "Install Ottla with its dependencies: pip install path/to/ottla"

@@ -11,14 +11,12 @@ from typing import Any, TypeVar, cast
 
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.producer.appender import Headers, as_headers
+from ottla.extras import needs_extra
 from ottla.protocol.records.records import Header
 
-try:
+with needs_extra("tracing"):
     from opentelemetry import propagate, trace
     from opentelemetry.context import Context
-except ModuleNotFoundError as error:
-    error.add_note("Install it with: pip install 'path/to/ottla[tracing]'")
-    raise
 
 __all__ = ["processing", "traced"]
 

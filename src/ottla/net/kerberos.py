@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 from ottla.config.config_exception import ConfigException
+from ottla.extras import install_command
 from ottla.net.connection_security import authentication_failed
 from ottla.protocol.security_protocol import GSSAPI_NO_PROTECTION
 
@@ -11,7 +12,7 @@ try:
     import gssapi
 except (ImportError, OSError) as _error:  # OSError: the system's library is missing
     raise ConfigException(
-        f"GSSAPI needs the Python package gssapi: {_error}. Install it with: pip install gssapi"
+        f"GSSAPI needs the Python package gssapi: {_error}. Install it with: {install_command('kerberos')}"
     ) from _error
 
 

@@ -1,28 +1,36 @@
 """Kafka Streams for Python: applications that transform topics, with state, exactly once."""
 
 from ottla.client.topic import Topic
-from ottla.streams.app import App
-from ottla.streams.dsl import GlobalTable, Stream, Table
-from ottla.streams.group.restore_progress import RestoreProgress
-from ottla.streams.processor_api.context import Context, TableReader, ValuesContext
-from ottla.streams.processor_api.stores import (
-    DuplicateWindowStateStore,
-    SessionStateStore,
-    StateStore,
-    VersionedStateStore,
-    WindowStateStore,
-)
-from ottla.streams.processors.statistics import Summary
-from ottla.streams.queries.errors import QueryFailed
-from ottla.streams.queries.views import StoreView
-from ottla.streams.state.versions import Version
-from ottla.streams.state.window_definitions import JoinWindows, SessionWindows, SlidingWindows, TimeWindows
-from ottla.streams.state.window_keys import Windowed, windowed
-from ottla.streams.testing.mock_context import MockContext, MockValuesContext
-from ottla.streams.testing.topology_test_driver import Driver, TopologyTestDriver
-from ottla.streams.topology.failures import BufferFull, Failure, LateRecord, log_and_continue
-from ottla.streams.topology.graph import TopologyError
-from ottla.streams.topology.timers import Timer
+from ottla.extras import needs_extra
+
+with needs_extra("streams"):
+    from ottla.streams.app import App
+    from ottla.streams.dsl import GlobalTable, Stream, Table
+    from ottla.streams.group.restore_progress import RestoreProgress
+    from ottla.streams.processor_api.context import Context, TableReader, ValuesContext
+    from ottla.streams.processor_api.stores import (
+        DuplicateWindowStateStore,
+        SessionStateStore,
+        StateStore,
+        VersionedStateStore,
+        WindowStateStore,
+    )
+    from ottla.streams.processors.statistics import Summary
+    from ottla.streams.queries.errors import QueryFailed
+    from ottla.streams.queries.views import StoreView
+    from ottla.streams.state.versions import Version
+    from ottla.streams.state.window_definitions import (
+        JoinWindows,
+        SessionWindows,
+        SlidingWindows,
+        TimeWindows,
+    )
+    from ottla.streams.state.window_keys import Windowed, windowed
+    from ottla.streams.testing.mock_context import MockContext, MockValuesContext
+    from ottla.streams.testing.topology_test_driver import Driver, TopologyTestDriver
+    from ottla.streams.topology.failures import BufferFull, Failure, LateRecord, log_and_continue
+    from ottla.streams.topology.graph import TopologyError
+    from ottla.streams.topology.timers import Timer
 
 __all__ = [
     "App",

@@ -9,6 +9,8 @@ with broker() as kafka:
 from importlib import import_module
 from typing import TYPE_CHECKING
 
+from ottla.extras import needs_extra
+
 if TYPE_CHECKING:
     from ottla.testing.brokers import broker, broker_process
     from ottla.testing.connect.checks import check_sink, check_source
@@ -42,4 +44,6 @@ if not TYPE_CHECKING:  # type checkers would accept any misspelt name
         """Import the broker lazily: pytest loads this package even without the broker's dependencies."""
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return getattr(import_module(f"ottla.testing.{_MODULES.get(name, 'brokers')}"), name)
+        module = _MODULES.get(name, "brokers")
+        with needs_extra("connect" if module.startswith("connect.") else "server"):
+            return getattr(import_module(f"ottla.testing.{module}"), name)

@@ -12,6 +12,7 @@ from contextlib import closing, contextmanager
 from tempfile import TemporaryDirectory
 from typing import IO, Any
 
+from ottla.extras import check_server_is_installed
 from ottla.host.entropy import SystemEntropy
 from ottla.ottla_command import ottla_command
 from ottla.server.config.definitions import AUTHORIZER, BROKER, OWN_BROKER
@@ -83,6 +84,7 @@ def running_node(**config: Setting) -> Iterator[tuple[Node, Ports, LoopThread]]:
 @contextmanager
 def broker_process(**config: Setting) -> Iterator[Kafka]:
     """Run a broker in its own process, which does not share the tests' global interpreter lock."""
+    check_server_is_installed()
     overrides = [f"--override={key}={value}" for key, value in _properties(config).items()]
     command = [sys.executable, "-m", "ottla", "start", "--temporary", "--port", "0", *overrides]
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}  # imports what the tests import

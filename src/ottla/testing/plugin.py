@@ -2,14 +2,16 @@
 
 `kafka` is a broker in this process, `kafka_process` one in its own process. Each starts once for all tests.
 `kafka_topic` is a new topic for each test, and `schema_registry_url` a new registry.
-`streams_driver` runs an application of `ottla.streams`.
+`streams_driver` runs an application of `ottla.streams`. It needs the extra `streams`, the others `server`.
 """
 
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING
 
 import pytest
+
+from ottla.extras import MissingExtra, check_server_is_installed, needs_extra
 
 if TYPE_CHECKING:
     from ottla.streams import App, Driver
@@ -44,7 +46,8 @@ def _ottla_state_dir(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]
 @pytest.fixture(scope="session")
 def kafka() -> "Iterator[Kafka]":
     """A running broker on a free port."""
-    from ottla.testing.brokers import broker
+    with _fails_without("server"):
+        from ottla.testing.brokers import broker
 
     with broker() as running:
         yield running
@@ -53,7 +56,9 @@ def kafka() -> "Iterator[Kafka]":
 @pytest.fixture(scope="session")
 def kafka_process() -> "Iterator[Kafka]":
     """A running broker in a process of its own."""
-    from ottla.testing.brokers import broker_process
+    with _fails_without("server"):
+        check_server_is_installed()
+        from ottla.testing.brokers import broker_process
 
     with broker_process() as running:
         yield running
@@ -62,7 +67,9 @@ def kafka_process() -> "Iterator[Kafka]":
 @pytest.fixture
 def schema_registry_url(kafka: "Kafka") -> Iterator[str]:
     """The address of an empty schema registry, for Ottla's client and for any other."""
-    from ottla.testing.registries import schema_registry
+    with _fails_without("server"):
+        check_server_is_installed()
+        from ottla.testing.registries import schema_registry
 
     with schema_registry(kafka) as url:
         yield url
@@ -77,12 +84,24 @@ def kafka_topic(kafka: "Kafka") -> str:
 @pytest.fixture
 def streams_driver(request: pytest.FixtureRequest) -> "Iterator[Callable[[App], Driver]]":
     """Creates a driver for an application. The test runs once without faults, and then in the simulator."""
-    if request.param is None:
+    with _fails_without("streams"):
         from ottla.streams import TopologyTestDriver
 
+    if request.param is None:
         yield TopologyTestDriver
         return
-    from ottla.testing.streams import SimulatedTestDriver
+    with _fails_without("streams"):
+        from ottla.testing.streams import SimulatedTestDriver
 
     with ExitStack() as stack:
         yield lambda app: stack.enter_context(SimulatedTestDriver(app, seed=request.param))
+
+
+@contextmanager
+def _fails_without(extra: str) -> Iterator[None]:
+    """Fail the test with one line, and without a traceback, if the block misses a package."""
+    try:
+        with needs_extra(extra):
+            yield
+    except MissingExtra as error:
+        raise pytest.fail.Exception(str(error), pytrace=False) from None

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager
 
+from ottla.extras import check_server_is_installed
 from ottla.registry.config import RegistryConfig
 from ottla.registry.service import running_registry
 from ottla.testing.kafka import Kafka
@@ -22,6 +23,7 @@ def schema_registry(kafka: Kafka, topic: str | None = None) -> Iterator[str]:
             vitals = Topic("vitals", value=JsonSchema(SchemaRegistry(url), Vital))
         ```
     """
+    check_server_is_installed()
     keys = {
         "listeners": "http://127.0.0.1:0",
         "kafkastore.bootstrap.servers": kafka.bootstrap,

@@ -9,15 +9,18 @@ from typing import Any, Final, Self
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.topic import Key, Value
-from ottla.sim.streams.deployment import Deployment
-from ottla.sim.world import SimWorld
-from ottla.streams.app import App
-from ottla.streams.dsl import GlobalTable, Table, check_is_table
-from ottla.streams.queries.replicas import Replica
-from ottla.streams.queries.views import StoreView
-from ottla.streams.state.window_definitions import milliseconds
-from ottla.streams.testing.topology_test_driver import Driver
-from ottla.streams.topology.results import Output
+from ottla.extras import needs_extra
+
+with needs_extra("streams"):
+    from ottla.sim.streams.deployment import Deployment
+    from ottla.sim.world import SimWorld
+    from ottla.streams.app import App
+    from ottla.streams.dsl import GlobalTable, Table, check_is_table
+    from ottla.streams.queries.replicas import Replica
+    from ottla.streams.queries.views import StoreView
+    from ottla.streams.state.window_definitions import milliseconds
+    from ottla.streams.testing.topology_test_driver import Driver
+    from ottla.streams.topology.results import Output
 
 _MUTED_LOGGERS: Final = ("kafka", "org.apache.kafka", "ottla.server", "ottla.coordinators", "ottla.client")
 """Loggers that are muted, because their errors about injected faults would hide the application's log."""

@@ -97,7 +97,7 @@ def test_a_missing_package_is_named_with_the_command_that_installs_it(
     with BlockingAdmin(bootstrap_servers=ottla_servers) as admin:
         admin.create_topic("words-in", 1)
     app.stream(Topic("words-in", key=str, value=str)).group_by_key().count("counts")
-    with pytest.raises(SystemExit, match=r"rocksdict.* pip install 'path/to/ottla\[rocksdb\]'"):
+    with pytest.raises(SystemExit, match=r"rocksdict is missing.* pip install .*'rocksdict>="):
         app.main(["run"])
 
 

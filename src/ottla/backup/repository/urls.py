@@ -6,6 +6,7 @@ from urllib.parse import unquote
 from ottla.backup.errors import BackupError
 from ottla.backup.repository.directory_store import DirectoryStore
 from ottla.backup.repository.store import Store
+from ottla.extras import install_command
 
 
 def store_at(url: str) -> Store:
@@ -19,6 +20,6 @@ def store_at(url: str) -> Store:
             try:
                 from ottla.backup.repository.s3_store import S3Store
             except ModuleNotFoundError:
-                raise BackupError("S3 needs the package obstore. Run: pip install obstore") from None
+                raise BackupError(f"S3 needs the package obstore. Run: {install_command('s3')}") from None
             return S3Store(url)
     raise BackupError("The URL of a backup is a directory, or s3://BUCKET/PREFIX.")

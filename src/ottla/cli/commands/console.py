@@ -7,6 +7,7 @@ import click
 from ottla.cli.toolkit.service_command import ServiceCommand, service_options, socket_option
 from ottla.console.config import ConsoleConfig
 from ottla.console.service import running_console
+from ottla.extras import check_server_is_installed
 
 _COMMAND = ServiceCommand(
     title="The console",
@@ -23,6 +24,7 @@ _COMMAND = ServiceCommand(
 @click.option("--read-only", is_flag=True, help="Refuse all changes.")
 def command(registry: str | None, connect: str | None, read_only: bool, **options: Any) -> None:
     """Run the web console for any Kafka cluster, with the properties in FILE."""
+    check_server_is_installed()
     _COMMAND.run(
         options,
         {"schema.registry.url": registry, "connect.url": connect, "read.only": "true" if read_only else None},

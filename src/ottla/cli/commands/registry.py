@@ -5,6 +5,7 @@ from typing import Any
 import click
 
 from ottla.cli.toolkit.service_command import ServiceCommand, service_options, socket_option
+from ottla.extras import check_server_is_installed
 from ottla.registry.config import RegistryConfig
 from ottla.registry.service import running_registry
 
@@ -20,4 +21,5 @@ _COMMAND = ServiceCommand(
 @socket_option
 def command(**options: Any) -> None:
     """Run a schema registry with Confluent's REST interface, with the properties in FILE."""
+    check_server_is_installed()
     _COMMAND.run(options, {})

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from ottla.cli.toolkit.options import FILE, Decorator, override_option
+from ottla.extras import check_server_is_installed
 from ottla.server.node.system.garbage_collection import frozen_objects
 
 if TYPE_CHECKING:
@@ -83,6 +84,7 @@ def command(path: str | None, overrides: list[tuple[str, str]], **options: objec
             raise click.UsageError("Give either DIRECTORY or --dir.")
         given.directory = path
     _check(given)
+    check_server_is_installed()
     with frozen_objects():
         from ottla.config.config_exception import ConfigException
         from ottla.server.node.process import CannotStart

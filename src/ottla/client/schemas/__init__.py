@@ -7,13 +7,10 @@ from ottla.client.schemas.json_schema import JsonSchema
 from ottla.client.schemas.one_of import OneOf
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.serdes.serde import RegistryError
-from ottla.ottla_command import install_command
+from ottla.extras import needs_extra
 
-try:
+with needs_extra("schemas"):
     from ottla.client.schemas.avro import Avro
     from ottla.client.schemas.protobuf import Protobuf
-except ModuleNotFoundError as error:
-    error.add_note(f"Install it with: {install_command('schemas')}")
-    raise
 
 __all__ = ["Avro", "JsonSchema", "OneOf", "Protobuf", "RegistryError", "SchemaRegistry"]

@@ -25,7 +25,7 @@ from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Record
 from ottla.connect.api.transformation import Transformation
 from ottla.connect.config.extras import EXTRAS, Extra
-from ottla.ottla_command import install_command
+from ottla.extras import install_command
 
 ENTRY_POINTS: Final = "ottla.connect"
 """The group of entry points in which installed packages name their plugins."""

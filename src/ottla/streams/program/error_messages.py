@@ -8,6 +8,7 @@ from traceback import format_exception
 from types import TracebackType
 
 from ottla.client.topic import UndecodableRecord
+from ottla.extras import MissingExtra
 from ottla.protocol.errors import KafkaError
 from ottla.streams.program.pool import WorkerFailed
 from ottla.streams.queries.errors import QueryFailed
@@ -17,8 +18,6 @@ from ottla.streams.topology.failures import BufferFull, InvalidResult, refuses_e
 from ottla.streams.topology.graph import TopologyError
 
 _EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting, BufferFull, StateFailed)
-_EXTRAS = {"rocksdict": "rocksdb"}
-"""The Ottla extra that installs each optional package."""
 _HOW_TO_SKIP = "To skip such records, set dead_letter_topic."
 _INTERRUPTED = 128 + signal.SIGINT
 """Exit code after Ctrl-C."""
@@ -38,9 +37,9 @@ def errors_as_messages() -> Iterator[None]:
     except _EXPECTED as error:
         sys.exit(f"error: {error}")
     except ModuleNotFoundError as error:
-        if error.name not in _EXTRAS:
+        if not isinstance(error, MissingExtra):
             raise
-        sys.exit(f"error: {error}. Install it with: pip install 'path/to/ottla[{_EXTRAS[error.name]}]'")
+        sys.exit(f"error: {error}")
     except KeyboardInterrupt:
         sys.exit(_INTERRUPTED)
     except Exception as error:

@@ -7,6 +7,7 @@ from itertools import chain, islice, takewhile
 from pathlib import Path
 from typing import Any, Final
 
+from ottla.extras import needs_extra
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.scans import scan_in_blocks
 from ottla.streams.state.storage import MemoryStorage
@@ -28,8 +29,9 @@ class RocksState:
     """
 
     def __init__(self, directory: Path, stores: Mapping[str, str]) -> None:
-        """`stores` has the format of each store, by name. Raises ModuleNotFoundError without `rocksdict`."""
-        import_module("rocksdict")  # here, because a failure to open the database counts as damage
+        """`stores` has the format of each store, by name. Raises MissingExtra without `rocksdict`."""
+        with needs_extra("rocksdb"):
+            import_module("rocksdict")  # here, because a failure to open the database counts as damage
         self._database: Any = None
         self._storages: dict[str, RocksStorage] = {}
         families = {_family(name): format_ for name, format_ in stores.items()}

@@ -18,7 +18,7 @@ from ottla.connect.connectors.object_storage.store import Store
 from ottla.connect.connectors.object_storage.time_folders import TimeFolders, check_path, check_pattern
 from ottla.connect.connectors.object_storage.views import Part, View
 from ottla.connect.connectors.proxies import proxy_url
-from ottla.ottla_command import install_command
+from ottla.extras import install_command
 
 if TYPE_CHECKING:
     from ottla.connect.connectors.object_storage.assumed_role import AssumedRole

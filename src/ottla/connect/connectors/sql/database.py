@@ -20,7 +20,7 @@ from ottla.connect.connectors.sql.errors import translated
 from ottla.connect.connectors.sql.libpq import connection_error, connection_options
 from ottla.connect.connectors.sql.mysql_options import pymysql_arguments
 from ottla.connect.connectors.sql.urls import Address, parse_url
-from ottla.ottla_command import install_command
+from ottla.extras import install_command
 
 
 def time_zone(name: str) -> tzinfo:

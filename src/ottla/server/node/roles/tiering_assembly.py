@@ -5,6 +5,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from ottla.config.config_exception import ConfigException
+from ottla.extras import install_command
 from ottla.host.object_stores.directory import DirectoryObjects, make_directory
 from ottla.host.ports import ObjectStore, StoreUnavailable
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic
@@ -87,7 +88,7 @@ def _open(settings: StoreSettings) -> ObjectStore:
     try:
         from ottla.host.object_stores.s3 import S3Objects
     except ModuleNotFoundError:
-        raise ConfigException("S3 needs the package obstore. Run: pip install obstore") from None
+        raise ConfigException(f"S3 needs the package obstore. Run: {install_command('s3')}") from None
     return S3Objects(settings.url, settings.s3_options)
 
 

@@ -10,6 +10,7 @@ from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from ottla.config.config_exception import ConfigException
+from ottla.extras import install_command
 from ottla.protocol.records.buffer import Buffer
 from ottla.server.config.tiering import KeyFiles
 from ottla.server.core.tiering.layout import WrappedKey
@@ -89,7 +90,9 @@ def _read_pair(files: KeyFiles) -> Any:
         from Crypto.Hash import SHA3_512
         from Crypto.PublicKey import RSA
     except ModuleNotFoundError:
-        raise ConfigException("Encrypted tiers need pycryptodome. Run: pip install pycryptodome") from None
+        raise ConfigException(
+            f"Encrypted tiers need pycryptodome. Run: {install_command('tiering')}"
+        ) from None
     try:
         public, private = (RSA.import_key(Path(path).read_bytes()) for path in files)
     except OSError as error:

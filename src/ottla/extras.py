@@ -1,0 +1,70 @@
+"""Says which extra of the package, such as `ottla[server]`, is missing, and how to install it."""
+
+import os
+import shlex
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from importlib.util import find_spec
+from typing import Final
+
+from ottla.ottla_command import is_checkout
+
+_CHECKOUT: Final = os.path.abspath(f"{__file__}/../../..")
+_INSTALLED_BY_MAKE: Final = ("streams", "connect", "server", "schemas")
+"""The extras that each environment of a checkout has."""
+
+
+class MissingExtra(ModuleNotFoundError):
+    """A package of an extra is not installed. The message is one line, and ends with the command to run."""
+
+    def __init__(self, package: str | None, extra: str) -> None:
+        advice = f"Install the extra `{extra}` with: {install_command(extra)}"
+        super().__init__(f"The Python package {package} is missing. {advice}", name=package)
+
+
+@contextmanager
+def needs_extra(extra: str) -> Iterator[None]:
+    """Raise MissingExtra if an import in the `with` block finds no package. The innermost block counts."""
+    try:
+        yield
+    except MissingExtra:
+        raise
+    except ModuleNotFoundError as error:
+        raise MissingExtra(error.name, extra) from None
+
+
+def check_server_is_installed() -> None:
+    """Raise MissingExtra now, rather than when a running node or service first imports a package."""
+    for package in ("aiohttp", "click", "fastavro", "jinja2", "re2"):
+        if find_spec(package) is None:
+            raise MissingExtra(package, "server")
+
+
+def install_command(extra: str) -> str:
+    """Return the command that installs the libraries of an extra such as `mqtt` for this Python."""
+    if is_checkout() and extra in _INSTALLED_BY_MAKE:
+        return shlex.join(("make", "-C", _CHECKOUT, ".venv/run"))
+    # An installer takes the extra from the installed Ottla. In a checkout, Ottla is not installed.
+    packages = _packages_of(extra) if is_checkout() else [f"ottla[{extra}]"]
+    if find_spec("pip") is None:
+        return shlex.join(("uv", "pip", "install", "-p", sys.executable, *packages))
+    return shlex.join((sys.executable, "-m", "pip", "install", *packages))
+
+
+def _packages_of(extra: str) -> list[str]:
+    """Return the requirements that an extra adds to the environment of a checkout."""
+    import tomllib
+
+    if extra in _INSTALLED_BY_MAKE:
+        return []
+    with open(f"{_CHECKOUT}/pyproject.toml", "rb") as file:
+        requirements = tomllib.load(file)["project"]["optional-dependencies"][extra]
+    packages = []
+    for requirement in requirements:
+        if requirement.startswith("ottla["):
+            for other in requirement.removeprefix("ottla[").removesuffix("]").split(","):
+                packages += _packages_of(other)
+        else:
+            packages.append(requirement)
+    return packages
