@@ -1,4 +1,4 @@
-# The hooks use the versions of the tools in requirements/lock.toml, like `make check`.
+# The hooks use the versions of the tools in constraints.txt, like `make check`.
 repos:
   - repo: local
     hooks:

@@ -4,17 +4,14 @@ FROM ${BASE} AS base
 
 # For networks whose proxy replaces TLS certificates: see deploy/docker/certificates/README.md.
 COPY deploy/docker/certificates /usr/local/share/ca-certificates/
-COPY requirements/lock.toml /opt/kafka/requirements/
-COPY tools/lock.py /opt/kafka/tools/
+COPY requirements/image.txt requirements/image-build.txt /opt/kafka/requirements/
 RUN update-ca-certificates \
- && cd /opt/kafka && python3 -m tools.lock --print image >requirements/image.txt \
- && PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r requirements/image.txt
+ && PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r /opt/kafka/requirements/image.txt
 
 # The compiler stays in this stage. The image gets only the compiled modules.
 FROM base AS compiler
 RUN { command -v gcc || { apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev; }; } \
- && cd /opt/kafka && python3 -m tools.lock --print compile >requirements/compile.txt \
- && PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r requirements/compile.txt
+ && PIP_CERT=/etc/ssl/certs/ca-certificates.crt pip install --no-cache-dir --break-system-packages --require-hashes -r /opt/kafka/requirements/image-build.txt
 COPY src /opt/kafka/src
 COPY tools/compile.py /opt/kafka/tools/
 RUN cd /opt/kafka && PYTHONPATH=src python3 -m tools.compile build/compiled

@@ -124,9 +124,16 @@ bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete
 budgets: $(VENV)/test compiled
 	@$(RUN) -m bench.budgets $(ARGS)
 
-# Write requirements/lock.toml from requirements/sets.toml. ARGS=--upgrade takes the latest versions.
-lock: $(VENV)/release
-	$(RUN) -m tools.lock $(ARGS)
+# Pin the packages of pyproject.toml. Pinned versions stay where possible; ARGS=--upgrade takes the latest.
+PIN = $(RUN) -m tools.uv compile --quiet --universal --python-version=3.11.2 --no-annotate --custom-compile-command='make lock' $(ARGS)
+lock: $(VENV)/bin/uv
+	$(PIN) pyproject.toml --all-extras --group=run --group=integration -o constraints.txt
+	$(PIN) pyproject.toml --extra=all --constraints=constraints.txt --generate-hashes -o requirements/image.txt
+	$(PIN) --group=compile --constraints=constraints.txt --generate-hashes -o requirements/image-build.txt
+	$(PIN) pyproject.toml --extra=server --extra=streams --extra=connect --group=frameworks -o requirements/frameworks.txt
+
+$(VENV)/bin/uv:
+	@$(INSTALL) run
 
 clean:
 	rm -rf $(VENV) build $(NODE_MODULES)
@@ -137,7 +144,7 @@ python:
 	  echo "On Debian 12, Ubuntu 24.04 or newer: sudo apt install python3-venv"; \
 	  echo "Elsewhere, install it from python.org, and name it: make $(or $(MAKECMDGOALS),start) PYTHON=python3.13"; exit 1; } >&2
 
-# Install a set of packages of requirements/sets.toml, such as `make .venv/run`.
+# Install a dependency group of pyproject.toml, such as `make .venv/run`.
 $(VENV)/%: python
 	@$(INSTALL) $*
 
@@ -147,7 +154,7 @@ compiled: python
 
 # This package is compiled during its installation. Without the files of the system's library, tests are skipped.
 $(VENV)/kerberos: python
-	@if command -v krb5-config >/dev/null 2>&1; then $(INSTALL) kerberos; \
+	@if command -v krb5-config >/dev/null 2>&1; then $(INSTALL) run --extra=kerberos; \
 	else echo "krb5-config is missing: tests of Kerberos are skipped"; fi
 
 # Stream-processing frameworks need other package versions, so they have a separate environment.

@@ -1,6 +1,6 @@
 """Compiles the modules of `ottla.compiled` with mypyc: `python -m tools.compile FOLDER`.
 
-Needs a C compiler, Python's header files and the set `compile` of requirements/sets.toml.
+Needs a C compiler, Python's header files and the dependency group `compile`.
 """
 
 import os

@@ -6,47 +6,62 @@ It needs only Python's standard library. Several commands may run it at the same
 import argparse
 import fcntl
 import os
-import re
 import shutil
 import subprocess
 import sys
 import sysconfig
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from importlib.util import find_spec
 from pathlib import Path
 
 from ottla.compiled import build_name
-from tools.lock import LOCK_FILE, requirements
+from tools import uv
 from tools.progress import progress
 
 _VENV = Path(".venv")
 _BUILD = Path("build")
 _COMPILED = _BUILD / "compiled"
-_INCLUDED_SETS = {
-    "hospital": ["run"],
-    "test": ["run"],
-    "integration": ["test", "hospital", "site", "lint", "release"],
+_PROJECT = Path("pyproject.toml")
+_CONSTRAINTS = Path("constraints.txt")
+_OWN_CONSTRAINTS = {"frameworks": Path("requirements/frameworks.txt")}
+_PRODUCTS = ["server", "streams", "connect"]
+_EXTRAS = {
+    "run": _PRODUCTS,
+    "hospital": [*_PRODUCTS, "mqtt", "postgres"],
+    "test": ["all", "rocksdb"],
+    "integration": ["all", "rocksdb"],
+    "frameworks": _PRODUCTS,
 }
+"""The extras whose packages a dependency group needs. Ottla itself is not installed, but runs from src/."""
 _DEBIAN_PACKAGE = f"python3.{sys.version_info.minor}"
 
 
-def install(name: str, venv: Path = _VENV) -> None:
-    """Install a set of requirements/sets.toml, unless it is installed. Exits if that fails."""
-    for included in _INCLUDED_SETS.get(name, ()):
-        install(included, venv)
-    stamp = venv / name
+def install(group: str, venv: Path = _VENV, extras: Sequence[str] = ()) -> None:
+    """Install a dependency group of pyproject.toml, unless it is installed. Exits if that fails.
+
+    Args:
+        extras: Extras of Ottla, in addition to those that the group always needs.
+    """
+    constraints = _OWN_CONSTRAINTS.get(group, _CONSTRAINTS)
+    stamp = venv / "-".join([group, *extras])
+    declared = _PROJECT.read_bytes() + constraints.read_bytes()
 
     def is_installed() -> bool:
-        return _has_this_python(venv) and stamp.exists() and stamp.read_bytes() == LOCK_FILE.read_bytes()
+        return _has_this_python(venv) and stamp.exists() and stamp.read_bytes() == declared
 
     if is_installed():
         return
     with _locked("install", "Waiting for another command that installs packages"):
-        if not is_installed():
-            _create(venv)
-            _run_pip(name, venv)
-            shutil.copyfile(LOCK_FILE, stamp)
+        if is_installed():
+            return
+        _create(venv)
+        print(f"Installing the packages of `{group}` into {venv}", flush=True)
+        arguments = [f"--requirements={_PROJECT}", f"--constraints={constraints}", f"--group={group}"]
+        arguments += [f"--extra={extra}" for extra in (*_EXTRAS.get(group, ()), *extras)]
+        if uv.run_pip_command("install", arguments, venv):
+            sys.exit(f"uv could not install `{group}`. Fix the cause above, and try again.")
+        stamp.write_bytes(declared)
 
 
 def _has_this_python(venv: Path) -> bool:
@@ -55,49 +70,33 @@ def _has_this_python(venv: Path) -> bool:
 
 
 def _create(venv: Path) -> None:
-    """Create the environment if it is missing, belongs to another Python, or has no pip yet."""
-    if _has_this_python(venv) and (venv / "bin/pip").exists():
+    """Create the environment with pip and uv, if it is missing, incomplete or belongs to another Python."""
+    if _has_this_python(venv) and (venv / "bin/uv").exists():
         return
-    if not (find_spec("venv") and find_spec("ensurepip")):
+    if not (find_spec("venv") and (pip := _bundled_pip())):
         sys.exit(
             "This Python can't create virtual environments.\n"
             f"On Debian or Ubuntu: sudo apt install {_DEBIAN_PACKAGE}-venv"
         )
-    options = [] if _has_this_python(venv) else ["--clear"]
+    clear = [] if _has_this_python(venv) else ["--clear"]
+    # `venv` would install the same pip, but spend seconds on compiling all of it to bytecode.
+    options = ["--quiet", "--no-compile", "--disable-pip-version-check", f"--constraint={_CONSTRAINTS}"]
     with progress(f"Creating {venv}"):
-        if subprocess.call([sys.executable, "-m", "venv", *options, venv.resolve()]):
-            sys.exit(f"{venv} could not be created.")
+        for command in (
+            [sys.executable, "-m", "venv", "--without-pip", *clear, str(venv.resolve())],
+            [f"{venv}/bin/python", f"{pip}/pip", "install", *options, str(pip), "uv"],
+        ):
+            if subprocess.call(command):
+                sys.exit(f"{venv} could not be created. Fix the cause above, and try again.")
 
 
-def _run_pip(name: str, venv: Path) -> None:
-    packages = requirements(name)
-    total = len(re.findall(r"^\w", packages, re.MULTILINE))
-    requirements_file = venv / f"{name}.txt"
-    requirements_file.write_text(packages)
-    output: list[str] = []
-
-    def count_installed() -> int:
-        return len(list(venv.glob("lib/*/site-packages/*.dist-info")))
-
-    def fraction() -> float:
-        """Each package takes two steps: the download and the installation."""
-        downloaded = sum(line.startswith("Collecting") for line in output)
-        unneeded = sum(line.startswith(("Requirement already", "Ignoring")) for line in output)
-        return (2 * unneeded + downloaded + count_installed() - installed_before) / max(1, 2 * total)
-
-    installed_before = count_installed()
-    options = ["--no-deps", "--no-compile", "--disable-pip-version-check"]
-    command = [f"{venv}/bin/python", "-m", "pip", "install", *options, "-r", str(requirements_file)]
-    with (
-        progress(f"Installing the packages of `{name}`", fraction),
-        subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as pip,
-    ):
-        output.extend(pip.stdout or ())
-    if pip.returncode:
-        sys.exit(
-            f"{''.join(output[-15:])}pip could not install `{name}`. Fix the cause above, and try again."
-        )
-    print(f"Installed the packages of `{name}` into {venv}.", flush=True)
+def _bundled_pip() -> Path | None:
+    """Return the wheel of pip that comes with this Python. Distributions keep it in WHEEL_PKG_DIR."""
+    directories = [
+        sysconfig.get_config_var("WHEEL_PKG_DIR"),
+        f"{sysconfig.get_path('stdlib')}/ensurepip/_bundled",
+    ]
+    return next((wheel for path in directories if path for wheel in Path(path).glob("pip-*.whl")), None)
 
 
 def _should_compile() -> bool:
@@ -155,15 +154,13 @@ def _locked(name: str, waiting_label: str) -> Iterator[None]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("set", help="the name of a set in requirements/sets.toml, such as run")
+    parser.add_argument("group", help="a dependency group of pyproject.toml, such as run")
+    parser.add_argument("--extra", action="append", default=[], help="also install this extra of Ottla")
     parser.add_argument("--into", type=Path, default=_VENV, help="the virtual environment")
     parser.add_argument("--compile", choices=["now", "background"], help="also build the compiled modules")
     options = parser.parse_args()
     should_compile = options.compile and _should_compile()
-    if should_compile and options.compile == "now" and options.set != "compile":
-        install("compile")
-        _compile_in_background()  # on another core than the installation
-    install(options.set, options.into)
+    install(options.group, options.into, options.extra)
     if should_compile and options.compile == "now":
         _compile()
     elif should_compile:

@@ -1,18 +1,17 @@
 """Shows the progress of a step of the set-up. It runs before any package is installed."""
 
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import count
 from threading import Event, Thread
 
-_BAR_WIDTH = 20
 _LOG_INTERVAL_S = 5
 
 
 @contextmanager
-def progress(label: str, fraction: Callable[[], float] | None = None) -> Iterator[None]:
-    """Show the seconds that the `with` block has taken, and a bar for `fraction`, which is from 0 to 1.
+def progress(label: str) -> Iterator[None]:
+    """Show the seconds that the `with` block has taken.
 
     A terminal gets one line that changes, and a file gets a line every five seconds.
     """
@@ -23,11 +22,10 @@ def progress(label: str, fraction: Callable[[], float] | None = None) -> Iterato
         for seconds in count(1):
             if has_ended.wait(1):
                 break
-            bar = f"[{'#' * round(min(fraction(), 1) * _BAR_WIDTH):{_BAR_WIDTH}}]" if fraction else "..."
             if stream.isatty():
-                print(f"\r{label} {bar} {seconds} s\x1b[K", end="", file=stream, flush=True)
+                print(f"\r{label} ... {seconds} s\x1b[K", end="", file=stream, flush=True)
             elif seconds % _LOG_INTERVAL_S == 1:
-                print(f"{label} {bar} {seconds} s", file=stream, flush=True)
+                print(f"{label} ... {seconds} s", file=stream, flush=True)
         if stream.isatty():
             print("\r\x1b[K", end="", file=stream, flush=True)
 

@@ -23,7 +23,6 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { python: "3.11", steps: oldest }
           - { python: "3.14", steps: newest }
           - { python: "3.13", steps: check }
           - { python: "3.13", steps: tools integration }
@@ -33,6 +32,30 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: ${{ matrix.python }}
-          cache: pip
-          cache-dependency-path: requirements/lock.toml
       - run: .ci/run ${{ matrix.steps }}
+
+  oldest:
+    name: oldest (Debian 12's Python)
+    runs-on: ubuntu-latest
+    timeout-minutes: 70
+    container:
+      image: debian:12
+      options: --init
+    steps:
+      - run: apt-get update && apt-get install -y git make gcc python3-dev
+      - uses: actions/checkout@v5
+      - run: git config --global --add safe.directory '*' && .ci/run oldest
+
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 70
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - name: Run a node, clients and Streams
+        run: make test ARGS=tests/host
+      - name: Run all quick tests, some of which still assume Linux
+        run: ulimit -n 1024 && make test
+        continue-on-error: true

@@ -17,19 +17,16 @@ jobs:
     strategy:
       matrix:
         runner: [ubuntu-latest, ubuntu-24.04-arm]
-        python: ["3.11", "3.12", "3.13", "3.14"]
     runs-on: ${{ matrix.runner }}
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
-        with:
-          python-version: ${{ matrix.python }}
-      - run: pip install build && python -m build --outdir dist
-      - name: Check that the tag names the version of the code, and that the wheel is compiled
+      - name: Build a manylinux wheel for each version of Python, as pyproject.toml says
+        run: pipx run 'cibuildwheel~=4.4' --output-dir dist
+      - name: Check that the tag names the version of the code
         run: ls dist/ottla-"${GITHUB_REF_NAME#v}"-cp3*.whl
       - uses: actions/upload-artifact@v4
         with:
-          name: ${{ matrix.runner }}-${{ matrix.python }}
+          name: ${{ matrix.runner }}
           path: dist
 
   release:
@@ -43,6 +40,7 @@ jobs:
         with:
           path: dist
           merge-multiple: true
+      - run: pipx run build --sdist --outdir dist
       - run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --generate-notes
         env:
           GH_TOKEN: ${{ github.token }}

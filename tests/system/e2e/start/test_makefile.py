@@ -1,25 +1,34 @@
 """`make` installs the environment, or says what is missing."""
 
-import shutil
+import os
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from zipfile import ZipFile
 
 import pytest
 
 from tests.support.paths import ROOT
 
-_INSTALLED = "Installed the packages of `run`"
+_INSTALLING = "Installing the packages of `run`"
+_PROJECT = """
+[project]
+name = "ottla"
+version = "1"
+optional-dependencies = {{ server = [], streams = [], connect = [] }}
+
+[dependency-groups]
+run = ["{package}"]
+"""
 
 
 @pytest.fixture
 def clone(tmp_path: Path) -> Path:
-    """A checkout whose set `run` is empty."""
-    for name in ("Makefile", "src", "tools"):
+    """A checkout whose group `run` has no package but uv."""
+    for name in ("Makefile", "constraints.txt", "src", "tools"):
         (tmp_path / name).symlink_to(ROOT / name)
-    (tmp_path / "requirements").mkdir()
-    (tmp_path / "requirements/lock.toml").write_text("sets.run = []")
+    (tmp_path / "pyproject.toml").write_text(_PROJECT.format(package="uv"))
     return tmp_path
 
 
@@ -32,32 +41,48 @@ def make(clone: Path, target: str = ".venv/run", python: str = sys.executable) -
 
 def test_an_interrupted_installation_is_repaired_by_the_next(clone: Path) -> None:
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", ".venv"], cwd=clone, check=True)
-    assert _INSTALLED in make(clone)
+    make(clone)
+    assert (clone / ".venv/run").exists()
 
 
 def test_two_commands_at_the_same_time_install_once(clone: Path) -> None:
     with ThreadPoolExecutor() as pool:
         output = "".join(pool.map(make, [clone, clone]))
-    assert output.count(_INSTALLED) == 1
+    assert output.count(_INSTALLING) == 1
     assert "Error" not in output
 
 
 def test_an_environment_of_another_python_is_replaced(clone: Path) -> None:
-    (clone / ".venv/bin").mkdir(parents=True)
+    make(clone)
+    (clone / ".venv/bin/python").unlink()
     (clone / ".venv/bin/python").symlink_to("/bin/false")
-    shutil.copy(clone / "requirements/lock.toml", clone / ".venv/run")
-    assert _INSTALLED in make(clone)
+    make(clone)
+    assert (clone / ".venv/bin/python").resolve() == Path(sys.executable).resolve()
 
 
 def test_a_failed_installation_shows_its_cause_and_is_tried_again(clone: Path) -> None:
-    (clone / "requirements/lock.toml").write_text('sets.run = ["not a requirement"]\nhashes.not = []')
+    (clone / "pyproject.toml").write_text(_PROJECT.format(package="not a requirement"))
     for _ in range(2):
-        assert "Invalid requirement" in make(clone)
+        assert "not a requirement" in make(clone)
 
 
-def test_a_package_without_a_hash_is_refused(clone: Path) -> None:
-    (clone / "requirements/lock.toml").write_text('sets.run = ["click==8.2.1"]\nhashes."click==8.2.1" = []')
-    assert "Hashes are required" in make(clone)
+def test_packages_come_from_the_mirror_that_is_configured_for_pip(
+    clone: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    make(clone)
+    (clone / "mirror/ward").mkdir(parents=True)
+    (clone / "mirror/ward/index.html").write_text('<a href="ward-1-py3-none-any.whl">ward</a>')
+    with ZipFile(clone / "mirror/ward/ward-1-py3-none-any.whl", "w") as wheel:
+        wheel.writestr("ward.py", "")
+        wheel.writestr("ward-1.dist-info/METADATA", "Metadata-Version: 2.1\nName: ward\nVersion: 1\n")
+        wheel.writestr("ward-1.dist-info/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\n")
+        wheel.writestr("ward-1.dist-info/RECORD", "")
+    (clone / ".venv/pip.conf").write_text(f"[global]\nindex-url = {(clone / 'mirror').as_uri()}")
+    for name in [name for name in os.environ if name.startswith(("PIP_", "UV_"))]:
+        monkeypatch.delenv(name)
+    (clone / "pyproject.toml").write_text(_PROJECT.format(package="ward==1"))
+    output = make(clone)
+    assert list(clone.glob(".venv/lib/*/site-packages/ward.py")), output
 
 
 @pytest.mark.parametrize("target", ["start", "test", "hospital"])

@@ -1,0 +1,13 @@
+# After an update of Python packages, run `make lock`, so that all pinned files agree.
+version: 2
+updates:
+  - package-ecosystem: pip
+    directories: [/, /requirements]
+    schedule: { interval: weekly }
+    groups:
+      packages: { patterns: ["*"] }
+  - package-ecosystem: github-actions
+    directory: /
+    schedule: { interval: weekly }
+    groups:
+      actions: { patterns: ["*"] }

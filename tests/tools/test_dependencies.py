@@ -1,0 +1,80 @@
+"""pyproject.toml lists each package once, and the pinned files agree with it."""
+
+import tomllib
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
+
+from tests.support.paths import ROOT
+
+_PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())
+_BASE = _PROJECT["project"]["dependencies"]
+_EXTRAS = _PROJECT["project"]["optional-dependencies"]
+_GROUPS = _PROJECT["dependency-groups"]
+_ADVICE = "run: make lock"
+
+
+def packages(*lists: list[object]) -> list[Requirement]:
+    """Return the entries of these lists, without references to other groups and extras."""
+    listed = [Requirement(entry) for entries in lists for entry in entries if isinstance(entry, str)]
+    return [package for package in listed if package.name != "ottla"]
+
+
+def packages_of_extra(extra: str) -> Iterator[Requirement]:
+    for package in map(Requirement, _EXTRAS[extra]):
+        if package.name == "ottla":
+            yield from (inner for included in package.extras for inner in packages_of_extra(included))
+        else:
+            yield package
+
+
+def pins(path: str) -> set[tuple[str, str]]:
+    """Return the name and the version of each package in a pinned file."""
+    lines = [line.split()[0] for line in (ROOT / path).read_text().splitlines() if line[:1].isalnum()]
+    return {(name, version) for name, _, version in (line.partition("==") for line in lines)}
+
+
+def unpinned(wanted: list[Requirement], path: str) -> list[Requirement]:
+    pinned = pins(path)
+    return [
+        package
+        for package in wanted
+        if not any(
+            name == canonicalize_name(package.name) and version in package.specifier
+            for name, version in pinned
+        )
+    ]
+
+
+def test_no_package_is_listed_twice() -> None:
+    names = Counter(package.name for package in packages(_BASE, *_EXTRAS.values(), *_GROUPS.values()))
+    assert [name for name, count in names.items() if count > 1] == []
+
+
+def test_the_constraints_pin_all_packages_but_the_frameworks() -> None:
+    groups = [entries for name, entries in _GROUPS.items() if name != "frameworks"]
+    assert unpinned(packages(_BASE, *_EXTRAS.values(), *groups), "constraints.txt") == [], _ADVICE
+
+
+def test_the_frameworks_have_their_own_pins() -> None:
+    assert unpinned(packages(_BASE, _GROUPS["frameworks"]), "requirements/frameworks.txt") == [], _ADVICE
+
+
+def test_the_image_has_the_packages_of_all_extras() -> None:
+    assert unpinned([*packages(_BASE), *packages_of_extra("all")], "requirements/image.txt") == [], _ADVICE
+
+
+@pytest.mark.parametrize("path", ["requirements/image.txt", "requirements/image-build.txt"])
+def test_the_image_has_the_versions_that_the_tests_run(path: str) -> None:
+    assert pins(path) <= pins("constraints.txt"), _ADVICE
+
+
+@pytest.mark.parametrize(
+    "path", [ROOT / "constraints.txt", *sorted(ROOT.glob("requirements/*"))], ids=lambda path: path.name
+)
+def test_no_pinned_file_names_an_index(path: Path) -> None:
+    assert "://" not in path.read_text()

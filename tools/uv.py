@@ -1,0 +1,60 @@
+"""Runs `uv pip` with pip's settings, such as a mirror: `python -m tools.uv COMMAND ARGUMENTS`.
+
+uv itself reads neither pip.conf nor the variables PIP_*. Its own variables override the settings of pip.
+"""
+
+import os
+import subprocess
+import sys
+from ast import literal_eval
+from collections.abc import Sequence
+from pathlib import Path
+
+_SECTIONS = ("global", "install", ":env:")
+"""The sections of pip's configuration that apply to an installation. A later one overrides an earlier one."""
+_VARIABLES = {
+    "index-url": "UV_DEFAULT_INDEX",
+    "extra-index-url": "UV_INDEX",
+    "trusted-host": "UV_INSECURE_HOST",
+    "client-cert": "SSL_CLIENT_CERT",
+    "proxy": "ALL_PROXY",
+}
+"""uv's variable for each setting. Arguments would show a password in a URL to all users of the machine."""
+_LIKE_PIP = {"UV_SYSTEM_CERTS": "true", "UV_INDEX_STRATEGY": "unsafe-best-match"}
+"""Trust the system's certificates, and search all indexes for a pinned version."""
+
+
+def run_pip_command(command: str, arguments: Sequence[str], venv: Path) -> int:
+    """Run `uv pip COMMAND` for a virtual environment that has uv and pip, and return the exit code."""
+    settings = _read_pip_settings(venv)
+    variables = {name: " ".join(settings[key].split()) for key, name in _VARIABLES.items() if key in settings}
+    if command == "install" and not sys.stderr.isatty():
+        arguments = [*arguments, "--quiet"]  # a terminal shows progress bars, and a log needs no list
+    return subprocess.call(
+        [venv / "bin/uv", "pip", command, f"--python={venv}/bin/python", *_options(settings), *arguments],
+        env=_LIKE_PIP | variables | dict(os.environ),
+    )
+
+
+def _read_pip_settings(venv: Path) -> dict[str, str]:
+    listing = subprocess.check_output([venv / "bin/python", "-m", "pip", "config", "list"], text=True)
+    entries = [line.split("=", 1) for line in listing.splitlines()]
+    return {
+        name.removeprefix(f"{section}."): literal_eval(value)
+        for section in _SECTIONS
+        for name, value in entries
+        if name.startswith(f"{section}.")
+    }
+
+
+def _options(settings: dict[str, str]) -> list[str]:
+    options = [f"--{key}={settings[key]}" for key in ("cert", "only-binary", "no-binary") if key in settings]
+    if settings.get("no-index", "").lower() in ("1", "true", "yes", "on"):
+        options.append("--no-index")
+    locations = map(os.path.expanduser, settings.get("find-links", "").split())
+    # pip ignores a missing directory, but uv would fail.
+    return options + [f"--find-links={path}" for path in locations if "://" in path or Path(path).exists()]
+
+
+if __name__ == "__main__":
+    sys.exit(run_pip_command(sys.argv[1], sys.argv[2:], Path(sys.prefix)))
