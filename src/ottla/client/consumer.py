@@ -314,9 +314,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             handler_timeout_ms: A longer call is cancelled, and is a failed attempt. Default:
                 `max_poll_interval_ms`.
             dead_letter_topic: Gets the records that still fail after all retries. If an operator replays
-                such a record, `handler` gets it again, with a `delivery_count`.
+                such a record, `handler` gets it again, with `is_replay`.
             accepts_replays: Only needed with `stored_offsets`. Confirms that `handler` does not store the
-                offset of a record with a `delivery_count`, which would move the stored offset back.
+                offset of a record with `is_replay`, which would move the stored offset back.
 
         Raises:
             Exception: The last error of a record, if there is no `dead_letter_topic`. The group reads the
@@ -472,7 +472,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             if (writes := writes_of_handler()) is not None:
                 await writes.wait()
             positions = self._stream.queue.handled(including=record)
-            if record is not None and record.delivery_count is not None:
+            if record is not None and record.is_replay:
                 offsets = None  # the offset of a replayed dead letter would move the group back
         if offsets is not None:
             check_offsets(offsets)

@@ -280,7 +280,6 @@ class ShareConsumer(Generic[Key, Value]):
                     ordering_key=by_key_unless_null,
                     policy=policy,
                     dead_letters=dead_letters,
-                    is_replay=self._deliveries.is_replay,
                 )
                 self._replays.processor = processor
                 acknowledging = Background(self._deliveries.fail)
@@ -296,8 +295,8 @@ class ShareConsumer(Generic[Key, Value]):
                 finally:
                     self._replays.processor = None
                     # A release would end the request for a replay. After a stop, the next member gets it.
-                    replays = filter(self._deliveries.is_replay, processor.pending_records())
-                    self._deliveries.put_back(list(replays))
+                    pending = filter(self._deliveries.owns, processor.pending_records())
+                    self._deliveries.put_back([record for record in pending if record.is_replay])
                     self._deliveries.acknowledge_all(Acknowledgement.RELEASE)
                     await acknowledging.stop()
 

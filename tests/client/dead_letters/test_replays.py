@@ -107,7 +107,7 @@ def test_a_consumer_with_stored_offsets_must_accept_replays(
     ottla_servers: str, topic: str, *, accepts: bool
 ) -> None:
     async def handle(record: ConsumerRecord[Any, int]) -> None:
-        if record.delivery_count is None:
+        if not record.is_replay:
             raise LookupError
 
     async def work() -> None:

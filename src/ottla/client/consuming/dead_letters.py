@@ -9,7 +9,7 @@ from typing import Any
 from ottla.client.administering.topics import create_topic
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.core.dead_letter import CONNECT, LetterId, earlier_attempts, letter_headers, origin_of
+from ottla.client.core.dead_letter import CONNECT, LetterId, letter_headers, origin_of
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import find_topic
 from ottla.client.dead_letters.states import DeadLetterStatus, State, States
@@ -104,7 +104,7 @@ class DeadLetters:
             CONNECT,
             origin_of(record) | reason,
             reader=self.reader,
-            attempts=earlier_attempts(record) + attempts,
+            attempts=record.attempt - 1 + attempts,
             now_ms=wall_ms(),
             timestamp_ms=record.timestamp,
         )

@@ -12,7 +12,6 @@ from typing import Any, Final
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.dead_letters import described, loggable
-from ottla.client.consuming.handler_call import HandlerCall
 from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.record_reader import TypedTopics, decode
 from ottla.client.consuming.user_code import call_handler, call_in_loop, raising_exits
@@ -21,11 +20,14 @@ from ottla.client.core.failure_policy import Action, CallOverdue, Decision
 from ottla.client.core.health import Health, WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.progress_watch import ProgressWatch
+from ottla.client.producing.enqueued_writes import ENQUEUED_WRITES, EnqueuedWrites
 from ottla.client.runtime.ports import current_ports
+from ottla.client.runtime.timed_call import TimedCall
 from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
 
+HandlerCall = TimedCall[None]
 HANDLED_RECORD: ContextVar[RawRecord | None] = ContextVar("HANDLED_RECORD", default=None)
 """In a handler: its record. `commit` needs it."""
 _OWNERSHIP_ERRORS = (
@@ -98,19 +100,19 @@ class ProcessingState:
 
     # --- calls of the handler --------------------------------------------------------------------
 
-    def start_call(self, handler: Any, record: RawRecord) -> HandlerCall:
+    def start_call(self, handler: Any, record: RawRecord, writes: EnqueuedWrites) -> HandlerCall:
         """Call `handler` in the background. Pass the call to `result_of`."""
-        call = HandlerCall(partial(self._handle, handler, record), self._threads)
+        call = TimedCall(
+            partial(self._handle, handler, record, writes), self._handler_timeout_ms, self._overdue
+        )
         self._calls[call] = record
         return call
 
     async def result_of(self, call: HandlerCall) -> None:
         """Wait until the handler returns, or is overdue. Raises its error, or CallOverdue."""
-        timer = asyncio.get_running_loop().call_later(self._handler_timeout_ms / 1000, self._on_overdue, call)
         try:
             await call.result()
         finally:
-            timer.cancel()
             if call.has_ended:
                 self._calls.pop(call, None)
 
@@ -125,7 +127,7 @@ class ProcessingState:
         self._calls = {call: record for call, record in self._calls.items() if not call.has_ended}
         return not self._calls
 
-    async def _handle(self, handler: Any, record: RawRecord, threads: Executor) -> None:
+    async def _handle(self, handler: Any, record: RawRecord, writes: EnqueuedWrites) -> None:
         """Decode a record and call `handler`. Each attempt decodes again: handlers may change values."""
         try:
             decoded = await call_in_loop(decode, self._topics, record)
@@ -133,11 +135,15 @@ class ProcessingState:
             error.is_temporary = True  # even a refusal is not the record's fault
             raise
         HANDLED_RECORD.set(record)
-        await call_handler(threads, handler, decoded)
+        ENQUEUED_WRITES.set(writes)
+        try:
+            await call_handler(self._threads, handler, decoded)
+        finally:
+            writes.is_open = False
 
-    def _on_overdue(self, call: HandlerCall) -> None:
+    def _overdue(self) -> Exception:
         text = f"The handler has not returned within handler_timeout_ms={self._handler_timeout_ms}."
-        call.give_up(CallOverdue(text) if self.has_brokers else CallTimedOut(f"{text} No broker responds."))
+        return CallOverdue(text) if self.has_brokers else CallTimedOut(f"{text} No broker responds.")
 
     @contextmanager
     def committing(self) -> Iterator[None]:

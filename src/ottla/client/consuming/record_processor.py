@@ -11,9 +11,8 @@ from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consuming.dead_letters import DeadLetters
 from ottla.client.consuming.earlier_letters import EarlierLetters
 from ottla.client.consuming.group_replays import GroupReplays
-from ottla.client.consuming.handler_call import HandlerCall
 from ottla.client.consuming.loop_yielder import LoopYielder
-from ottla.client.consuming.processing_state import ProcessingState
+from ottla.client.consuming.processing_state import HandlerCall, ProcessingState
 from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.user_code import call_in_loop, check_handler
 from ottla.client.core.backlog import Backlog, PendingRecord
@@ -28,6 +27,7 @@ from ottla.client.core.failure_policy import (
 from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.dead_letters.replays import Replay
+from ottla.client.producing.enqueued_writes import EnqueuedWrites
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.ids import TopicPartition
@@ -84,7 +84,6 @@ class RecordProcessor(Generic[Key, Value]):
         dead_letters: DeadLetters | None,
         replays: GroupReplays | None = None,
         earlier_letters: EarlierLetters | None = None,
-        is_replay: Callable[[RawRecord], bool] = lambda record: record.delivery_count is not None,
     ) -> None:
         """Without `dead_letters`, a record that can't be processed ends the processing."""
         check_handler(handler)
@@ -97,7 +96,6 @@ class RecordProcessor(Generic[Key, Value]):
         self._dead_letters = dead_letters
         self._replays = replays
         self._earlier_letters = earlier_letters
-        self._is_replay = is_replay
         self._replayed: dict[int, Replay] = {}
         """The replays in the backlog, by the `id()` of their records. The source does not know them."""
         self._replay_has_ended = asyncio.Event()
@@ -246,12 +244,13 @@ class RecordProcessor(Generic[Key, Value]):
         call = None
         try:
             if await self._needs_call(pending):
-                call = self._state.start_call(self._handler, pending.record)
+                writes = EnqueuedWrites()
+                call = self._state.start_call(self._handler, pending.record, writes)
                 await self._state.result_of(call)
-                if not call.writes.is_complete:
+                if not writes.is_complete:
                     self._backlog.lend_slot(pending)
                     self._dispatch()
-                await call.writes.wait()
+                await writes.wait()
                 pending.is_handled = True
                 pending.final_error = None  # a skip has come too late
         except Exception as error:  # noqa: BLE001  # the policy decides
@@ -263,7 +262,7 @@ class RecordProcessor(Generic[Key, Value]):
         letters = self._dead_letters
         if pending.is_handled or pending.final_error is not None:
             return False
-        if letters is None or letters.reader is None or self._is_replay(record):
+        if letters is None or letters.reader is None or record.is_replay:
             return True
         if self._earlier_letters is not None:
             cluster = cluster_of(letters.producer)
@@ -275,7 +274,7 @@ class RecordProcessor(Generic[Key, Value]):
     def _on_failure(self, pending: PendingRecord, error: Exception) -> None:
         has_letters = self._dead_letters is not None
         # The retries of a replay would hold up all later replays.
-        is_permanent = has_letters and self._is_replay(pending.record)
+        is_permanent = has_letters and pending.record.is_replay
         pending.decision = decide(
             self._policy,
             pending.final_error or error,

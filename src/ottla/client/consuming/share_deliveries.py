@@ -174,10 +174,6 @@ class ShareDeliveries:
         records = [delivery.record for delivery in (*delivered, *self._arrived)]
         return {partition_of(record): record.offset for record in reversed(records)}
 
-    def is_replay(self, record: RawRecord) -> bool:
-        """Return whether the record is a replayed dead letter that is not acknowledged yet."""
-        return self.owns(record) and self._delivered[partition_of(record)][record.offset].is_replay
-
     def may_start(self, record: RawRecord) -> bool:
         """Return True: a share consumer is never paused."""
         return True
@@ -190,7 +186,7 @@ class ShareDeliveries:
         """Accept a record, or reject it because of `error`."""
         if self.owns(record):  # not if the handler has done so
             # A rejection could give a replay a second dead letter, in the queue of the brokers.
-            is_accepted = error is None or self.is_replay(record)
+            is_accepted = error is None or record.is_replay
             self.acknowledge(record, Acknowledgement.ACCEPT if is_accepted else Acknowledgement.REJECT)
 
     async def acknowledge_regularly(self, pending_records: Callable[[], list[RawRecord]]) -> None:
@@ -273,7 +269,7 @@ class ShareDeliveries:
             raise ValueError("This record was acknowledged already, or is not from the last poll.")
         if kind is Acknowledgement.RENEW and delivery.has_handler:
             waiting[record.offset] = delivery
-        elif kind is Acknowledgement.RENEW and delivery.is_replay:
+        elif kind is Acknowledgement.RENEW and delivery.record.is_replay:
             self._arrived.appendleft(delivery)
         elif kind is Acknowledgement.RENEW:
             self._renewed[delivery.partition, record.offset] = delivery

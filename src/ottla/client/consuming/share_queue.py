@@ -48,10 +48,6 @@ class Delivery(NamedTuple):
     """Whether a handler of `process` has the record. The handler then keeps the record after a renewal."""
 
     @property
-    def is_replay(self) -> bool:
-        return isinstance(self.session, ReplaySession)
-
-    @property
     def place(self) -> Place:
         return self.partition, self.record.offset
 

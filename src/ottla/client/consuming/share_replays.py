@@ -108,7 +108,9 @@ class ShareReplays(ReplayTarget):
 
     async def _deliver(self, replay: Replay) -> None:
         async with self._delivering:
-            acknowledged = self._deliveries.add_replay(replay.record)
+            acknowledged = self._deliveries.add_replay(
+                replay.record._replace(delivery_count=replay.record.attempt)
+            )
             try:
                 await self._write_outcome(replay, await asyncio.shield(acknowledged))
             except asyncio.CancelledError:

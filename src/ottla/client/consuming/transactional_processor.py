@@ -17,6 +17,7 @@ from ottla.client.consuming.record_reader import RecordReader
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.consuming.user_code import call_in_loop, check_handler
 from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.batch_sizes import BatchSizes
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import (
     NOT_FAILED,
@@ -32,9 +33,9 @@ from ottla.client.core.outages import causes, is_kafka_outage
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import TransactionState
 from ottla.client.core.shared_backoff import SharedBackoff
-from ottla.client.core.transaction_sizes import TransactionSizes
 from ottla.client.dead_letters.replays import Replay
 from ottla.client.producer import Producer
+from ottla.client.producing.enqueued_writes import EnqueuedWrites
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import Key, UndecodableRecord, Value
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -125,7 +126,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._reader = RecordReader[bytes | None, bytes | None](stream, {})
         self._producer = producer
         self._handler = handler
-        self._sizes = TransactionSizes(max_records)
+        self._sizes = BatchSizes(max_records)
         self._max_records = max_records
         self._policy = policy
         self._dead_letters = dead_letters
@@ -467,14 +468,15 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._skipped.discard((partition_of(replay.record), replay.record.offset))
 
     async def _handle(self, record: RawRecord) -> None:
-        call = self._state.start_call(self._handler, record)
+        writes = EnqueuedWrites()
+        call = self._state.start_call(self._handler, record, writes)
         try:
             await self._state.result_of(call)
         except asyncio.CancelledError:
             if self._state.caller_thread is None:  # its thread could write into a later transaction
-                await call.until_thread_has_ended()
+                await call.until_threads_have_ended()
             raise
-        await call.writes.wait()  # of other producers
+        await writes.wait()  # of other producers
 
 
 def _is_interruption(error: Exception) -> bool:

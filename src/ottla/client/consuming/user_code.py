@@ -8,6 +8,8 @@ from concurrent.futures import Executor
 from contextlib import contextmanager
 from typing import Any, TypeVar
 
+from ottla.client.runtime.timed_call import run_in_thread
+
 Result = TypeVar("Result")
 _NO_YIELD = "handler must be a function without `yield`."
 
@@ -85,7 +87,7 @@ async def _call_handler(threads: Executor | None, handler: Callable[[Any], Any],
         result = await handler(record)
     else:
         run = contextvars.copy_context().run
-        result = await asyncio.get_running_loop().run_in_executor(threads, run, call_plain, handler, record)
+        result = await run_in_thread(threads, run, call_plain, handler, record)
         if inspect.isawaitable(result):  # from a lambda that calls a coroutine function
             result = await result
     if inspect.isgenerator(result) or inspect.isasyncgen(result):  # a wrapper hid it from `check_handler`

@@ -108,11 +108,6 @@ def origin_of(record: RawRecord) -> dict[str, object]:
     return {"topic": record.topic, "partition": record.partition, "offset": record.offset}
 
 
-def earlier_attempts(record: RawRecord) -> int:
-    """Return how often a record had failed before this delivery or replay."""
-    return (record.delivery_count or 1) - 1
-
-
 class DeadLetter:
     """A record of a dead-letter topic, written by Ottla or by Apache Kafka. Any header may be missing."""
 

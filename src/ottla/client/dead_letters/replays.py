@@ -38,7 +38,7 @@ class Replay(NamedTuple):
     letter: DeadLetter
     """Its dead letter. For a record that is sent again, it exists only in memory."""
     record: RawRecord
-    """The record with its original topic, partition and offset. `delivery_count` counts its attempts."""
+    """The record with its original topic, partition and offset."""
     receipt: StateRecord
     """Closes the dead letter. The reader writes it when the record is handled or is a new dead letter."""
     rejection: StateRecord
@@ -189,7 +189,7 @@ class _Follower:
         replays = [
             Replay(
                 letter=reference_to(record, resend),
-                record=record._replace(delivery_count=1),
+                record=record._replace(is_replay=True),
                 receipt=states.entry(ResendReceipt(resend.id, record.offset)),
                 rejection=rejection,
             )
@@ -222,7 +222,7 @@ class _Follower:
                     changes.append(
                         states.record(id_, DeadLetterStatus(State.STARTED, letter.reader, letter.origin))
                     )
-                record = record._replace(delivery_count=(letter.attempts or 1) + 1)
+                record = record._replace(attempt=(letter.attempts or 1) + 1, is_replay=True)
                 receipt = states.record(id_, DeadLetterStatus(State.REPLAYED))
                 rejection = states.record(
                     id_, DeadLetterStatus(State.OPEN, obstacle=ReplayObstacle.NOT_ACCEPTED)

@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from inspect import isawaitable, iscoroutinefunction
 from typing import Any, TypeVar
 
+from ottla.client.runtime.timed_call import run_in_thread
 from ottla.connect.api.connector import MaybeAsync, Source
 from ottla.connect.api.errors import ConnectError, Retry, explain
 from ottla.connect.api.passing import snapshot
@@ -37,18 +38,13 @@ class Caller:
             if iscoroutinefunction(method) or _is_default(method):
                 result = method(*arguments)
             else:
-                loop = asyncio.get_running_loop()
-                result = await loop.run_in_executor(self._thread, _call_plain, method, arguments)
+                result = await run_in_thread(self._thread, _call_plain, method, arguments)
             final: Result = await result if isawaitable(result) else result
         except BaseException as error:
             if isinstance(error, Exception | GeneratorExit) or _is_cancellation(error):
                 raise
             raise ConnectError(explain(error)) from error
         return final
-
-    async def until_idle(self) -> None:
-        """Wait until no plain method runs any more."""
-        await asyncio.get_running_loop().run_in_executor(self._thread, lambda: None)
 
     def close(self) -> None:
         self._thread.shutdown(wait=False, cancel_futures=True)

@@ -17,12 +17,12 @@ from math import inf
 from operator import attrgetter, itemgetter
 from typing import Final, NamedTuple
 
+from ottla.client.core.batch_sizes import BatchSizes
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import OUTAGE_BACKOFF, Action, Decision
 from ottla.client.core.handled_ranges import HandledRanges
 from ottla.client.core.progress_watch import ProgressWatch
 from ottla.client.core.shared_backoff import SharedBackoff
-from ottla.client.core.transaction_sizes import TransactionSizes
 from ottla.protocol.ids import TopicPartition
 
 _POSTPONED_MIN: Final = 250
@@ -79,7 +79,7 @@ class SinkBacklog:
         self._settings = settings
         self._queues: dict[TopicPartition, _Queue] = {}
         self.watch = ProgressWatch(settings.stall_timeout_ms)
-        self._sizes = TransactionSizes(settings.batch_size_max, settings.first_batch_size)
+        self._sizes = BatchSizes(settings.batch_size_max, settings.first_batch_size)
         self._backoff = SharedBackoff()
         self._failed_s = 0.0
         self._successes = 0

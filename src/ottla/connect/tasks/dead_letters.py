@@ -18,7 +18,6 @@ from ottla.client.core.dead_letter import (
     CONNECT,
     DeadLetter,
     ReplayObstacle,
-    earlier_attempts,
     letter_headers,
     origin_of,
     reader_name,
@@ -65,7 +64,7 @@ class DeadLetters:
             origin_of(record),
             error,
             timestamp_ms=record.timestamp,
-            earlier=earlier_attempts(record),
+            earlier=record.attempt - 1,
         )
         if not has_content:
             return self.topic, None, None, headers, None, None

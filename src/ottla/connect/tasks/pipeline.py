@@ -163,7 +163,7 @@ class Pipeline:
         """Return the record for a sink, or None if a transformation has dropped it. Raises StageError."""
         if self._id_headers and raw.headers:
             raw = ids_from_headers(raw, self._id_headers)
-        topic, partition, offset, timestamp_ms, raw_key, raw_value, headers, _, _, delivery_count = raw
+        topic, partition, offset, timestamp_ms, raw_key, raw_value, headers = raw[:7]
         try:
             key_schema, key = self.key_converter.deserialize(topic, raw_key)
         except BaseException as error:
@@ -184,7 +184,7 @@ class Pipeline:
             original_topic=topic,
             original_partition=partition,
             offset=offset,
-            is_replay=delivery_count is not None,
+            is_replay=raw.is_replay,
         )
         return self.transform(record) if self._chain else record
 

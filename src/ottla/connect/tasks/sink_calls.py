@@ -1,9 +1,9 @@
 """The calls of a sink's `write` and `flush`, and the `SinkTask` through which it reports on records."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -11,6 +11,7 @@ from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import CallOverdue, SkippedByOperator
+from ottla.client.runtime.timed_call import TimedCall
 from ottla.connect.api.connector import Sink
 from ottla.connect.api.errors import ConnectError, DataError
 from ottla.connect.api.records import SinkRecord
@@ -19,8 +20,6 @@ from ottla.connect.core.task_spec import TaskSpec
 from ottla.connect.tasks.connector_calls import ConnectorCalls
 from ottla.protocol.ids import TopicPartition
 
-_CANCELLING_S: Final = 1
-"""How long a cancelled call may take to end, before it counts as hung."""
 _ONLY_IN_WRITE: Final = "`reject` and `postpone` work only during the `write` that got the record."
 
 
@@ -70,7 +69,7 @@ class SinkCalls:
         self._consumer = consumer
         self._timeout_ms = timeout_ms
         self._write: Write | None = None
-        self._skipped = asyncio.Event()
+        self._call: TimedCall[None] | None = None
         self.is_hung = False
         """Whether a call goes on although it was cancelled. The sink must get no further call then."""
         self.late_rejections: asyncio.Queue[tuple[RawRecord, DataError]] = asyncio.Queue()
@@ -110,7 +109,7 @@ class SinkCalls:
     async def write(self, write: Write) -> None:
         """Call `write`. Raises CallOverdue, SkippedByOperator, and the errors of `ConnectorCalls.attempt`."""
         records = list(write.records)  # the sink may change the list
-        await self._run(self._calls.attempt("write", self._sink.write, records), write)
+        await self._run(partial(self._calls.attempt, "write", self._sink.write, records), write)
 
     async def flush(self, write: Write | None = None) -> None:
         """Call `flush` once for the records of `write`, or else until it does not raise Retry.
@@ -118,44 +117,27 @@ class SinkCalls:
         Raises like `write`, and Interrupted.
         """
         call = self._calls.call if write is None else self._calls.attempt
-        await self._run(call("flush", self._sink.flush), write)
+        await self._run(partial(call, "flush", self._sink.flush), write)
 
-    async def _run(self, work: Coroutine[Any, Any, None], write: Write | None) -> None:
-        assert self._write is None, "a sink has one call at a time"
+    async def _run(self, work: Callable[[], Awaitable[None]], write: Write | None) -> None:
+        assert self._call is None, "a sink has one call at a time"
         assert not self.is_hung, "a hung call ends the task"
         self._write = write
-        self._skipped.clear()
-        call = asyncio.create_task(work)
-        skip = asyncio.create_task(self._skipped.wait())
+        self._call = call = TimedCall(work, self._timeout_ms, self._overdue)
         try:
-            await asyncio.wait([call, skip], timeout=self._timeout_ms / 1000, return_when="FIRST_COMPLETED")
-            if call.done():
-                return call.result()
-            call.cancel()
-            self.is_hung = not await _ends_soon(self._wait_for_end(call))
+            await call.result()
+        except (CallOverdue, SkippedByOperator):
+            self.is_hung = not await call.ends_soon()
+            raise
         finally:
             self._write = None
-            call.cancel()
-            skip.cancel()
-        if self._skipped.is_set():
-            raise SkippedByOperator("An operator has skipped a record of the call.")
-        raise CallOverdue(f"The call has taken longer than handler.timeout.ms={self._timeout_ms}.")
+            self._call = None
+
+    def _overdue(self) -> CallOverdue:
+        return CallOverdue(f"The call has taken longer than handler.timeout.ms={self._timeout_ms}.")
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
         """Cancel the current call if it has this record."""
-        if self._write and any(record[:3] == (*partition, offset) for record in self._write.originals):
-            self._skipped.set()
-
-    async def _wait_for_end(self, call: "asyncio.Task[None]") -> None:
-        await asyncio.wait([call])
-        if not call.cancelled():
-            call.exception()  # it has been given up, so its error no longer matters
-        await self._calls.caller.until_idle()
-
-
-async def _ends_soon(work: Awaitable[None]) -> bool:
-    try:
-        await asyncio.wait_for(work, _CANCELLING_S)
-    except TimeoutError:
-        return False
-    return True
+        originals = self._write.originals if self._write else ()
+        if self._call and any(record[:3] == (*partition, offset) for record in originals):
+            self._call.give_up(SkippedByOperator("An operator has skipped a record of the call."))

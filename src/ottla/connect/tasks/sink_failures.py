@@ -93,13 +93,13 @@ class SinkFailures:
 
         The dead letter of a replay only replaces an earlier one, so it needs no tolerance.
         """
-        is_failed_replay = record.delivery_count is not None and error.is_invalid_record
+        is_failed_replay = record.is_replay and error.is_invalid_record
         is_skipped = isinstance(error.cause, SkippedByOperator)
         return is_skipped or is_failed_replay or self._failed_records.is_tolerated(error)
 
     async def has_dead_letter(self, record: RawRecord) -> bool:
         """Return whether an earlier task has written a dead letter for a record after the stored offset."""
-        if self.producer is None or record.delivery_count is not None:
+        if self.producer is None or record.is_replay:
             return False
         letters = self._dead_letters
         cover = partial(

@@ -94,9 +94,8 @@ class SinkPartitions(RebalanceListener):
         """Return whether a `flush` is part of the attempt for these records, so that its error is theirs."""
         if not self._has_buffer:
             return False
-        is_replay = records[0].delivery_count is not None
         ends = self._suspect_ends
-        return is_replay or bool(
+        return records[0].is_replay or bool(
             ends and any(record.offset < ends.get(partition_of(record), 0) for record in records)
         )
 

@@ -74,7 +74,7 @@ class SinkWriter:
         if unsure := self._partitions.at_stored_offset:
             after_stored = [record for record in batch if partition_of(record) in unsure]
             earlier += [record for record in after_stored if await self._failures.has_dead_letter(record)]
-        if batch[0].delivery_count is None:
+        if not batch[0].is_replay:
             earlier += self._partitions.offsets.given_up(batch)
         if not (places := {record[:3] for record in earlier}):
             return batch
@@ -162,12 +162,12 @@ class SinkWriter:
         originals = write.originals
         if self._reporter is not None:
             await self._reporter.report_result(originals)
-        if originals[0].delivery_count is not None and write.postponed:  # no later record can help a replay
+        if originals[0].is_replay and write.postponed:  # no later record can help a replay
             write.rejected[0] = Postponed(write.postponed.pop(0) or "The record needs another record first.")
         unwritten = write.rejected.keys() | write.postponed.keys()
         written = [record for index, record in enumerate(originals) if index not in unwritten]
         self._steps.progress.records += len(written)
-        if self._partitions.at_stored_offset and originals[0].delivery_count is None:
+        if self._partitions.at_stored_offset and not originals[0].is_replay:
             self._partitions.at_stored_offset.difference_update(map(partition_of, written))
         self._finish(written)
         rejected = sorted(write.rejected.items())
@@ -234,7 +234,7 @@ class SinkWriter:
     async def _give_up(self, failed: Sequence[tuple[RawRecord, StageError]]) -> None:
         await self._failures.give_up(failed)
         records = [record for record, _ in failed]
-        if records and records[0].delivery_count is None and has_state(self._sink):
+        if records and not records[0].is_replay and has_state(self._sink):
             self._partitions.offsets.mark_given_up(records)
         self._finish(records)
 
@@ -244,7 +244,7 @@ class SinkWriter:
 
     def _finish(self, records: list[RawRecord]) -> None:
         positions = self._backlog.finish(records, _now_s())
-        if records and records[0].delivery_count is None:  # a replay would move the position back
+        if records and not records[0].is_replay:  # a replay would move the position back
             self._partitions.offsets.mark_written(records, positions)
 
     def _of_write(self, cause: Exception) -> StageError:

@@ -150,7 +150,7 @@ class Storing(Processing):
         number = number_of(await self._call(number_of(record.value)))
         offsets = self._deployment.stored_offsets
         partition = TopicPartition(record.topic, record.partition)
-        if record.delivery_count is not None:
+        if record.is_replay:
             self._deployment.store(number)
         elif record.offset >= offsets.get(partition, 0):
             offsets[partition] = record.offset + 1

@@ -7,8 +7,9 @@ from inspect import isawaitable
 from typing import Any, Final, NamedTuple
 
 from ottla.client.core.failure_policy import CallOverdue, SkippedByOperator
+from ottla.client.runtime.timed_call import TimedCall
 from ottla.streams.processors.copying import copy_of
-from ottla.streams.runtime.progress import CANCELLING_MS, Progress
+from ottla.streams.runtime.progress import Progress
 from ottla.streams.tasks.pipeline import Call
 from ottla.streams.tasks.repeats import Slot
 from ottla.streams.tasks.task import StreamTask
@@ -17,6 +18,7 @@ from ottla.streams.topology.failures import SKIPPED, Failure
 _CHECK_INTERVAL_MS: Final = 100
 _STOPPING_MS: Final = 20_000
 """How long a stop waits for the calls of a stage. Kubernetes kills a process 30 seconds after SIGTERM."""
+_UNSUPERVISED_TIMEOUT_MS: Final = 86_400_000
 
 
 class CallsAbandoned(Exception):
@@ -65,10 +67,11 @@ class _StageCalls:
         self._errors: dict[int, Exception] = {}
         """By the index of the call."""
         self._halted_at = len(calls)
-        self._running: dict[int, tuple[float, int]] = {}
-        """By the index of the call, its start time and the number of `_checks` until then."""
-        self._checks = 0
-        """The clock for timeouts. It stands still while the process is suspended, or its loop is blocked."""
+        self._running: dict[int, tuple[float, TimedCall[Any]]] = {}
+        """By the index of the call, its start time and the call."""
+        self._cancelled: list[TimedCall[Any]] = []
+        """The calls that were given up before their end."""
+        self._timeout_ms = _UNSUPERVISED_TIMEOUT_MS if supervision is None else supervision.timeout_ms
         self._checks_since_stop = 0
 
     async def run(self) -> float:
@@ -105,9 +108,10 @@ class _StageCalls:
             began_s = self._now_s()
             if self._supervision is not None and not self._running:
                 self._supervision.progress.enter_step(self._task, call.record)
-            self._running[at] = began_s, self._checks
+            timed = TimedCall(lambda: _awaitable(call.function()), self._timeout_ms, self._overdue)
+            self._running[at] = began_s, timed
             try:
-                result = await _awaitable(call.function())
+                result = await timed.result()
                 if remembered is not None:
                     remembered.results[remembered.id] = copy_of(result)
             except Exception as error:  # noqa: BLE001  # raised by `run` or by the call's `result`
@@ -116,7 +120,12 @@ class _StageCalls:
                 return result
             finally:
                 del self._running[at]
+                if not timed.has_ended:
+                    self._cancelled.append(timed)
                 self._longest_s = max(self._longest_s, self._now_s() - began_s)
+
+    def _overdue(self) -> CallOverdue:
+        return CallOverdue(f"A call has not ended within handler_timeout_ms={self._timeout_ms}.")
 
     def _fail(self, at: int, error: Exception) -> None:
         failure = Failure(self._calls[at].record, self._errors.setdefault(at, error))
@@ -126,49 +135,35 @@ class _StageCalls:
                 later.cancel()
 
     def _check(self) -> None:
-        """Report the call that has run longest. Cancel the calls that are overdue, or were skipped."""
+        """Report the call that has run longest. Cancel the calls that were skipped."""
         if self._supervision is None:
             return
-        timeout_ms, progress, keep_membership, stopped = self._supervision
+        _, progress, keep_membership, stopped = self._supervision
         self._checks_since_stop += stopped.is_set()
         if self._checks_since_stop * _CHECK_INTERVAL_MS > _STOPPING_MS:
             raise CallsAbandoned(f"Calls of task {self._task.id} have not ended within {_STOPPING_MS} ms.")
         keep_membership()
-        self._checks += 1
-        for at, (began_s, checks) in reversed(self._running.items()):
+        for at, (began_s, timed) in reversed(self._running.items()):
             record = self._calls[at].record
             progress.enter_step(self._task, record, self._now_s() - began_s)
             if self._task.given_up(record) is not None:
-                self._fail(at, SkippedByOperator(SKIPPED))
-            elif (self._checks - checks) * _CHECK_INTERVAL_MS > timeout_ms:
-                self._fail(at, CallOverdue(f"A call has not ended within handler_timeout_ms={timeout_ms}."))
-            if at in self._errors and not self._started[at].cancelling():
-                self._started[at].cancel()
+                timed.give_up(SkippedByOperator(SKIPPED))
 
     async def _cancel_the_rest(self) -> None:
-        unfinished = [call for call in self._started if not call.done()]
-        if not unfinished:
-            return
-        for call in unfinished:
-            if not call.cancelling():
-                call.cancel()
-        await asyncio.wait(unfinished, timeout=CANCELLING_MS / 1000)
-        for call in unfinished:
-            if self._supervision is not None and not call.done():
-                self._supervision.progress.hung_calls[call] = self._task.id
-                call.add_done_callback(self._supervision.progress.hung_calls.pop)
+        if unfinished := [call for call in self._started if not call.done()]:
+            for call in unfinished:
+                if not call.cancelling():
+                    call.cancel()
+            await asyncio.wait(unfinished)
+        for timed in self._cancelled:
+            if not await timed.ends_soon() and self._supervision is not None:
+                self._supervision.progress.hung_calls[timed.task] = self._task.id
+                timed.task.add_done_callback(self._supervision.progress.hung_calls.pop)
 
     def _result_of(self, at: int) -> Any:
-        """Return the result of a call.
-
-        If the call was cancelled, its record fails, but the cancellation does not spread to the application.
-        """
         if at in self._errors:
             raise self._errors[at]
-        try:
-            return self._started[at].result()
-        except asyncio.CancelledError as error:
-            raise RuntimeError("The function of map_values_async was cancelled.") from error
+        return self._started[at].result()
 
 
 def _awaitable(result: object) -> Awaitable[Any]:

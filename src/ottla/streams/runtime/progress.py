@@ -9,6 +9,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.health import Health, WaitingRecord
 from ottla.client.core.progress_watch import ProgressWatch
 from ottla.client.runtime.ports import current_ports
+from ottla.client.runtime.timed_call import CANCELLING_MS
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.tasks.task import StreamTask
@@ -17,14 +18,11 @@ from ottla.streams.topology.failures import (
     Identity,
     Position,
     identity_of,
-    is_replay,
     is_timer,
     place_of,
     position_of,
 )
 
-CANCELLING_MS: Final = 1_000
-"""How long a cancelled call may take to end, before it counts as hung."""
 _EXPIRY_MS: Final = 60_000
 """A failed replay or timer that does not come again for this time no longer waits.
 
@@ -140,7 +138,7 @@ class Progress:
         record, error = failure
         position = position_of(record)
         now_ms = self._now_ms()
-        expires_ms = now_ms + _EXPIRY_MS if is_replay(record) or is_timer(record) else None
+        expires_ms = now_ms + _EXPIRY_MS if record.is_replay or is_timer(record) else None
         self._failed[position] = _Failed(task.id, record, expires_ms)
         self._forget_others()
         self._watch.begin(*position, now_ms if self._step is None else self._step.began_ms)

@@ -14,6 +14,7 @@ from sys import maxsize
 from typing import Final, TypeVar
 
 from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.core.batch_sizes import BatchSizes
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import (
     NOT_FAILED,
@@ -33,7 +34,6 @@ from ottla.streams.topology.failures import (
     Identity,
     Position,
     identity_of,
-    is_replay,
     is_timer,
     position_of,
 )
@@ -51,9 +51,7 @@ class _Recovery:
 
     retry_at_s: float
     is_outage: bool
-    single_records: int
-    """How many more transactions have one record. After these, each full transaction doubles the size."""
-    records_max: int = 1
+    sizes: BatchSizes
 
 
 class Retries:
@@ -78,7 +76,7 @@ class Retries:
         record, error = failure
         previous = self._decisions.get(identity_of(record), NOT_FAILED)
         is_given_up = error is self.given_up(record)
-        is_permanent = is_given_up or is_replay(record) or failure.kind != "processing"
+        is_permanent = is_given_up or record.is_replay or failure.kind != "processing"
         decision = self._policy.decide(error, previous, is_permanent=is_permanent)
         if decision.action is not Action.GIVE_UP or not self._can_skip:
             return decision
@@ -119,8 +117,9 @@ class Retries:
         else:  # an earlier response may be the cause
             successes.results.pop(identity, None)
         before = self._recoveries.pop(task_id, None)
-        singles = max(min(discarded, _SINGLE_RECORDS_MAX), before.single_records if before else 0)
-        self._recoveries[task_id] = _Recovery(now_s + decision.delay_ms / 1000, is_outage, singles)
+        sizes = before.sizes if before else BatchSizes(maxsize)
+        sizes.shrink(single_batches=min(discarded, _SINGLE_RECORDS_MAX))
+        self._recoveries[task_id] = _Recovery(now_s + decision.delay_ms / 1000, is_outage, sizes)
         if not isinstance(failure.error, SkippedByOperator):
             self.held.add(task_id)
         return decision
@@ -147,7 +146,7 @@ class Retries:
 
     def records_max(self, task_id: str) -> int:
         """Return how many records of a task one transaction may have."""
-        return self._recoveries[task_id].records_max if task_id in self._recoveries else maxsize
+        return self._recoveries[task_id].sizes.size if task_id in self._recoveries else maxsize
 
     def commit(self, task_id: str, records: int, now_s: float) -> None:
         """Called when a transaction with this number of records of a task is committed."""
@@ -156,10 +155,7 @@ class Retries:
         if recovery.is_outage:
             recovery.is_outage = False
             self._end_outage(now_s)
-        if recovery.single_records:
-            recovery.single_records -= 1
-        elif records >= recovery.records_max:
-            recovery.records_max *= 2
+        recovery.sizes.grow(records)
 
     def _end_outage(self, now_s: float) -> None:
         self._backoff.end()

@@ -9,7 +9,6 @@ from typing import Final
 from ottla.client.core.dead_letter import (
     STREAMS,
     ReplayObstacle,
-    earlier_attempts,
     letter_headers,
     origin_of,
     reader_name,
@@ -125,7 +124,7 @@ class Skipper:
             prefix=STREAMS,
             context=_context(failure),
             reader=self._reader,
-            attempts=earlier_attempts(record) + self._retries.decide(failure).attempts,
+            attempts=record.attempt - 1 + self._retries.decide(failure).attempts,
             now_ms=now_ms,
             timestamp_ms=record.timestamp,
             obstacle=obstacle,

@@ -237,7 +237,7 @@ class StreamTask:
                 timers.handled_ms = stream_time.ms
 
     def _process(self, record: RawRecord) -> None:
-        topic, _, _, timestamp, key_bytes, value_bytes, _, _, _, _ = record
+        topic, _, _, timestamp, key_bytes, value_bytes, _, _, _, _, _, _ = record
         decode_key, decode_value, extract, forward, id_headers = self._sources[topic]
         if id_headers and record.headers:
             _, _, _, _, key_bytes, value_bytes, self.headers, *_ = ids_from_headers(record, id_headers)

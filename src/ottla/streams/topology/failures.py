@@ -134,11 +134,6 @@ def is_timer(record: RawRecord) -> bool:
     return record.offset < 0 and record.key is None
 
 
-def is_replay(record: RawRecord) -> bool:
-    """Return whether a task gets this record at the request of an operator."""
-    return record.delivery_count is not None
-
-
 def place_of(record: RawRecord) -> str:
     """Describe the origin of a record, for error messages."""
     if record.offset < 0:

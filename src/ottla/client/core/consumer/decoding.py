@@ -62,6 +62,8 @@ def _records(
             timestamp_type,
             epoch,
             None,
+            1,
+            False,
         )
         found.append(_NEW_TUPLE(_RECORD, fields))
     return found, at

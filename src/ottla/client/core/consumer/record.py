@@ -31,10 +31,15 @@ class ConsumerRecord(NamedTuple, Generic[Key, Value]):
     """0 if the producer set the timestamp, 1 if the broker did."""
     leader_epoch: int = -1
     delivery_count: int | None = None
-    """How many times a share group has delivered the record, including this delivery.
+    """How many times a share group has delivered the record, including this delivery. Otherwise None."""
+    attempt: int = 1
+    """The number of this attempt to handle the record. An outage uses up no attempt.
 
-    Outside of share groups, only a replayed dead letter has a count: its failed attempts, plus one.
+    It includes the attempts before a dead letter, and earlier deliveries of a share group. A restart or a
+    rebalance forgets the other attempts.
     """
+    is_replay: bool = False
+    """Whether an operator has replayed the record or sent it again. It then comes after higher offsets."""
 
     def header(self, name: str, default: str | None = None) -> str | None:
         """Return the last header with this name as a string, or `default` if it is missing or null.

@@ -195,7 +195,8 @@ class ShareSession:
             for record in records:
                 position = bisect_right(spans, record.offset, key=_first_offset) - 1
                 if position >= 0 and record.offset <= spans[position].last_offset:
-                    found.append(record._replace(delivery_count=spans[position].delivery_count))
+                    count = spans[position].delivery_count
+                    found.append(record._replace(delivery_count=count, attempt=count))
                     taken.append(range(record.offset, record.offset + 1))
         if gaps := _without([range(span.first_offset, span.last_offset + 1) for span in spans], taken):
             self._gaps[id_] = gaps
