@@ -57,6 +57,16 @@ def test_a_record_can_not_control_the_terminal(kafka: Kafka, capsys: Output) -> 
     assert capsys.readouterr().out.endswith("offset 0  key \\u001b]0;k\n  a\\u001b[2J\n  b\n")
 
 
+def test_json_output_fails_while_the_registry_is_unavailable(kafka: Kafka, capsys: Output) -> None:
+    kafka.produce(name := kafka.topic(), b"\0\0\0\0\7\2")
+    tail = ["tail", name, kafka.bootstrap, "--json", "--no-follow", "--registry"]
+    assert run([*tail, "http://127.0.0.1:1"]) == 1
+    output = capsys.readouterr()
+    assert (output.out, "The schema registry does not answer." in output.err) == ("", True)
+    assert run([*tail, "none"]) == 0
+    assert json.loads(capsys.readouterr().out)["valueFormat"] == "binary"
+
+
 def test_a_mistyped_topic_gets_a_suggestion(kafka: Kafka, topic: str, capsys: Output) -> None:
     assert run(["tail", f"{topic}x", kafka.bootstrap]) == 1
     assert f"Did you mean {topic}?" in capsys.readouterr().err

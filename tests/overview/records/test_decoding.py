@@ -24,6 +24,7 @@ from ottla.overview.records.mask_rules import MASK
 from ottla.overview.records.masking import DisplayMasks
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Matcher, Search
+from tests.client.logical_types import LOGICAL_TYPES, encoded
 from tests.overview.records.topics import PLAIN, stored
 from tests.schemas.hl7_samples import ANY_BYTES, admission
 
@@ -259,6 +260,27 @@ def test_a_number_that_a_decimal_can_not_hold_is_refused(number: str) -> None:
     name = int.from_bytes(value_of(with_field(DECIMAL), b""))
     with pytest.raises(ReadRefused, match="2 after the point"):
         encode(Draft("schema", f'{{"a": {number}}}', str(name)), Schemas(REGISTRY))
+
+
+@pytest.mark.parametrize(("type_", "datum", "object_", "text"), LOGICAL_TYPES)
+def test_a_logical_type_is_shown_as_such_and_stays_the_same_in_a_draft(
+    type_: object, datum: object, object_: object, text: object
+) -> None:
+    schema, schemas = with_field(["null", type_]), Schemas(REGISTRY)
+    value = value_of(schema, b"\2" + encoded(type_, datum))
+    shown = Decoder(schemas).value(stored(value))
+    assert shown is not None
+    assert json.loads(shown.text) == {"a": text}
+    draft = faithful(draft_of(shown), shown, schemas)
+    assert encode(draft, schemas) == value
+    assert draft.format == "schema" or not isinstance(datum, int)
+
+
+@pytest.mark.parametrize("text", ["2026-03-01T14:30:00", "2026-03-01T14:30:00.0001Z", "soon"])
+def test_a_timestamp_without_a_zone_or_with_too_many_digits_is_refused(text: str) -> None:
+    name = int.from_bytes(value_of(with_field({"type": "long", "logicalType": "timestamp-millis"}), b""))
+    with pytest.raises(ReadRefused, match=r"such as 1970-01-01T00:00:00\.000Z"):
+        encode(Draft("schema", json.dumps({"a": text}), str(name)), Schemas(REGISTRY))
 
 
 def test_a_line_of_json_has_no_control_characters() -> None:

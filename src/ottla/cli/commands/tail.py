@@ -28,6 +28,7 @@ from ottla.overview.records.export import json_line
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import Selection, at_end, extend, open_cursor
 from ottla.overview.records.reading import read_step
+from ottla.overview.records.registered import REGISTRY_PROBLEMS
 from ottla.overview.records.search import Search
 from ottla.overview.records.times import parse_time
 from ottla.overview.text import Text
@@ -39,6 +40,9 @@ _STEP_RECORDS: Final = 2_000
 _LINE_MAX = 100
 _VALUE_MAX = 10_000
 _HEADERS_MAX = 100
+_WITHOUT_REGISTRY: Final = (
+    "Name the right one with --registry URL, or print undecoded data with --registry none."
+)
 _COLOURS: Final = {"name": "cyan", "string": "green", "number": "yellow", "word": "yellow"}
 _NUMBER: Final = click.IntRange(0)
 
@@ -201,6 +205,9 @@ class _Tail:
     def _encoded(self, record: Shown) -> bytes:
         """Return the output for a record. JSON is UTF-8 in any locale."""
         if self._options.json:
+            for content in filter(None, (record.key, record.value)):
+                if content.problem in REGISTRY_PROBLEMS:  # a program would take the Base64 for the value
+                    raise click.ClickException(f"{content.problem} {_WITHOUT_REGISTRY}")
             return json_line(self._options.topic, record)
         text = _text(record) if self._has_colours else click.unstyle(_text(record))
         return text.encode(sys.stdout.encoding, "backslashreplace")

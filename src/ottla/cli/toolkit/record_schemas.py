@@ -8,14 +8,14 @@ DEFAULT_REGISTRY = "http://localhost:8081"
 registry_option = click.option(
     "--registry",
     metavar="URL",
-    help="The schema registry, instead of schema.registry.url in --command-config.",
+    help="The schema registry, instead of schema.registry.url in --command-config, or none.",
 )
 
 
 def record_schemas(properties: dict[str, str], url: str | None, default_url: str | None) -> Schemas:
     """Return the schemas of the registry at `url`, or else in `properties`, or else at `default_url`."""
     named_url = url or properties.get("schema.registry.url")
-    if not (url := named_url or default_url):
+    if not (url := named_url or default_url) or url == "none":
         return Schemas(None)
     settings = {key: value for key, value in properties.items() if not key.startswith("ssl.")}  # for brokers
     try:

@@ -21,7 +21,7 @@ from referencing import Registry, Resource
 from referencing.exceptions import Unresolvable
 from referencing.jsonschema import DRAFT7
 
-from ottla.client.schemas.avro_decimals import decimal_bytes, is_decimal
+from ottla.client.schemas.avro_logical import decimal_bytes, is_decimal, is_time, time_number
 from ottla.client.schemas.avro_plain import label_of, plain_avro
 from ottla.client.schemas.message_indexes import message_at, possible_messages, read_indexes
 from ottla.client.schemas.schema import ResolvedSchema, parsed
@@ -48,17 +48,18 @@ def to_json(schema: ResolvedSchema, content: bytes) -> str:
     )
 
 
-def from_json(schema: ResolvedSchema, text: bytes, *, has_decimals: bool = False) -> bytes:
+def from_json(schema: ResolvedSchema, text: bytes, *, is_readable: bool = False) -> bytes:
     """Encode JSON with a schema, without the id.
 
     Protobuf uses the file's first message. Raises ValueError.
 
-    With `has_decimals`, Avro's decimals are numbers. In Avro's own JSON they are bytes.
+    With `is_readable`, Avro's decimals are numbers, and its dates and times can be strings. Avro's own JSON
+    has bytes and integers for these.
     """
     try:
         if schema.kind == "AVRO":
-            tree = json.loads(text, parse_float=Decimal if has_decimals else float)
-            return plain_avro(schema).encode(_avro_datum(tree, parsed(schema).model, "$", has_decimals))
+            tree = json.loads(text, parse_float=Decimal if is_readable else float)
+            return plain_avro(schema).encode(_avro_datum(tree, parsed(schema).model, "$", is_readable))
         if schema.kind == "JSON":
             check_json(schema, json.loads(text, parse_constant=_refuse_constant))
             return text.strip()
@@ -137,30 +138,31 @@ def _multiple_of(validator: Any, step: float, value: Any, schema: Any) -> Iterat
         yield ValidationError("multipleOf")
 
 
-def _avro_datum(tree: Any, type_: Type, path: str, has_decimals: bool) -> Any:
+def _avro_datum(tree: Any, type_: Type, path: str, is_readable: bool) -> Any:
     """Validate and convert a value in Avro's JSON encoding. A union value may omit its type label."""
     match type_.kind, tree:
         case "union", _:
-            return _branch_datum(tree, type_, path, has_decimals)
+            return _branch_datum(tree, type_, path, is_readable)
         case "record", dict() if tree.keys() <= type_.fields.keys():
             return {
                 name: _avro_datum(
                     tree.get(name, field.attributes.get("default")),
                     field.type,
                     f"{path}.{name}",
-                    has_decimals and name in tree,  # a default is in Avro's JSON
+                    is_readable and name in tree,  # a default is in Avro's JSON
                 )
                 for name, field in type_.fields.items()
             }
         case "array", list():
-            return [_avro_datum(item, type_.inner[0], f"{path}[]", has_decimals) for item in tree]
+            return [_avro_datum(item, type_.inner[0], f"{path}[]", is_readable) for item in tree]
         case "map", dict():
             return {
-                key: _avro_datum(item, type_.inner[0], f"{path}[]", has_decimals)
-                for key, item in tree.items()
+                key: _avro_datum(item, type_.inner[0], f"{path}[]", is_readable) for key, item in tree.items()
             }
-    if has_decimals and is_decimal(type_):
+    if is_readable and is_decimal(type_):
         return decimal_bytes(tree, type_, path)
+    if is_readable and is_time(type_) and isinstance(tree, str):
+        return time_number(tree, type_, path)
     if not is_scalar_of(float(tree) if isinstance(tree, Decimal) else tree, type_):
         fields = f" with the fields {', '.join(type_.fields)}" * bool(type_.fields)
         raise InvalidData(f"Expected `{label_of(type_)}`{fields} - at `{path}`")
@@ -169,7 +171,7 @@ def _avro_datum(tree: Any, type_: Type, path: str, has_decimals: bool) -> Any:
     return tree.encode("latin-1") if type_.kind in ("bytes", "fixed") else tree
 
 
-def _branch_datum(tree: Any, union: Type, path: str, has_decimals: bool) -> Any:
+def _branch_datum(tree: Any, union: Type, path: str, is_readable: bool) -> Any:
     branches = {label_of(branch): branch for branch in union.inner}
     if isinstance(tree, dict) and len(tree) == 1 and tree.keys() <= branches.keys():
         [(label, tree)] = tree.items()
@@ -177,9 +179,9 @@ def _branch_datum(tree: Any, union: Type, path: str, has_decimals: bool) -> Any:
     failure = InvalidData(f"Expected `{union}` - at `{path}`")
     for label, branch in branches.items():
         try:
-            datum = _avro_datum(tree, branch, path, has_decimals)
+            datum = _avro_datum(tree, branch, path, is_readable)
         except InvalidData as error:
-            failure = error if branch.fields or is_decimal(branch) else failure
+            failure = error if branch.fields or is_decimal(branch) or is_time(branch) else failure
         else:
             return None if branch.kind == "null" else {label: datum}
     raise failure

@@ -9,12 +9,15 @@ from typing import Final
 from uuid import UUID
 
 from ottla.client.core.consumer.record import RawRecord
+from ottla.protocol.records.records import Header
 
 KEY_HEADER: Final = "__key_schema_id"
 VALUE_HEADER: Final = "__value_schema_id"
 _NUMBER: Final = Struct(">bi")
 _GUID_MAGIC = b"\1"
 _GUID_SIZE = 17
+_ID_MAX: Final = 2**24
+"""Data with a higher id is taken for binary data that happens to begin with a zero byte."""
 
 
 def id_prefix(id_: int | str) -> bytes:
@@ -29,6 +32,18 @@ def split_id(data: bytes) -> tuple[int | str | None, int]:
     if data[:1] == _GUID_MAGIC and len(data) >= _GUID_SIZE:
         return str(UUID(bytes=data[1:_GUID_SIZE])), _GUID_SIZE
     return None, 0
+
+
+def schema_id_of(data: bytes, headers: Sequence[Header], name: str) -> tuple[int | str | None, int]:
+    """Return the schema id of a key or value of unknown format, and the position of its content.
+
+    The last header with this `name` has the id, as for deserializers. Otherwise it can precede the data.
+    """
+    for header, prefix in reversed(headers):
+        if header == name and (id_ := split_id(prefix or b"")[0]) is not None:
+            return id_, 0
+    id_, start = split_id(data)
+    return (id_, start) if isinstance(id_, int) and 0 < id_ < _ID_MAX else (None, 0)
 
 
 def ids_from_headers(record: RawRecord, names: Sequence[str]) -> RawRecord:

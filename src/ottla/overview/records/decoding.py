@@ -12,7 +12,7 @@ from typing import Any, Final, Literal, NamedTuple
 from msgspec import MsgspecError, Raw, json
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, split_id
+from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, schema_id_of
 from ottla.client.serdes.serde import RegistryError
 from ottla.overview.records.mask_rules import MASK, Unmaskable, parsed
 from ottla.overview.records.masking import ORIGIN_HEADERS, DisplayMasks, can_quote_record
@@ -28,11 +28,6 @@ _FORMATS: Final[dict[str, Format]] = {"AVRO": "Avro", "PROTOBUF": "Protobuf", "J
 _JSON_START: Final = re.compile(rb"\s*[\[{]").match
 _HL7_START: Final = re.compile(rb"(\xef\xbb\xbf)?\s*MSH[^\w\s]{3}").match
 _CONTROL: Final = re.compile(rb"[\x00-\x08\x0e-\x1a]").search
-_ID_MAX: Final = 2**24
-"""The highest plausible schema id.
-
-Data with a higher id is treated as binary data that happens to begin with a zero byte.
-"""
 _PARSED_BYTES_MAX: Final = 2**20
 """The maximum size of an HL7 message that is parsed to find its character set."""
 _check_json: Final = json.Decoder(Raw).decode
@@ -124,15 +119,16 @@ class Decoder:
             return None
         if self.mask and not self.mask.shows_key:
             return _MASKED
-        return self._decode(record.key, _id_in(record, KEY_HEADER), None)
+        return self._decode(record.key, *schema_id_of(record.key, record.headers, KEY_HEADER), None)
 
     def value(self, record: RawRecord) -> Content | None:
         if record.value is None:
             return None
         if self.mask and not self.mask.rules:
             return _MASKED
-        id_ = _id_in(record, VALUE_HEADER) if record.headers else None
-        return self._decode(record.value, id_, self._of_values)
+        return self._decode(
+            record.value, *schema_id_of(record.value, record.headers, VALUE_HEADER), self._of_values
+        )
 
     def headers(self, record: RawRecord) -> tuple[tuple[str, Content | None], ...]:
         """Return the headers whose names may be seen."""
@@ -149,12 +145,8 @@ class Decoder:
             return _MASKED
         return None if data is None else self._plain(data, None)
 
-    def _decode(self, data: bytes, id_: int | str | None, mask: DisplayMask | None) -> Content:
+    def _decode(self, data: bytes, id_: int | str | None, start: int, mask: DisplayMask | None) -> Content:
         """Decode and mask a key or value. A mask hides unstructured text entirely."""
-        start = 0
-        if id_ is None and data[:1] == b"\0":
-            id_, start = split_id(data)
-            id_ = _plausible(id_)
         if id_ is None:
             return self._plain(data, mask)
         try:
@@ -241,17 +233,6 @@ def as_text(data: bytes) -> str:
         return data.decode()
     except UnicodeError:
         return data.decode("latin-1")
-
-
-def _plausible(id_: int | str | None) -> int | str | None:
-    return None if isinstance(id_, int) and not 0 < id_ < _ID_MAX else id_
-
-
-def _id_in(record: RawRecord, header: str) -> int | str | None:
-    for name, data in reversed(record.headers):  # the last one counts, as for deserializers
-        if name == header:
-            return split_id(data or b"")[0]
-    return None
 
 
 def _protobuf_json(tree: Any) -> str:

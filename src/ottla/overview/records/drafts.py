@@ -198,7 +198,7 @@ def _with_schema(text: bytes, name: str, schemas: Schemas) -> bytes:
     except (RegistryError, ValueError) as error:
         raise ReadRefused(Text("The schema is not available: {reason}", reason=str(error))) from None
     try:
-        return id_prefix(id_) + from_json(schema, text, has_decimals=True)
+        return id_prefix(id_) + from_json(schema, text, is_readable=True)
     except (RegistryError, ValueError) as error:
         raise ReadRefused(Text("This does not match the schema: {reason}", reason=str(error))) from None
     except re.error:

@@ -16,6 +16,10 @@ if TYPE_CHECKING:
 _RETRY_S: Final = 5
 _FAILURES_MAX: Final = 10_000
 _UNKNOWN: Final = Text("The registry does not have its schema.")
+_NO_RESPONSE: Final = Text("The schema registry does not answer.")
+_REFUSED: Final = Text("The schema registry refuses to give its schema.")
+REGISTRY_PROBLEMS: Final = (_NO_RESPONSE, _REFUSED)
+"""The problems that say nothing about the data."""
 
 
 class NoSchema(Exception):
@@ -61,10 +65,10 @@ class Schemas:
             key = id_
         except RegistryError as refusal:
             if refusal.error_code is None or refusal.is_temporary:
-                error = NoSchema(Text("The schema registry does not answer."))
+                error = NoSchema(_NO_RESPONSE)
                 key = None
             else:
-                error = NoSchema(Text("The schema registry refuses to give its schema."))
+                error = NoSchema(_REFUSED)
                 key = id_
         if len(self._failures) >= _FAILURES_MAX:
             self._failures.clear()
@@ -83,7 +87,7 @@ def tree_of(schema: "ResolvedSchema", content: bytes) -> Any:
     """
     if schema.kind == "PROTOBUF":
         return _protobuf_tree(schema, content)
-    if _has_decimals(schema):
+    if _has_logical_types(schema):
         return avro_tree(schema, content, has_labels=False)
     return _avro(schema).decode(content)
 
@@ -131,18 +135,20 @@ def _message_types(descriptor: Any) -> dict[str, Any]:
 
 
 def avro_tree(schema: "ResolvedSchema", content: bytes, *, has_labels: bool) -> Any:
-    """Decode Avro, with decimals as strings such as `12.50`. Raises ValueError, RegistryError."""
-    from ottla.client.schemas.avro_decimals import with_decimals
+    """Decode Avro, with dates, times and decimals as strings. Raises ValueError, RegistryError."""
+    from ottla.client.schemas.avro_logical import as_text, with_logical_types
     from ottla.client.schemas.avro_plain import plain_avro
     from ottla.client.schemas.schema import parsed
 
-    return with_decimals(plain_avro(schema).decode(content), parsed(schema).model, has_labels=has_labels)
+    return with_logical_types(
+        plain_avro(schema).decode(content), parsed(schema).model, as_text, has_labels=has_labels
+    )
 
 
 @lru_cache(1_000)
-def _has_decimals(schema: "ResolvedSchema") -> bool:
+def _has_logical_types(schema: "ResolvedSchema") -> bool:
     return any(
-        '"decimal"' in source for source in [schema.text, *(text for _, text in schema.dependencies())]
+        '"logicalType"' in source for source in [schema.text, *(text for _, text in schema.dependencies())]
     )
 
 
