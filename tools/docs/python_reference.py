@@ -77,12 +77,14 @@ def _settings() -> Iterator[str]:
 
 
 def _blocking() -> Iterator[str]:
-    yield _BLOCKING.format(listed(blocking.__all__))
-    for name in blocking.__all__:
+    classes = [name for name in blocking.__all__ if isinstance(getattr(blocking, name), type)]
+    yield _BLOCKING.format(listed(classes))
+    for name in classes:
         there = public_members(getattr(blocking, name))
         methods = filter(lambda item: callable(item[1]), public_members(getattr(ottla.client, name)).items())
         if missing := [method for method, _ in methods if method not in there]:
             yield f"`{name}` has no {listed(missing)} there.\n"
+    yield from describe_function("read_topic", blocking.read_topic, "###")
 
 
 def _others() -> Iterator[str]:

@@ -13,12 +13,13 @@ from ottla.client.blocking.producer import Producer
 
 if TYPE_CHECKING:
     from ottla.client.blocking.admin import Admin
+    from ottla.client.blocking.rows import read_topic
     from ottla.client.blocking.share_consumer import ShareConsumer
 
-__all__ = ["Admin", "Consumer", "Producer", "RebalanceListener", "ShareConsumer"]
+__all__ = ["Admin", "Consumer", "Producer", "RebalanceListener", "ShareConsumer", "read_topic"]
 
-_MODULES = {"Admin": "admin", "ShareConsumer": "share_consumer"}
-"""Clients that few applications need. Each is imported when it is first used."""
+_MODULES = {"Admin": "admin", "ShareConsumer": "share_consumer", "read_topic": "rows"}
+"""Names that few applications need. Each is imported when it is first used."""
 
 
 if not TYPE_CHECKING:  # type checkers would accept any misspelt name

@@ -1,0 +1,154 @@
+"""Reads a topic to its present end, as the rows of a data frame."""
+
+import json
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from typing import TYPE_CHECKING, Any, Final
+
+from ottla.client.blocking.admin import Admin
+from ottla.client.blocking.consumer import Consumer
+from ottla.client.connecting.attempt import CallTimedOut
+from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.settings import ClientSettings
+from ottla.client.runtime.ports import wall_ms
+from ottla.client.serdes.invalid_data import InvalidData, describe_error
+from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, schema_id_of
+from ottla.client.topic import Topic, UndecodableRecord, name_of
+from ottla.protocol.ids import TopicPartition
+
+if TYPE_CHECKING:
+    from ottla.client.schemas import SchemaRegistry
+
+_POLL_MS: Final = 100
+_EPOCH: Final = datetime.fromtimestamp(0, UTC)
+_MILLISECOND: Final = timedelta(milliseconds=1)
+
+
+def read_topic(
+    topic: str | Topic[Any, Any],
+    *,
+    since: datetime | timedelta | None = None,
+    offset: int | None = None,
+    registry: "SchemaRegistry | str | None" = None,
+    **settings: Any,
+) -> Iterator[dict[str, Any]]:
+    """Iterate over the committed records of a topic up to its present end, with one dictionary for each.
+
+    A dictionary has the fields of the record's value, or else the entry `value`. It also has `_key`,
+    `_timestamp` in UTC, `_partition` and `_offset`. The records of a partition keep their order. The call
+    joins no group.
+
+    Data with the id of a schema is decoded with the schema of its writer, including dates and decimals.
+    Other data is a JSON object or array, a string, or bytes. A `Topic` decodes with its own types instead.
+
+    Args:
+        since: Leave out the records before this time, which has a time zone, or that are older than this.
+        offset: Leave out the records before this offset, in each partition.
+        registry: The schema registry, or its URL.
+        settings: Those that all clients have, such as `bootstrap_servers` or `properties`.
+
+    Raises:
+        UnknownTopicOrPartition: The topic does not exist.
+        UndecodableRecord: A record does not match its schema, or needs a `registry`.
+        RegistryError: The registry is unavailable.
+        CallTimedOut: A partition has made no progress for `default_api_timeout_ms`.
+
+    Example:
+        ```python
+        frame = pd.DataFrame(read_topic("vitals", since=timedelta(hours=1), bootstrap_servers=servers))
+        ```
+    """
+    since_ms = None if since is None else _milliseconds(since)
+    if isinstance(registry, str):
+        from ottla.client.schemas import SchemaRegistry
+
+        registry = SchemaRegistry(registry)
+    with Admin(**settings) as admin:
+        [described] = admin.describe_topics([topic])
+    partitions = [TopicPartition(name_of(topic), found.partition) for found in described.partitions]
+    records = _read(partitions, since_ms, offset or 0, settings)
+    return (_row(record, topic, registry) for record in records)
+
+
+def _milliseconds(since: datetime | timedelta) -> int:
+    if isinstance(since, timedelta):
+        return max(0, wall_ms() - since // _MILLISECOND)
+    if not isinstance(since, datetime) or since.tzinfo is None:
+        raise ValueError("since must be a timedelta, or a datetime with a time zone, such as tzinfo=UTC.")
+    return max(0, (since - _EPOCH) // _MILLISECOND)
+
+
+def _read(
+    partitions: list[TopicPartition], since_ms: int | None, offset: int, settings: Mapping[str, Any]
+) -> Iterator[RawRecord]:
+    own: dict[str, Any] = {
+        "group_id": None,
+        "isolation_level": "read_committed",
+        "auto_offset_reset": "earliest",
+    }
+    timeout_ms = settings.get("default_api_timeout_ms", ClientSettings.default_api_timeout_ms)
+    with Consumer[bytes | None, bytes | None]((), **settings, **own) as consumer:
+        ends = consumer.end_offsets(partitions)
+        found = (
+            consumer.offsets_for_times(dict.fromkeys(partitions, since_ms))
+            if since_ms
+            else consumer.beginning_offsets(partitions)
+        )
+        starts = {partition: max(start, offset) for partition, start in found.items() if start is not None}
+        positions = {partition: start for partition, start in starts.items() if start < ends[partition]}
+        consumer.assign(positions)
+        for partition, start in positions.items():
+            consumer.seek(partition, start)
+        waited_ms = 0
+        while positions:
+            for record in consumer.poll(timeout_ms=_POLL_MS):
+                is_before_end = record.offset < ends[TopicPartition(record.topic, record.partition)]
+                if is_before_end and (since_ms is None or record.timestamp >= since_ms):
+                    yield record
+            now = {partition: consumer.position(partition) or 0 for partition in positions}
+            waited_ms = waited_ms + _POLL_MS if now == positions else 0
+            if waited_ms > timeout_ms:
+                raise CallTimedOut(f"No records of {min(positions)} have arrived for {timeout_ms} ms.")
+            positions = {
+                partition: position for partition, position in now.items() if position < ends[partition]
+            }
+            consumer.pause(now.keys() - positions.keys())
+
+
+def _row(
+    record: RawRecord, topic: str | Topic[Any, Any], registry: "SchemaRegistry | None"
+) -> dict[str, Any]:
+    if isinstance(topic, Topic):
+        key, value = topic.deserialize(record)[4:6]
+    else:
+        try:
+            key = _decoded(record, record.key, KEY_HEADER, registry)
+            value = _decoded(record, record.value, VALUE_HEADER, registry)
+        except (ValueError, OverflowError, RecursionError) as error:
+            raise UndecodableRecord(record, f"It can't be decoded: {describe_error(error)}") from None
+    return {
+        **(value if isinstance(value, dict) else {} if value is None else {"value": value}),
+        "_key": key,
+        "_timestamp": _EPOCH + record.timestamp * _MILLISECOND if record.timestamp >= 0 else None,
+        "_partition": record.partition,
+        "_offset": record.offset,
+    }
+
+
+def _decoded(record: RawRecord, data: bytes | None, header: str, registry: "SchemaRegistry | None") -> Any:
+    if data is None:
+        return None
+    id_, start = schema_id_of(data, record.headers, header)
+    if id_ is not None:
+        if registry is None:
+            raise InvalidData("it seems to have a schema. Pass `registry`, or a `Topic` with the types")
+        from ottla.client.schemas.as_objects import to_objects  # its packages are an extra
+
+        return to_objects(registry.find_blocking(id_), data[start:])
+    if data.lstrip().startswith((b"{", b"[")):
+        with suppress(ValueError):
+            return json.loads(data)
+    with suppress(UnicodeError):
+        return data if b"\0" in data else data.decode()  # an encoded number is valid UTF-8, but no text
+    return data

@@ -1,0 +1,59 @@
+"""Decodes data with its writer's schema into dictionaries, lists and Python's types for times and numbers."""
+
+import json
+from datetime import UTC, date, time
+from decimal import Decimal
+from typing import Any
+
+from google.protobuf.message import Message
+
+from ottla.client.schemas.as_json import read_message
+from ottla.client.schemas.avro_logical import as_object, with_logical_types
+from ottla.client.schemas.avro_plain import plain_avro
+from ottla.client.schemas.schema import ResolvedSchema, parsed
+
+
+def to_objects(schema: ResolvedSchema, content: bytes) -> Any:
+    """Decode the data after a schema's id. Raises ValueError, RegistryError."""
+    match schema.kind:
+        case "AVRO":
+            return with_logical_types(plain_avro(schema).decode(content), parsed(schema).model, as_object)
+        case "PROTOBUF":
+            return _of_message(read_message(schema, content))
+    return json.loads(content)
+
+
+def _of_message(message: Any) -> Any:
+    descriptor = message.DESCRIPTOR
+    match descriptor.full_name:
+        case "google.protobuf.Timestamp":
+            return message.ToDatetime(UTC)
+        case "google.protobuf.Duration":
+            return message.ToTimedelta()
+        case "google.type.Date" if message.year and message.month and message.day:
+            return date(message.year, message.month, message.day)
+        case "google.type.TimeOfDay":
+            return time(message.hours, message.minutes, message.seconds, message.nanos // 1000)
+        case "confluent.type.Decimal":
+            return Decimal(f"{int.from_bytes(message.value, signed=True)}e{-message.scale}")
+    if descriptor.file.name == "google/protobuf/wrappers.proto":
+        return message.value
+    return {
+        field.name: None
+        if field.has_presence and not message.HasField(field.name)
+        else _of_field(message, field)
+        for field in descriptor.fields
+    }
+
+
+def _of_field(message: Any, field: Any) -> Any:
+    value = getattr(message, field.name)
+    if field.message_type and field.message_type.GetOptions().map_entry:
+        return {key: _of_value(value[key], field.message_type.fields_by_name["value"]) for key in value}
+    return [_of_value(item, field) for item in value] if field.is_repeated else _of_value(value, field)
+
+
+def _of_value(value: Any, field: Any) -> Any:
+    if field.enum_type and value in field.enum_type.values_by_number:
+        return field.enum_type.values_by_number[value].name
+    return _of_message(value) if isinstance(value, Message) else value
