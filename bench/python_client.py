@@ -35,7 +35,7 @@ async def _ottla_write(bootstrap: str, topic: str, count: int) -> None:
 async def _ottla_read(bootstrap: str, topic: str, count: int) -> None:
     from ottla.client import Consumer
 
-    async with Consumer(topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest") as consumer:
+    async with Consumer(topic, bootstrap_servers=bootstrap) as consumer:
         async for record in consumer:
             assert record.key != record.value
             count -= 1

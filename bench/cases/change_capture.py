@@ -33,7 +33,7 @@ def _cpu_s(worker: Worker, server: Postgres, scale: float) -> float:
     def capture_rows(first: int, last: int) -> None:
         database.execute(f"insert into results select generate_series({first}, {last}), 72, '{_NOTE}'")
         topic = f"{database.name}.public.results"
-        with Consumer(topic, bootstrap_servers=worker.bootstrap, auto_offset_reset="earliest") as consumer:
+        with Consumer(topic, bootstrap_servers=worker.bootstrap) as consumer:
             next(record for record in consumer if record.offset == last)
 
     settings = database.capture_keys() | _PLAIN_JSON | {"plugin.name": "pgoutput", "slot.name": database.name}

@@ -16,7 +16,7 @@ def test_a_partition_without_an_owner_is_shown_with_its_lag(capsys: pytest.Captu
         topic = kafka.topic()
         kafka.produce(topic, b"read")
         with Consumer(
-            topic, bootstrap_servers=kafka.bootstrap, group_id="ward", auto_offset_reset="earliest"
+            topic, bootstrap_servers=kafka.bootstrap, group_id="ward", group_protocol="classic"
         ) as member:
             next(member)
             member.commit()

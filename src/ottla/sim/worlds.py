@@ -19,6 +19,7 @@ from ottla.sim.invariants import Violation
 from ottla.sim.outcome import Outcome
 from ottla.sim.programs.scenario import ProgramRun
 from ottla.sim.scenario import NodeRun, Options
+from ottla.sim.services.pipeline import PipelineRun
 from ottla.sim.services.scenario import ServiceRun
 from ottla.sim.streams.scenario import StreamsRun
 from ottla.sim.streams.surroundings import SurroundingsRun
@@ -60,6 +61,8 @@ PROGRAM: Final = "program"
 """One node, and a random program of a client that is interrupted at each `await`."""
 SERVICE: Final = "service"
 """One node, and a consumer, a Streams application or a sink whose dependency fails, wholly or in part."""
+PIPELINE: Final = "pipeline"
+"""One node, and two services in a row whose topics get partitions, and whose group gets members."""
 WORLDS: Final = (
     NODE,
     CLUSTER,
@@ -77,6 +80,7 @@ WORLDS: Final = (
     BACKUP,
     PROGRAM,
     SERVICE,
+    PIPELINE,
     TIERS,
     TIERED_DISKS,
 )
@@ -86,12 +90,14 @@ _SECONDS: Final = dict.fromkeys(WORLDS, 25.0) | {
     TIERS: 15.0,
     PROGRAM: 600.0,
     SERVICE: 900.0,
+    PIPELINE: 400.0,
 }
-_NODES: Final[dict[str, type[NodeRun | ProgramRun | ServiceRun | SurroundingsRun]]] = {
+_NODES: Final[dict[str, type[NodeRun | ProgramRun | ServiceRun | PipelineRun | SurroundingsRun]]] = {
     NODE: NodeRun,
     NODE_CHAIN: NodeChainRun,
     PROGRAM: ProgramRun,
     SERVICE: ServiceRun,
+    PIPELINE: PipelineRun,
     SURROUNDINGS: SurroundingsRun,
 }
 _CLUSTERS: Final = {

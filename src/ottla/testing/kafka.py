@@ -126,11 +126,7 @@ class Kafka:
     ) -> list[ConsumerRecord[Any, Any]]:
         records: list[ConsumerRecord[Any, Any]] = []
         async with Consumer(
-            topic,
-            bootstrap_servers=self.bootstrap,
-            auto_offset_reset="earliest",
-            isolation_level="read_committed",
-            allow_auto_create_topics=False,
+            topic, bootstrap_servers=self.bootstrap, allow_auto_create_topics=False
         ) as consumer:
             try:
                 async with asyncio.timeout(timeout_s):

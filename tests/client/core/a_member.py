@@ -49,7 +49,7 @@ class AMember:
             ]
         response = JoinGroupResponse(
             generation_id=generation,
-            protocol_name=self.settings.partition_assignment_strategy[0],
+            protocol_name=self.settings.assignors[0],
             leader=leader,
             member_id=me,
             members=members,
@@ -78,5 +78,5 @@ class AMember:
 
     def beat(self, code: ErrorCode = ErrorCode.NONE) -> list[MemberEvent]:
         """Return the next heartbeat when it is due."""
-        self.now_ms += self.settings.heartbeat_interval_ms
+        self.now_ms += self.settings.heartbeat_ms
         return self.refused(HeartbeatRequest, code)

@@ -57,7 +57,13 @@ class AFetcher:
             content = [Record(first + at, 0, None, value, ()) for at, value in enumerate(values)]
             data = bytes(build_batch(content, base_offset=first)) if content else b""
             partitions.append(
-                PartitionData(partition_index=name.partition, error_code=code, high_watermark=9, records=data)
+                PartitionData(
+                    partition_index=name.partition,
+                    error_code=code,
+                    high_watermark=9,
+                    last_stable_offset=9,
+                    records=data,
+                )
             )
         topic = FetchableTopicResponse(topic_id=topic_id("t"), partitions=partitions)
         response = FetchResponse(session_id=session_id, responses=[topic])

@@ -37,7 +37,7 @@ def test_a_consumer_without_a_group_gets_all_records_after_its_start(
         async with Producer(bootstrap_servers=bootstrap) as producer:
             if topic_exists:
                 await producer.send(topic, "before")
-            async with Consumer(topic, bootstrap_servers=bootstrap) as consumer:
+            async with Consumer(topic, bootstrap_servers=bootstrap, auto_offset_reset="latest") as consumer:
                 await producer.send(topic, "after")
                 assert [record.value for record in await consumer.poll(timeout_ms=10_000)] == [b"after"]
 

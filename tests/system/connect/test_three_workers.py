@@ -28,7 +28,6 @@ WORKERS = {
     "task.restart.backoff.max.ms": "1000",
     "consumer.session.timeout.ms": "6000",
     "consumer.heartbeat.interval.ms": "500",
-    "consumer.isolation.level": "read_committed",
 }
 FAULTS = (
     "kill a task",

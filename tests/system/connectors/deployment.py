@@ -30,7 +30,6 @@ _WORKER: Final = {
     "task.restart.backoff.max.ms": "1000",
     "consumer.session.timeout.ms": "3000",
     "consumer.heartbeat.interval.ms": "500",
-    "consumer.isolation.level": "read_committed",
 }
 
 

@@ -89,12 +89,7 @@ class Check:
     async def _count_bills(self) -> None:
         while True:
             self._bills = Counter()
-            consumer = Consumer(
-                self._topic,
-                properties=self._kafka,
-                auto_offset_reset="earliest",
-                isolation_level="read_committed",
-            )
+            consumer = Consumer(self._topic, properties=self._kafka)
             try:
                 async with consumer:
                     while True:

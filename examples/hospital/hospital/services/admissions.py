@@ -102,13 +102,7 @@ async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, Supervisor]]:
     topics = (events.patients, events.admissions, events.prescriptions)
     for topic in topics:
         await topic.register()
-    consumer = Consumer(
-        [topic.name for topic in topics],
-        properties=KAFKA,
-        group_id="admissions",
-        auto_offset_reset="earliest",
-        isolation_level="read_committed",
-    )
+    consumer = Consumer([topic.name for topic in topics], properties=KAFKA, group_id="admissions")
     await consumer.start(wait=False)  # Kafka may be down
     supervisor = Supervisor()
     supervisor.add(consumer, lambda: consumer.process(lambda record: prune_outbox(record, time.time())))

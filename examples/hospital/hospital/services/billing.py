@@ -23,7 +23,6 @@ async def main() -> None:
             properties=KAFKA,
             group_id="billing",
             group_instance_id="billing",  # after a crash, continue at once
-            auto_offset_reset="earliest",
         ) as consumer,
     ):
 

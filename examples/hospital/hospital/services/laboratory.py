@@ -86,12 +86,7 @@ def as_text(parts: dict[str, Any] | str) -> str:
 
 def consumer_of(topic: Topic[Any, Any]) -> Consumer[Any, Any]:
     return Consumer(
-        topic,
-        properties=KAFKA,
-        group_id="laboratory",
-        group_instance_id=f"laboratory-{topic.name}",
-        auto_offset_reset="earliest",
-        isolation_level="read_committed",
+        topic, properties=KAFKA, group_id="laboratory", group_instance_id=f"laboratory-{topic.name}"
     )
 
 

@@ -59,6 +59,7 @@ async def consumer(
     except (ConfigException, Failure) as error:
         raise Failure("Failed to construct kafka consumer", _KAFKA_EXCEPTION) from error
     client = Consumer(topics, bootstrap_servers=servers, **arguments)
+    client._subscription.keeps_start = False  # noqa: SLF001  # Kafka's tools apply `latest` as Java does
     cluster_of(client).notify = notice_logger(
         "Consumer", f"{arguments['client_id']}, groupId={arguments['group_id']}"
     )

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any, Protocol, TypeVar
 
 from ottla.client.connecting.attempt import Attempt
-from ottla.client.connecting.notices import Notice, TopicErrors, Unreachable
+from ottla.client.connecting.notices import Notice, Surprise, TopicErrors, Unreachable
 from ottla.client.connecting.responsiveness import Responsiveness
 from ottla.client.connecting.security import NoToken, security_of
 from ottla.client.core.admin.cluster import CONTROLLERS, describe_cluster
@@ -381,7 +381,9 @@ class Cluster:
             _log.warning("The connection to the brokers at %s is restored.", self.address)
 
     def _log_notice(self, notice: Notice) -> None:
-        """Log the first failure of a node, and the loss of the last connection."""
+        """Log surprises, the first failure of a node, and the loss of the last connection."""
+        if isinstance(notice, Surprise):
+            _log.warning("%s", notice.text)
         if not isinstance(notice, Unreachable):
             return
         node = notice.node

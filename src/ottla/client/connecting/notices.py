@@ -17,4 +17,10 @@ class TopicErrors(NamedTuple):
     errors: dict[str, str]
 
 
-Notice = Unreachable | TopicErrors
+class Surprise(NamedTuple):
+    """A warning that Java's client does not give. So Kafka's tools leave it out."""
+
+    text: str
+
+
+Notice = Unreachable | TopicErrors | Surprise

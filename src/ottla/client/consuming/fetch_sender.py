@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, 
 from contextlib import suppress
 
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.notices import Surprise
 from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.consuming.record_queue import Positions
 from ottla.client.consuming.record_stream import RecordStream
@@ -37,6 +38,7 @@ class FetchSender:
         self._background = background
         self._wall_s = current_ports().wall_s
         self.stream = RecordStream(fetcher, self.wake, cluster.metrics)
+        cluster.metrics.count("fetch.manager.offset.reset", 0)
         self._changed = asyncio.Event()
         self._looked_up = asyncio.Event()
         self._has_reset_policy = settings.auto_offset_reset != "none"
@@ -66,6 +68,10 @@ class FetchSender:
             except Exit as carrier:
                 self.stream.fail(carrier.error)
                 raise
+            if self._fetcher.has_group_start:
+                assert self._settings.group_id is not None, "only a group commits its start"
+                others = [partition for partition in partitions if partition not in positions]
+                positions |= (await start_positions(self._cluster, self._settings.group_id, others))[0]
             return positions, self.topic_ids(partitions)
         if self._settings.group_id is None:
             return {}, {}
@@ -218,12 +224,18 @@ class FetchSender:
                 raise ApiError(result.error)
 
     def _check_reset(self, partition: TopicPartition, offset: int) -> None:
-        """Refuse to go back before a stored offset: the application would take new records for duplicates."""
-        if self.load_positions is not None and self._fetcher.is_reset_backwards(partition, offset):
+        """Report a reset. Raises OffsetOutOfRange if it goes back before a stored offset."""
+        replaced = self._fetcher.replaced_offset(partition)
+        if replaced is None:
+            return
+        if self.load_positions is not None and offset < replaced:  # new records would pass for duplicates
             raise OffsetOutOfRange(
                 f"The stored offset of {partition} counts records that the partition does not have. Was the "
                 "topic created again? Delete its stored offsets, and restart the consumer."
             )
+        self._cluster.metrics.count("fetch.manager.offset.reset")
+        text = f"Offset {replaced} is out of range for partition {partition}, resetting it to {offset}."
+        self._cluster.notify(Surprise(f"{text} Records may be missing or repeated."))
 
     def _now_ms(self) -> int:
         return int(asyncio.get_running_loop().time() * 1000)

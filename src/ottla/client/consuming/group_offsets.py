@@ -1,19 +1,31 @@
-"""Fetches a group's offsets by topic id, so that they can't apply to a recreated topic."""
+"""The offsets at which a group starts to read its partitions."""
 
 from collections.abc import Sequence
 
+from ottla.client.administering.offsets import find_offsets
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.record_queue import Positions
-from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets, fetch_offsets
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
+
+_HARMLESS = (
+    ErrorCode.NONE,
+    ErrorCode.UNKNOWN_MEMBER_ID,
+    ErrorCode.REBALANCE_IN_PROGRESS,
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+)
+"""Results of the first commit: the group has members already, or a topic was deleted meanwhile."""
 
 
 async def start_positions(
     cluster: Cluster, group_id: str, partitions: Sequence[TopicPartition]
 ) -> tuple[Positions, dict[str, bytes]]:
-    """Return the stable committed offsets, and the ids of their topics. Retries until it has them."""
+    """Return the stable committed offsets, and the ids of their topics. Retries until it has them.
+
+    The request names topics by id, so that the offsets can't apply to a recreated topic.
+    """
     topics = {partition.topic for partition in partitions}
     failures = 0
     while partitions:
@@ -31,3 +43,18 @@ async def start_positions(
         failures += 1
         await cluster.back_off(failures)
     return {}, {}
+
+
+async def commit_start(cluster: Cluster, group_id: str, timestamps: dict[TopicPartition, int]) -> None:
+    """Commit the offsets of `timestamps` for a group that has no offsets. Raises ApiError, CallTimedOut.
+
+    Call it before joining. The coordinator refuses this commit once the group has a member, so consumers that
+    start together can't move the start past a record that was written after the first of them has joined.
+    """
+    if await cluster.call(fetch_offsets(group_id, None)):
+        return
+    found = (await find_offsets(cluster, timestamps, read_committed=True)).complete()
+    offsets = {partition: CommittedOffset(result.offset) for partition, result in found.items()}
+    for code in (await cluster.call(commit_offsets(group_id, offsets))).values():
+        if code not in _HARMLESS:
+            raise ApiError(code)

@@ -34,6 +34,7 @@ from ottla.protocol.uuid import uuid_text
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest
 from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest
+from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _JOIN_EXTRA_MS = 5_000
 """Added to the rebalance timeout for JoinGroup requests, like in Kafka's clients."""
@@ -72,7 +73,7 @@ class Membership:
         self._has_listener = type(listener) is not RebalanceListener
         self._instance_id = settings.group_instance_id if joins else None
         self._member: ClassicMember | ConsumerMember = ClassicMember(settings, ())
-        if joins and settings.group_protocol == "consumer":
+        if joins and settings.first_protocol == "consumer":
             view = cluster.view
             member_id = uuid_text(current_ports().entropy.uuid())
             self._member = ConsumerMember(settings, member_id, view.topic_id, view.name_of)
@@ -151,10 +152,7 @@ class Membership:
                 events = await self._send(request)
                 self._awaits_rebalance = False  # not after a cancellation, which leaves the request pending
                 await self._handle_events(events)
-            elif self.commits_automatically and self._now_ms() >= self._commit_due_ms:
-                self._commit_due_ms = self._now_ms() + self._settings.auto_commit_interval_ms
-                await self._try_commit()
-            else:
+            elif not await self._commit_if_due():
                 await self._wait()
 
     async def commit(self, positions: Positions) -> None:
@@ -218,7 +216,7 @@ class Membership:
                 await self._start_listener(method, partitions)
         finally:
             # After an error, the coordinator removes the member when its session times out.
-            with suppress(Disconnected, RetriableError, TimeoutError):
+            with suppress(ApiError, Disconnected, RetriableError, TimeoutError, UnsupportedVersion):
                 async with asyncio.timeout(_LEAVE_TIMEOUT_MS / 1000):
                     if self.commits_automatically:
                         await self._try_commit()
@@ -244,11 +242,19 @@ class Membership:
             self._joining_since_ms = self._joining_since_ms or self._now_ms()
         try:
             response = await self._cluster.request(self._coordinator, request, timeout_ms=timeout_ms)
+            self.has_coordinator = True
+            events = self._member.handle_response(request, response, self._now_ms())
         except (Disconnected, RetriableError):
             self.has_coordinator = False
             return self._member.handle_disconnect(self._now_ms())
-        self.has_coordinator = True
-        events = self._member.handle_response(request, response, self._now_ms())
+        except (ApiError, UnsupportedVersion) as error:
+            code = error.code if isinstance(error, ApiError) else ErrorCode.UNSUPPORTED_VERSION
+            classic = isinstance(self._member, ConsumerMember) and self._member.classic_member_after(code)
+            if not classic:
+                raise
+            _log.info("Joining the group %s with the classic protocol: %s", classic.group_id, error)
+            self._member = classic
+            return []
         if isinstance(self._member, ConsumerMember) and self._member.needs_metadata:
             self._fetch_sender.metadata_is_stale.set()
         return events
@@ -270,7 +276,7 @@ class Membership:
                     self._cluster.metrics.measure("coordinator.rebalance.latency", self._now_ms() - began_ms)
                 case Revoked(partitions):
                     _log.info("Group %s is rebalancing: revoked %s", group_id, _listed(partitions))
-                    await self._pause_application()
+                    await self._pause_application(partitions)
                     if self.commits_automatically:
                         await self._try_commit()
                     if not self.has_left:
@@ -287,11 +293,15 @@ class Membership:
 
     # --- waiting for the application -------------------------------------------------------------
 
-    async def _pause_application(self) -> None:
-        """Stop delivering records, and wait until the application has handled its current records."""
-        self._stream.set_paused(is_paused=True)
-        if not self._stream.queue.is_idle:
-            await self._stay_member_during(asyncio.create_task(self._stream.until_idle()))
+    async def _pause_application(self, partitions: Sequence[TopicPartition] | None = None) -> None:
+        """Stop delivering records, and wait until the application has handled its current records.
+
+        With `partitions`, `process` goes on in the other partitions during this wait.
+        """
+        if self._stream.queue.is_idle:
+            self._stream.set_paused(is_paused=True)
+        else:
+            await self._stay_member_during(asyncio.create_task(self._stream.pause_when_idle(partitions)))
 
     async def _call_listener(self, method: _ListenerMethod, partitions: Sequence[TopicPartition]) -> None:
         """Call the listener between two records. As in Java, its error is raised by the next poll."""
@@ -318,9 +328,10 @@ class Membership:
         """Send heartbeats until `task` ends. Leave the group if that takes `max_poll_interval_ms`."""
         ends_ms = self._now_ms() + self._settings.max_poll_interval_ms
         try:
-            while not (await asyncio.wait([task], timeout=self._settings.heartbeat_interval_ms / 1000))[0]:
+            while not (await asyncio.wait([task], timeout=self._settings.heartbeat_ms / 1000))[0]:
                 if not self.has_left and self._member.generation > _NOT_JOINED:
                     await (self._send_heartbeat() if self._now_ms() < ends_ms else self._leave_for_now())
+                    await self._commit_if_due()
         finally:
             task.cancel()  # has no effect on a finished task
 
@@ -374,7 +385,7 @@ class Membership:
         This waits while an open transaction has pending offsets for these partitions.
         """
         if self._fetch_sender.load_positions is not None:  # a running handler may still store an offset
-            await self._pause_application()
+            await self._pause_application(partitions)
         asking = asyncio.create_task(self._fetch_sender.start_positions(partitions))
         await self._stay_member_during(asking)
         committed, topic_ids = asking.result()
@@ -389,6 +400,13 @@ class Membership:
     def _stop_reading(self, partitions: tuple[TopicPartition, ...]) -> None:
         self._fetch_sender.remove(partitions)
         self._cluster.metrics.gauges["coordinator.assigned.partitions"] = len(self._member.owned)
+
+    async def _commit_if_due(self) -> bool:
+        is_due = self.commits_automatically and self._now_ms() >= self._commit_due_ms
+        if is_due:
+            self._commit_due_ms = self._now_ms() + self._settings.auto_commit_interval_ms
+            await self._try_commit()
+        return is_due
 
     async def _try_commit(self) -> None:
         """Commit, and only log errors: the next automatic commit includes these offsets."""

@@ -62,7 +62,7 @@ class RecordSource(Protocol):
     def may_start(self, record: RawRecord) -> bool:
         """Return False while the record must wait for a rebalance, or for `resume`."""
 
-    def working(self) -> AbstractContextManager[None]:
+    def working(self, record: RawRecord | None = None) -> AbstractContextManager[None]:
         """Enclose one attempt. A rebalance waits for attempts, but not for records that wait."""
 
     def finish(self, record: RawRecord, error: Exception | None = None) -> None:
@@ -230,7 +230,7 @@ class RecordProcessor(Generic[Key, Value]):
         if not self._source.may_start(record):
             return _Outcome.PAUSED
         self._state.begin(record)
-        with self._source.working():
+        with self._source.working(record):
             call = await self._try_handler(pending)
             is_finished = await self._try_finish(pending)
         while call is not None and not (call.has_ended or self._is_ending):

@@ -1,8 +1,8 @@
 """Fills the queue of a consumer with fetched records, and lets the application wait for them."""
 
 import asyncio
-from collections import deque
-from collections.abc import Callable, Iterator
+from collections import Counter, deque
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from itertools import filterfalse
 from typing import Final
@@ -55,6 +55,10 @@ class RecordStream:
         self.listener_task: asyncio.Task[None] | None = None
         """The asyncio task that runs the latest rebalance listener call."""
         self.is_paused = False
+        self._moving: Collection[TopicPartition] = ()
+        """Partitions in which no attempt may start, because a rebalance waits for the running ones."""
+        self._attempts = Counter[TopicPartition | None]()
+        """The number of running attempts by partition. Those of None concern all partitions."""
         self._is_processing = False
         self._postponed: dict[TopicPartition, int] = {}
         """Partitions that are not read while they are at this offset."""
@@ -120,7 +124,8 @@ class RecordStream:
 
     def may_start(self, record: RawRecord) -> bool:
         """Return False while the record must wait for a rebalance, or for `resume`."""
-        return not (self.is_paused or self.is_partition_paused(partition_of(record)))
+        partition = partition_of(record)
+        return not (self.is_paused or partition in self._moving or self.is_partition_paused(partition))
 
     def is_partition_paused(self, partition: TopicPartition) -> bool:
         return self._fetcher.is_paused(partition)
@@ -141,12 +146,15 @@ class RecordStream:
             self.release()
 
     @contextmanager
-    def working(self) -> Iterator[None]:
-        """Enclose one attempt of a processor. A rebalance waits for its end."""
+    def working(self, record: RawRecord | None = None) -> Iterator[None]:
+        """Enclose one attempt of a processor. A rebalance waits for it, unless `record` does not move."""
+        partition = record and partition_of(record)
+        self._attempts[partition] += 1
         self.queue.running_attempts += 1
         try:
             yield
         finally:
+            self._attempts[partition] -= 1
             self.queue.running_attempts -= 1
             self._note_progress()
 
@@ -213,15 +221,22 @@ class RecordStream:
             return None
         return None if self._is_waiting and self.queue.is_idle else self.queue.held or self._progress
 
-    async def until_idle(self) -> None:
-        """Wait until the application has handled all records that it got."""
-        while not self.queue.is_idle:
-            self._has_progressed.clear()
-            await self._has_progressed.wait()
+    async def pause_when_idle(self, partitions: Collection[TopicPartition] | None) -> None:
+        """Pause, and wait until the application has handled its records of `partitions`, or of all."""
+        self._moving = set(partitions or ())
+        await self._until(lambda: not any(self._attempts[partition] for partition in self._moving))
+        self._moving = ()
+        self.set_paused(is_paused=True)
+        if partitions is None:
+            await self._until(lambda: self.queue.is_idle)
+        await self._until(lambda: self.queue.held is None and not self._attempts[None])
 
     async def until_reading(self) -> None:
         """Wait until the application has handled its records, and waits for more."""
-        while self.in_progress is not None or not self.queue.is_idle:
+        await self._until(lambda: self.in_progress is None and self.queue.is_idle)
+
+    async def _until(self, condition: Callable[[], bool]) -> None:
+        while not condition():
             self._has_progressed.clear()
             await self._has_progressed.wait()
 

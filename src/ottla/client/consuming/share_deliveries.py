@@ -178,7 +178,7 @@ class ShareDeliveries:
         """Return True: a share consumer is never paused."""
         return True
 
-    def working(self) -> AbstractContextManager[None]:
+    def working(self, record: RawRecord | None = None) -> AbstractContextManager[None]:
         """Do nothing: the rebalances of a share group wait for no handler."""
         return nullcontext()
 

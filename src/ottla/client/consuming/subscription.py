@@ -9,11 +9,12 @@ from contextlib import suppress
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.fetch_sender import FetchSender
+from ottla.client.consuming.group_offsets import commit_start
 from ottla.client.consuming.membership import Membership
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.consumer.fetcher import Fetcher
-from ottla.client.core.consumer.settings import EARLIEST, ConsumerSettings
-from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.client.core.consumer.settings import EARLIEST, LATEST, ConsumerSettings
+from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import is_internal
 
@@ -44,7 +45,10 @@ class Subscription:
         self._settings = settings
         self._fetcher = fetcher
         self._fetch_sender = fetch_sender
+        self._refreshing = asyncio.Lock()
         self._has_refreshed = False
+        self.keeps_start = settings.auto_offset_reset == "latest"
+        """Whether to skip only the records from before the start. Kafka's tools skip more, as in Java."""
         self.membership: Membership | None = None
         """The membership of a group, which chooses the partitions.
 
@@ -56,17 +60,17 @@ class Subscription:
 
     @property
     def _starts_at_end(self) -> bool:
-        has_offsets = self._settings.group_id is not None or self._fetch_sender.load_positions is not None
-        return bool(self) and not has_offsets and self._settings.auto_offset_reset == "latest"
+        has_only_stored = self._settings.group_id is None and self._fetch_sender.load_positions is not None
+        return bool(self) and self.keeps_start and not has_only_stored
 
     async def find_start(self) -> None:
-        """Without a group, find the ends of the partitions now, so that no later record is missed.
+        """With `latest`, find the ends of the partitions now, so that no later record is missed.
 
         This waits for at most `socket_connection_setup_timeout_ms`, because leaders may be down.
         """
         if self._starts_at_end:
             timeout_s = self._settings.socket_connection_setup_timeout_ms / 1000
-            with suppress(TimeoutError, ApiError):  # `run` tries again, and the first poll raises its error
+            with suppress(TimeoutError, KafkaError):  # `run` tries again, and the first poll raises its error
                 async with asyncio.timeout(timeout_s):
                     await self._refresh()
                     await self._fetch_sender.until_positions(timeout_s)
@@ -107,6 +111,19 @@ class Subscription:
             await self._cluster.back_off(failures)
 
     async def _refresh(self) -> None:
+        async with self._refreshing:
+            await self._refresh_topics()
+            view = self._cluster.view
+            partitions = [
+                TopicPartition(name, at) for name in self._topics for at in view.partitions_of(name)
+            ]
+            if self.membership is not None:
+                await self._update_group(self.membership, partitions)
+            elif self:
+                self._read(partitions)
+            self._has_refreshed = True
+
+    async def _refresh_topics(self) -> None:
         if self._pattern is not None:
             view = await self._cluster.refresh(None)
             pattern = self._pattern
@@ -116,25 +133,27 @@ class Subscription:
             wanted = self._topics or {partition.topic for partition in self._fetcher.partitions}
             view = await self._cluster.refresh(wanted, create=self._settings.allow_auto_create_topics)
         check_access(view, self._topics)
-        if self.membership is not None:
-            self.membership.topics_refreshed(self._topics)
-        elif self:
-            read = set(self._fetcher.partitions)
-            topics = set(self._topics)
-            # One broker's metadata can be stale. A topic counts as deleted only if its leader does not know
-            # it either.
-            self._fetch_sender.remove(
-                [partition for partition in self._fetcher.unknown() if partition.topic not in topics]
-            )
-            everything = (
-                TopicPartition(name, at) for name in self._topics for at in view.partitions_of(name)
-            )
-            added = set(everything) - read
-            self._fetch_sender.add_at_committed(added)
-            if self._has_refreshed and self._starts_at_end:
-                for partition in added:  # all its records were written after the start
-                    self._fetcher.seek_to_time(partition, EARLIEST)
-            self._has_refreshed = True
+
+    async def _update_group(self, membership: Membership, partitions: list[TopicPartition]) -> None:
+        if self._starts_at_end and not self._fetcher.has_group_start:
+            if not partitions:
+                return
+            timestamps = dict.fromkeys(partitions, EARLIEST if self._has_refreshed else LATEST)
+            await commit_start(self._cluster, membership.identity.group_id, timestamps)
+            self._fetcher.has_group_start = True
+        membership.topics_refreshed(self._topics)
+
+    def _read(self, partitions: list[TopicPartition]) -> None:
+        """Read all partitions, without a group."""
+        added = set(partitions) - set(self._fetcher.partitions)
+        # One broker's metadata can be stale. A topic counts as deleted only if its leader does not know it.
+        self._fetch_sender.remove(
+            [partition for partition in self._fetcher.unknown() if partition.topic not in self._topics]
+        )
+        self._fetch_sender.add_at_committed(added)
+        if self._has_refreshed and self._starts_at_end:
+            for partition in added:  # all its records were written after the start
+                self._fetcher.seek_to_time(partition, EARLIEST)
 
 
 def check_access(view: ClusterView, topics: Sequence[str]) -> None:

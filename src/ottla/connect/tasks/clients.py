@@ -57,11 +57,7 @@ def producer_settings(
 
 def consumer_settings(configured: Configured, worker: WorkerConfig, client_id: str = "") -> dict[str, Any]:
     """Return the arguments for the `Consumer` of a sink. Raises ConfigException."""
-    defaults = {
-        "group.id": f"connect-{configured.config.name}",
-        "client.id": client_id,
-        "auto.offset.reset": "earliest",
-    }
+    defaults = {"group.id": f"connect-{configured.config.name}", "client.id": client_id}
     properties = _properties("consumer", defaults, configured.properties, worker)
     # Auto-commit could commit records that the sink has not flushed.
     return {"properties": properties | {"enable.auto.commit": "false"}}

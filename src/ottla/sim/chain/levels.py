@@ -19,9 +19,7 @@ class LevelReader:
     """A `read_committed` consumer that must get each key once and in order, at every level."""
 
     def __init__(self, settings: dict[str, Any]) -> None:
-        self._consumer = Consumer(
-            LEVELS, auto_offset_reset="earliest", isolation_level="read_committed", **settings
-        )
+        self._consumer = Consumer(LEVELS, **settings)
         self._next_keys = {
             TopicPartition(level, index): index for level in LEVELS for index in range(PARTITIONS)
         }

@@ -62,8 +62,6 @@ class CopyingMember:
             list(_NEXT_LEVELS),
             group_id=GROUP,
             group_protocol="consumer" if world.seed % 2 else "classic",
-            auto_offset_reset="earliest",
-            isolation_level="read_committed",
             session_timeout_ms=_SESSION_MS,
             heartbeat_interval_ms=_HEARTBEAT_MS,
             max_poll_interval_ms=_POLL_INTERVAL_MAX_MS,

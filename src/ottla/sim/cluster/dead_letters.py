@@ -19,7 +19,7 @@ Place = tuple[TopicPartition, int]
 
 async def read_dead_letters(settings: dict[str, Any]) -> dict[Place, bytes | None]:
     """Return the values of all copied records, by the partition and offset of the original record."""
-    consumer = Consumer((), auto_offset_reset="earliest", allow_auto_create_topics=False, **settings)
+    consumer = Consumer((), allow_auto_create_topics=False, **settings)
     found: dict[Place, bytes | None] = {}
     async with consumer:
         consumer.assign(DEAD_LETTERS)

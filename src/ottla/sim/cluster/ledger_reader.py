@@ -22,9 +22,7 @@ class LedgerReader:
     async def run(self) -> None:
         consumer = Consumer(
             (),
-            auto_offset_reset="earliest",
             allow_auto_create_topics=False,
-            isolation_level="read_committed",
             **self._settings,
         )
         await consumer.start(wait=False)

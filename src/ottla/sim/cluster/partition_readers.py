@@ -39,9 +39,7 @@ class PartitionReader:
         """Whether producers have finished."""
 
     async def run(self) -> None:
-        consumer = Consumer(
-            (), auto_offset_reset="earliest", allow_auto_create_topics=False, **self._settings
-        )
+        consumer = Consumer((), allow_auto_create_topics=False, **self._settings)
         await consumer.start(wait=False)
         consumer.assign(self._partitions)
         while not self.stopping:

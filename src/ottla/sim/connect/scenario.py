@@ -216,9 +216,7 @@ class CopyingWorkers:
         """Read the topic until it has all rows. Raises Violation for a gap or a forbidden duplicate."""
         found = [0] * TABLES
         settings = self._settings("checker")
-        async with Consumer(
-            _ROWS, auto_offset_reset="earliest", isolation_level="read_committed", **settings
-        ) as consumer:
+        async with Consumer(_ROWS, **settings) as consumer:
             while found != self.systems.rows:
                 for record in await consumer.poll():
                     table, row = map(int, record.value.split(":"))

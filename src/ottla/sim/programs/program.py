@@ -19,7 +19,6 @@ from ottla.sim.single_node import HOST, PORT
 
 SETTINGS: Final[dict[str, Any]] = {"bootstrap_servers": f"{HOST}:{PORT}", "enable_metrics_push": False}
 MEMBER_SETTINGS: Final = SETTINGS | {
-    "auto_offset_reset": "earliest",
     "auto_commit_interval_ms": 150,
     "heartbeat_interval_ms": 200,
     "session_timeout_ms": 2_000,
@@ -106,9 +105,7 @@ class Program(ABC):
         """
         numbers: list[int] = []
         await asyncio.sleep(0.2)  # for the markers of the last transaction
-        reader: Consumer[bytes, bytes] = Consumer(
-            topic, auto_offset_reset="earliest", isolation_level="read_committed", **SETTINGS
-        )
+        reader: Consumer[bytes, bytes] = Consumer(topic, **SETTINGS)
         async with reader:
             while records := await reader.poll(timeout_ms=400):
                 numbers += map(number_of, records)

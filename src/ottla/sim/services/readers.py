@@ -30,7 +30,8 @@ class Deployment:
     dependency: Dependency
     store: Callable[[int], None]
     """Gets the results of the readers that have no output topic."""
-    group_protocol: str
+    settings: dict[str, str]
+    """The settings of a `Consumer` that are not the default."""
     max_poll_interval_ms: int
     stored_offsets: dict[TopicPartition, int] = field(default_factory=dict)
 
@@ -89,12 +90,9 @@ class Processing(Reader):
         self._consumer.stop()
 
     def _create(self) -> None:
-        settings = SETTINGS | {
-            "group_protocol": self._deployment.group_protocol,
-            "max_poll_interval_ms": self._deployment.max_poll_interval_ms,
-        }
+        settings = SETTINGS | self._deployment.settings
         self._consumer = Consumer[bytes, bytes](
-            INPUT, group_id=GROUP, auto_offset_reset="earliest", **settings
+            INPUT, group_id=GROUP, max_poll_interval_ms=self._deployment.max_poll_interval_ms, **settings
         )
 
     async def _run(self) -> None:

@@ -36,7 +36,7 @@ _SHUTDOWN_S: Final = 30
 """After this time, a service manager kills a process that it has asked to stop."""
 _RECOVERY_S: Final = 60
 """The longest default timeout after which the brokers release what a lost process has held."""
-_NODE_SETTINGS: Final = {
+NODE_SETTINGS: Final = {
     "broker.session.timeout.ms": "60000",
     "broker.heartbeat.interval.ms": "5000",
     "metadata.max.idle.interval.ms": "0",
@@ -61,7 +61,7 @@ class ServiceRun:
         self._random = Random(seed)
         """Draws only the plan, which so stays the same when the code of the readers changes."""
         self._episode_s = options.seconds
-        self._machine = single_node(world, _NODE_SETTINGS)
+        self._machine = single_node(world, NODE_SETTINGS)
         self._kind = KINDS[seed % len(KINDS)]
         self._dependency = Dependency(world.random)
         self._checker = Checker(self._kind, self._dependency)
@@ -69,7 +69,7 @@ class ServiceRun:
             world,
             self._dependency,
             store=self._checker.results.append,
-            group_protocol=self._random.choice(["classic", "consumer"]),
+            settings=self._random.choice([{"group_protocol": "classic"}, {}]),
             max_poll_interval_ms=self._random.choice([30_000, 100_000, 300_000]),
         )
         self._readers: list[Reader] = []
@@ -107,7 +107,7 @@ class ServiceRun:
             await admin.alter_configs(group, {"share.auto.offset.reset": "earliest"})
             self._operator = Operator(cluster_of(admin), self._checker, self._world.random)
             self._start()
-            await _first_of(
+            await first_of(
                 self._run_episodes(), self._observe(), self._watch(), self._operator.skip_waiting_records()
             )
 
@@ -213,8 +213,8 @@ class ServiceRun:
     # --- observers -------------------------------------------------------------------------------
 
     async def _observe(self) -> None:
-        settings = SETTINGS | {"isolation_level": "read_committed", "fetch_max_wait_ms": 20_000}
-        async with Consumer[Any, Any]([OUTPUT, FAILED], auto_offset_reset="earliest", **settings) as reader:
+        settings = SETTINGS | {"fetch_max_wait_ms": 20_000}
+        async with Consumer[Any, Any]([OUTPUT, FAILED], **settings) as reader:
             async for record in reader:
                 if record.topic == FAILED:
                     self._checker.add_letter(DeadLetter(record))
@@ -328,7 +328,7 @@ class ServiceRun:
         self._interrupt()
 
 
-async def _first_of(*works: Awaitable[None]) -> None:
+async def first_of(*works: Awaitable[None]) -> None:
     """Wait until one of `works` has ended, cancel the others, and raise its error."""
     tasks = [asyncio.ensure_future(work) for work in works]
     done, pending = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)

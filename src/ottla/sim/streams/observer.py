@@ -31,8 +31,6 @@ class Observer:
         ]
         self._consumer: Consumer[bytes | None, bytes | None] = Consumer(
             (),
-            auto_offset_reset="earliest",
-            isolation_level="read_committed",
             default_api_timeout_ms=timeout_ms,
             **members.settings("observer"),
         )

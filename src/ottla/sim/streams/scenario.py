@@ -122,8 +122,6 @@ class CountingApplication:
         found: Counter[str] = Counter()
         async with Consumer(
             _COUNTS,
-            auto_offset_reset="earliest",
-            isolation_level="read_committed",
             **self._settings("checker"),
         ) as consumer:
             while found.total() < self.written.total():

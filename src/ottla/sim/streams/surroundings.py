@@ -82,9 +82,7 @@ class SurroundingsRun:
 
     async def _run(self, folder: Path) -> None:
         await self._machine.start()
-        results = Consumer(
-            _RESULTS, auto_offset_reset="earliest", isolation_level="read_committed", **_SERVERS
-        )
+        results = Consumer(_RESULTS, **_SERVERS)
         async with Producer(**_SERVERS) as self._producer:
             await self._start(folder)
             await results.start()

@@ -29,9 +29,7 @@ def follower(view: View) -> Supervisor:
     There is no group: the board reads all partitions, and stores its offsets with its data. If the consumer
     fails, the board exits, so that it is restarted instead of showing stale data.
     """
-    consumer = Consumer(
-        TOPICS, properties=KAFKA, auto_offset_reset="earliest", isolation_level="read_committed"
-    )
+    consumer = Consumer(TOPICS, properties=KAFKA)
 
     async def load_offsets(_: object) -> dict[TopicPartition, tuple[int, str]]:
         """As a coroutine, this runs in the thread that owns the view's connection."""

@@ -40,6 +40,7 @@ from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest, Sy
 from ottla.protocol.wire.messages.sync_group_response import SyncGroupResponse
 
 _PROTOCOL_TYPE = "consumer"
+_SESSION_TIMEOUT_MS = 45_000
 _COORDINATOR_LOST = frozenset(
     {
         ErrorCode.NOT_COORDINATOR,
@@ -89,7 +90,7 @@ class ClassicMember:
 
         Otherwise partitions are revoked before each join.
         """
-        return all(name in COOPERATIVE for name in self._settings.partition_assignment_strategy)
+        return all(name in COOPERATIVE for name in self._settings.assignors)
 
     def subscribe(self, topics: Iterable[str]) -> list[MemberEvent]:
         """Change the subscribed topics. The member rejoins if they are different."""
@@ -143,7 +144,7 @@ class ClassicMember:
         if isinstance(request, SyncGroupRequest):
             return self._synced(response, now_ms)
         assert isinstance(request, HeartbeatRequest), "there are no other requests"
-        self._heartbeat_ms = now_ms + self._settings.heartbeat_interval_ms
+        self._heartbeat_ms = now_ms + self._settings.heartbeat_ms
         return self._handle_error(error_code(response.error_code), now_ms)
 
     def handle_disconnect(self, now_ms: int) -> list[MemberEvent]:
@@ -193,16 +194,17 @@ class ClassicMember:
         return [Revoked(self._owned_before)]
 
     def _join(self) -> JoinGroupRequest:
+        timeout_ms = self._settings.session_timeout_ms
         return JoinGroupRequest(
             group_id=self.group_id,
-            session_timeout_ms=self._settings.session_timeout_ms,
+            session_timeout_ms=_SESSION_TIMEOUT_MS if timeout_ms is None else timeout_ms,
             rebalance_timeout_ms=self._settings.max_poll_interval_ms,
             member_id=self.member_id,
             group_instance_id=self._settings.group_instance_id,
             protocol_type=_PROTOCOL_TYPE,
             protocols=[
                 JoinGroupRequestProtocol(name=name, metadata=encode_subscription(self._subscription(name)))
-                for name in self._settings.partition_assignment_strategy
+                for name in self._settings.assignors
             ],
             reason="",
         )
@@ -263,7 +265,7 @@ class ClassicMember:
             self._pause(now_ms)
             return []
         self._state = _State.STABLE
-        self._heartbeat_ms = now_ms + self._settings.heartbeat_interval_ms
+        self._heartbeat_ms = now_ms + self._settings.heartbeat_ms
         before = self.owned
         self.owned = assigned
         self._owned_before = ()

@@ -8,6 +8,7 @@ methods.
 from collections.abc import Callable, Iterable, Mapping
 
 from ottla.client.core.call import error_code
+from ottla.client.core.consumer.classic_member import ClassicMember
 from ottla.client.core.consumer.membership_events import Assigned, CoordinatorLost, Lost, MemberEvent, Revoked
 from ottla.client.core.consumer.protocol import by_topic
 from ottla.client.core.consumer.settings import ConsumerSettings
@@ -31,6 +32,8 @@ _COORDINATOR_LOST = frozenset(
     }
 )
 _MEMBERSHIP_LOST = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH})
+_NOT_OFFERED = (ErrorCode.UNSUPPORTED_VERSION, ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_ASSIGNOR)
+"""The brokers lack the protocol, can't upgrade the group, or lack the assignor `range`."""
 
 
 class ConsumerMember:
@@ -73,6 +76,19 @@ class ConsumerMember:
         """Whether the assignment has a topic id that the metadata lacks, as for a recreated topic."""
         return self._target is not None and None in map(self._topic_name, self._target)
 
+    @property
+    def _is_needed(self) -> bool:
+        """Whether to send heartbeats. A member whose pattern matches no topic does not join, but stays."""
+        return bool(self._topics) or self.generation != _JOIN
+
+    def classic_member_after(self, code: ErrorCode) -> ClassicMember | None:
+        """Return the member that replaces this one after a fatal error, if the classic protocol may work."""
+        settings = self._settings
+        is_wrong_name = code is ErrorCode.UNSUPPORTED_ASSIGNOR and settings.group_remote_assignor is not None
+        if settings.group_protocol is None and code in _NOT_OFFERED and not (is_wrong_name or self.owned):
+            return ClassicMember(settings, self._topics)
+        return None
+
     def subscribe(self, topics: Iterable[str]) -> list[MemberEvent]:
         """Set the topics. Called after each metadata refresh, because new topics may have been assigned."""
         wanted = tuple(sorted(topics))
@@ -91,7 +107,7 @@ class ConsumerMember:
     def next_request(self, now_ms: int) -> Message | None:
         """Return the request to send now, or None before `next_deadline`."""
         is_due = self._sends_all or self._confirms or now_ms >= self._heartbeat_ms
-        if not self._topics or not is_due or now_ms < self._not_before_ms:
+        if not self._is_needed or not is_due or now_ms < self._not_before_ms:
             return None
         if self._replacement is not None:
             return self._replacement
@@ -101,7 +117,10 @@ class ConsumerMember:
             request.rack_id = self._settings.client_rack or None
             request.rebalance_timeout_ms = self._settings.max_poll_interval_ms
             request.subscribed_topic_names = list(self._topics)
-            request.server_assignor = self._settings.group_remote_assignor
+            joins_topics = len(self._topics) > 1 and self._settings.group_protocol is None
+            request.server_assignor = self._settings.group_remote_assignor or (
+                "range" if joins_topics else None
+            )
         if self._sends_all or self._confirms:
             request.topic_partitions = [
                 requests.TopicPartitions(topic_id=self._topic_id(topic), partitions=partitions)
@@ -120,7 +139,7 @@ class ConsumerMember:
 
     def next_deadline(self) -> int | None:
         """Return when `next_request` will return a request, if nothing else happens before."""
-        return max(self._not_before_ms, self._heartbeat_ms) if self._topics else None
+        return max(self._not_before_ms, self._heartbeat_ms) if self._is_needed else None
 
     def handle_response(
         self, request: Message, response: ConsumerGroupHeartbeatResponse, now_ms: int
@@ -201,7 +220,9 @@ class ConsumerMember:
             self._replacement = LeaveGroupRequest(group_id=self.group_id, members=[previous])
             self._is_starting = False
             return []
-        if code not in _MEMBERSHIP_LOST:
+        # Without this member, the group may have been deleted, or have become a classic group again.
+        is_group_gone = code is ErrorCode.GROUP_ID_NOT_FOUND and self.generation != _JOIN
+        if code not in _MEMBERSHIP_LOST and not is_group_gone:
             raise ApiError(code, message)
         lost = self.owned
         self.owned = ()

@@ -18,7 +18,7 @@ class FetchPosition:
     """Epoch of the record before `offset`, or -1 if unknown."""
     reset_to: int | None = None
     """The timestamp by which to look up the offset. None means that `auto.offset.reset` applies."""
-    reset_from: int = 0
+    reset_from: int | None = None
     """The offset that `auto.offset.reset` replaces, because it is out of range or its topic is deleted."""
     is_in_flight: bool = False
     """Whether a fetch is in flight."""

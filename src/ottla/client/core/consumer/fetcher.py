@@ -9,7 +9,7 @@ from ottla.client.core.consumer.fetch_position import NO_TOPIC_ID, FetchPosition
 from ottla.client.core.consumer.fetch_request import fetch_request
 from ottla.client.core.consumer.fetch_session import FetchSession, Position
 from ottla.client.core.consumer.fetched import FetchedPartition
-from ottla.client.core.consumer.settings import ConsumerSettings
+from ottla.client.core.consumer.settings import EARLIEST, ConsumerSettings
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages.fetch_request import FetchRequest
@@ -75,6 +75,8 @@ class Fetcher:
         self._settings = settings
         self._view = view
         self.read_committed = settings.read_committed
+        self.has_group_start = False
+        """Whether the group has committed where `latest` began. All records without an offset are newer."""
         self._positions: dict[TopicPartition, FetchPosition] = {}
         self._busy_nodes: set[int] = set()
         """Nodes that have not responded to a fetch yet."""
@@ -185,7 +187,7 @@ class Fetcher:
             else:
                 self._deleted_topic_ids.add(position.topic_id)
                 self._positions[partition] = FetchPosition(
-                    reset_from=position.offset or position.reset_from,
+                    reset_from=position.reset_from if position.offset is None else position.offset,
                     is_paused=position.is_paused,
                     topic_id=topic_id,
                 )
@@ -210,7 +212,7 @@ class Fetcher:
             if position.offset is None and position.not_before_ms <= now_ms:
                 timestamp = position.reset_to
                 if timestamp is None:
-                    timestamp = self._settings.reset_to(wall_ms)
+                    timestamp = EARLIEST if self.has_group_start else self._settings.reset_to(wall_ms)
                 if timestamp is None:
                     text = f"Undefined offset with no reset policy for partitions: [{partition}]"
                     position.failure = NoOffsetForPartition(text)
@@ -223,9 +225,9 @@ class Fetcher:
         position = self._positions.get(partition)
         return position is not None and position.offset is None and position.reset_to in (None, timestamp)
 
-    def is_reset_backwards(self, partition: TopicPartition, offset: int) -> bool:
-        """Return whether `offset`, which was looked up, is before the offset that it replaces."""
-        return offset < self._positions[partition].reset_from
+    def replaced_offset(self, partition: TopicPartition) -> int | None:
+        """Return the invalid offset that the look-up for `partition` replaces, if there is one."""
+        return self._positions[partition].reset_from
 
     def set_looked_up(self, partition: TopicPartition, offset: int | None, now_ms: int) -> bool:
         """Set the offset that was found. If `offset` is None, retry the lookup after a back-off.
@@ -413,7 +415,7 @@ class Fetcher:
                 text = f"Fetch position {position.offset} is out of range for partition {partition}"
                 position.failure = OffsetOutOfRange(text)
             else:
-                position.reset_from = position.offset or 0
+                position.reset_from = position.offset
                 position.offset = None
                 position.leader_epoch = -1
         elif code in _STALE_METADATA:

@@ -28,38 +28,45 @@ class ConsumerSettings(ClientSettings):
     """Makes this consumer a static member, with a name that is unique in the group.
 
     If it restarts within the session timeout, it gets its partitions back without a rebalance. A new consumer
-    fences a running consumer with the same name, even with `group_protocol="consumer"`.
+    fences a running consumer with the same name, with either `group_protocol`.
     """
-    auto_offset_reset: Literal["earliest", "latest", "none"] | timedelta = "latest"
+    auto_offset_reset: Literal["earliest", "latest", "none"] | timedelta = "earliest"
     """Where to start reading a partition without a valid committed offset.
 
-    `earliest` starts at the first record. `latest` reads only new records. `none` raises an error.
-    `timedelta(hours=1)` starts with the records of the last hour.
+    `earliest` starts at the first record. `none` raises an error. `timedelta(hours=1)` starts with the
+    records of the last hour. `latest` reads only new records: a group without offsets commits the ends of its
+    topics before it joins, and from then on skips no record. Java's default is `latest`.
     """
     enable_auto_commit: bool = True
     """Commit offsets of processed records regularly, before rebalances, and when the consumer closes."""
     auto_commit_interval_ms: int = 5_000
     """How often to commit if `enable_auto_commit` is set."""
-    group_protocol: Literal["classic", "consumer"] = "classic"
+    group_protocol: Literal["classic", "consumer"] | None = None
     """`classic`: a consumer of the group assigns the partitions. `consumer`: the brokers do (KIP-848).
 
-    With `consumer`, only consumers whose partitions change are interrupted.
+    With `consumer`, only the partitions that move wait for a rebalance. It is the default, unless the brokers
+    lack it, they can't upgrade the group, or you set `partition_assignment_strategy`, `session_timeout_ms` or
+    `heartbeat_interval_ms`. Java's default is `classic`.
     """
     group_remote_assignor: str | None = None
-    """Assignor on the brokers, such as `uniform` or `range`. Only used with `group_protocol="consumer"`."""
-    partition_assignment_strategy: Sequence[str] = ("range", "cooperative-sticky")
+    """Assignor on the brokers, such as `uniform` or `range`. The classic protocol does not use it.
+
+    Without a `group_protocol`, a consumer of several topics asks for `range`, and so gets the same partition
+    numbers of each. Otherwise the brokers choose.
+    """
+    partition_assignment_strategy: Sequence[str] | None = None
     """Assignors that this consumer supports, the preferred one first: `range`, `roundrobin`, `sticky` and
     `cooperative-sticky`.
 
-    The group uses one that all its consumers support. Not used with `group_protocol="consumer"`.
+    A classic group uses one that all its consumers support. Default: `range` and `cooperative-sticky`.
     """
-    session_timeout_ms: int = 45_000
-    """The group removes a consumer that sends no heartbeat for this time.
+    session_timeout_ms: int | None = None
+    """A classic group removes a consumer that sends no heartbeat for this time. Default: 45,000.
 
-    With `group_protocol="consumer"`, the brokers set both this timeout and the heartbeat interval.
+    With the protocol `consumer`, the brokers set both this timeout and the heartbeat interval.
     """
-    heartbeat_interval_ms: int = 3_000
-    """How often to send heartbeats to the group. Use at most a third of `session_timeout_ms`."""
+    heartbeat_interval_ms: int | None = None
+    """How often to send heartbeats to a classic group, at most a third of its timeout. Default: 3,000."""
     max_poll_interval_ms: int = 300_000
     """The time limit for processing the records of one poll.
 
@@ -69,8 +76,8 @@ class ConsumerSettings(ClientSettings):
     """The consumer is not ready if it has records to handle, and finishes none for this time."""
     max_poll_records: int = 500
     """How many records `poll` returns at most, unless it is called with `max_records`."""
-    isolation_level: Literal["read_uncommitted", "read_committed"] = "read_uncommitted"
-    """`read_committed` skips aborted transactions, and waits until open ones end."""
+    isolation_level: Literal["read_uncommitted", "read_committed"] = "read_committed"
+    """`read_committed` skips aborted transactions, and waits until open ones end. Java's default does not."""
     fetch_min_bytes: int = 1
     """The minimum size of a fetch response. The broker waits up to `fetch_max_wait_ms` for this much data."""
     fetch_max_wait_ms: int = 500
@@ -94,9 +101,15 @@ class ConsumerSettings(ClientSettings):
             raise ValueError("stall_timeout_ms must be at least 1.")
         if self.max_poll_records < 1:
             raise ValueError(f"max_poll_records must be at least 1, not {self.max_poll_records}.")
-        check_choice("group_protocol", self.group_protocol, ("classic", "consumer"))
+        if self.group_protocol is not None:
+            check_choice("group_protocol", self.group_protocol, ("classic", "consumer"))
+        elif self.group_remote_assignor is not None and self.first_protocol == "classic":
+            raise ValueError(
+                "group_remote_assignor can't be combined with partition_assignment_strategy, "
+                "session_timeout_ms or heartbeat_interval_ms, which choose the classic group protocol."
+            )
         check_choice("isolation_level", self.isolation_level, ("read_uncommitted", "read_committed"))
-        for name in self.partition_assignment_strategy:
+        for name in self.assignors:
             check_choice("partition_assignment_strategy", name, tuple(ASSIGNORS))
 
     def reset_to(self, wall_ms: int) -> int | None:
@@ -104,6 +117,20 @@ class ConsumerSettings(ClientSettings):
         if isinstance(self.auto_offset_reset, timedelta):
             return wall_ms - self.auto_offset_reset // timedelta(milliseconds=1)
         return _RESETS[self.auto_offset_reset]
+
+    @property
+    def first_protocol(self) -> str:
+        """The group protocol to try first."""
+        classic = (self.partition_assignment_strategy, self.session_timeout_ms, self.heartbeat_interval_ms)
+        return self.group_protocol or ("consumer" if classic == (None, None, None) else "classic")
+
+    @property
+    def assignors(self) -> Sequence[str]:
+        return self.partition_assignment_strategy or ("range", "cooperative-sticky")
+
+    @property
+    def heartbeat_ms(self) -> int:
+        return self.heartbeat_interval_ms or 3_000
 
     @property
     def read_committed(self) -> bool:
