@@ -298,3 +298,15 @@ groups:
           description: >-
             These records were not processed. `ottla dead-letters` and the console show the reasons. Correct the
             cause, and replay or discard them before the retention of their topic ends.
+
+      - alert: OttlaDeadLetterExpiring
+        expr: min by (job, topic, reader) (ottla_dead_letters_expiry_seconds) < time() + 3 * 86400
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            An open dead letter of {{ $labels.reader }} in {{ $labels.topic }} may be deleted from
+            {{ $value | humanizeTimestamp }} on.
+          description: >-
+            Its record would never be processed. Replay or discard it, or raise `retention.ms` of the topic. Without
+            the ACL DescribeConfigs on the topic, the console can't read the retention, and reports every open letter.

@@ -11,13 +11,15 @@ from itertools import chain
 from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.dead_letter import DeadLetter, LetterId, ReplayObstacle
 from ottla.client.dead_letters.fetching import fetch, fetch_letters
 from ottla.client.dead_letters.id_set import IdSet
 from ottla.client.dead_letters.states import SUFFIX, DeadLetterStatus, State, StateRecord, States
 from ottla.overview.findings import NotFound
 from ottla.overview.text import Text
-from ottla.protocol.errors import KafkaError
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition
 
 ORDER_WARNING: Final = Text(
@@ -166,6 +168,32 @@ class DeadLetterTopic:
         closed = self._states.closed
         return merge(*(ids - closed for name, ids in self._by_reader.items() if reader in (None, name)))
 
+    async def expiries_ms(self) -> dict[str, int]:
+        """Return for each reader when `retention.ms` may delete its oldest open dead letter.
+
+        The times are milliseconds since 1970. Without the permission to read the retention, it counts as 0.
+        """
+        retention_ms = await self._retention_ms()
+        found: dict[str, int] = {}
+        for reader, ids in list(self._by_reader.items()) if retention_ms >= 0 else ():
+            remaining = ids - self._states.closed
+            while (first := next(iter(remaining), None)) is not None:
+                async for _, letter in fetch_letters(self._cluster, self.name, [first]):
+                    if letter is not None:
+                        expiry_ms = letter.stored.timestamp + retention_ms
+                        found[reader] = min(expiry_ms, found.get(reader, expiry_ms))
+                remaining.discard_before(LetterId(first.partition, 2**63))
+        return found
+
+    async def _retention_ms(self) -> int:
+        resource = ConfigResource(ConfigResourceType.TOPIC, self.name)
+        try:
+            entries = (await self._cluster.call(describe_configs([resource])))[resource]
+        except AuthorizationFailed:
+            return 0
+        configs = {entry.name: entry.value or "" for entry in entries}
+        return int(configs["retention.ms"]) if "delete" in configs["cleanup.policy"] else -1
+
     def parse_ids(self, texts: Iterable[str], reader: str | None = None) -> list[LetterId]:
         """Return the open dead letters with ids such as `0@17`. Raises NotFound for any other text."""
         sets = [ids for name, ids in self._by_reader.items() if reader in (None, name)]
@@ -226,6 +254,8 @@ class Summary(NamedTuple):
     """The number of open dead letters by topic and reader."""
     unread: Mapping[str, str]
     """The topics that could not be counted, each with the reason."""
+    expiries_ms: Mapping[str, Mapping[str, int]]
+    """By topic and reader: when retention may delete the first open dead letter."""
 
 
 class DeadLetterTopics:
@@ -256,13 +286,17 @@ class DeadLetterTopics:
         names = set((await self._cluster.refresh(None)).topics)
         self._topics = {name: topic for name, topic in self._topics.items() if name in names}
         counts = {}
+        expiries_ms = {}
         unread: dict[str, str] = {}
 
         async def count(name: str) -> None:
             try:
                 async with asyncio.timeout(timeout_s):
                     if name + SUFFIX in names or await self._begins_with_letter(name):
-                        counts[name] = (await self.open(name)).open_counts()
+                        topic = await self.open(name)
+                        counts[name] = topic.open_counts()
+                        if any(counts[name].values()):
+                            expiries_ms[name] = await topic.expiries_ms()
             except TimeoutError:
                 unread[name] = Text("It is not read to its end yet.")
             except (KafkaError, NotFound) as error:
@@ -270,7 +304,7 @@ class DeadLetterTopics:
 
         candidates = (name for name in names if name + SUFFIX in names or _USUAL_NAME.search(name))
         await asyncio.gather(*(count(name) for name in candidates if not name.endswith(SUFFIX)))
-        return Summary(dict(sorted(counts.items())), dict(sorted(unread.items())))
+        return Summary(dict(sorted(counts.items())), dict(sorted(unread.items())), expiries_ms)
 
     async def _begins_with_letter(self, name: str) -> bool:
         topic_id = self._cluster.view.topic_id(name)

@@ -157,3 +157,20 @@ def test_an_error_whose_text_fails_has_a_dead_letter(
     value = b'{"milligrams":5}'
     letter = dead_letter_of(ottla_servers, topic, value, in_transactions=in_transactions, error=error)
     assert ("__connect.errors.exception.class.name", b"Unprintable") in letter.headers
+
+
+def test_a_new_dead_letter_topic_keeps_30_days(bootstrap: str, topic: str) -> None:
+    async def work() -> None:
+        async def handle(record: ConsumerRecord[Any, Any]) -> None:
+            consumer.stop()
+            raise LookupError
+
+        async with Producer(bootstrap_servers=bootstrap) as producer:
+            await producer.send(topic, b"order")
+        async with Consumer(topic, bootstrap_servers=bootstrap, group_id=topic) as consumer:
+            await consumer.process(handle, retry_delays_ms=(), dead_letter_topic=f"{topic}.dead")
+        async with Admin(bootstrap_servers=bootstrap) as admin:
+            [configs] = (await admin.describe_configs([f"{topic}.dead"])).values()
+        assert ("retention.ms", "2592000000") in [(entry.name, entry.value) for entry in configs]
+
+    run(work)

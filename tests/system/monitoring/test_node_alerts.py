@@ -146,8 +146,12 @@ def test_a_dead_letter_raises_an_alert_until_it_is_closed(tmp_path: Path) -> Non
             watching(tmp_path, [], [visitor.url.removeprefix("http://")]) as prometheus,
         ):
             prometheus.expect("OttlaDeadLettersOpen")
+            prometheus.expect_none_of("OttlaDeadLetterExpiring")
+            with Admin(bootstrap_servers=bootstrap) as admin:
+                admin.alter_configs("failed", {"retention.ms": 86_400_000})
+            prometheus.expect("OttlaDeadLetterExpiring")
             assert run(["dead-letters", "discard", "failed", bootstrap, "--all", "--yes"]) == 0
-            prometheus.expect_none_of("OttlaDeadLettersOpen")
+            prometheus.expect_none_of("OttlaDeadLettersOpen", "OttlaDeadLetterExpiring")
 
 
 def test_an_old_restore_point_raises_an_alert_until_the_next_backup(tmp_path: Path) -> None:

@@ -2,16 +2,15 @@
 
 import logging
 from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from dataclasses import fields
 from typing import Any
 
-from ottla.client.administering.topics import create_topic
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.dead_letter import CONNECT, LetterId, letter_headers, origin_of
 from ottla.client.core.settings import ClientSettings
-from ottla.client.dead_letters.fetching import find_topic
+from ottla.client.dead_letters.creation import create_dead_letter_topic
 from ottla.client.dead_letters.states import DeadLetterStatus, State, States
 from ottla.client.producer import Producer
 from ottla.client.runtime.ports import wall_ms
@@ -51,7 +50,7 @@ class DeadLetters:
             _log.warning("%s stays a dead letter: %s", described(record), loggable(error))
             return LetterId(record.partition, record.offset)
         _log.warning("%s goes to topic %s: %s", described(record), self.topic, loggable(error))
-        await self._create_missing_topic()
+        await create_dead_letter_topic(cluster_of(self.producer), self.topic)
         headers = self._headers(record, record.headers, error, attempts)
         try:
             written = await self.producer.send(self.topic, record.value, key=record.key, headers=headers)
@@ -88,12 +87,6 @@ class DeadLetters:
         await states.record(letter, DeadLetterStatus(State.REQUESTED, self.reader, origin)).send(
             self.producer
         )
-
-    async def _create_missing_topic(self) -> None:
-        cluster = cluster_of(self.producer)
-        with suppress(ApiError):  # the producer then reports the missing topic, and waits for it
-            if not (cluster.view.partitions_of(self.topic) or await find_topic(cluster, self.topic)):
-                await create_topic(cluster, self.topic, exist_ok=True)
 
     def _headers(
         self, record: RawRecord, own: Sequence[Header] | None, error: Exception, attempts: int

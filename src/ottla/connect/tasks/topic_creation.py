@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from ottla.client.admin import Admin
 from ottla.client.connecting.cluster import Cluster, cluster_of
+from ottla.client.dead_letters.creation import DEAD_LETTER_CONFIGS
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Configurable, setting, with_prefix
 from ottla.connect.api.errors import ConnectError
@@ -111,11 +112,18 @@ class TopicCreation:
         if topic := configured.config.errors_deadletterqueue_topic_name:
             factor = configured.config.errors_deadletterqueue_topic_replication_factor
             is_chosen = _DEAD_LETTERS_FACTOR in configured.properties
-            self.add(topic, 1, factor if is_chosen else None)
+            self.add(topic, 1, factor if is_chosen else None, DEAD_LETTER_CONFIGS)
 
-    def add(self, topic: str, partitions: int, replication_factor: int | None) -> None:
+    def add(
+        self,
+        topic: str,
+        partitions: int,
+        replication_factor: int | None,
+        configs: Mapping[str, str] | None = None,
+    ) -> None:
         """Add a rule for one topic, which takes precedence over the other rules."""
-        self._rules.insert(0, Rule(partitions, replication_factor, {}, [re.compile(re.escape(topic))], []))
+        name = re.compile(re.escape(topic))
+        self._rules.insert(0, Rule(partitions, replication_factor, configs or {}, [name], []))
 
     def __contains__(self, topic: object) -> bool:
         return topic in self._compacted or any(rule.matches(str(topic)) for rule in self._rules)

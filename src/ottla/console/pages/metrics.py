@@ -90,6 +90,15 @@ def _dead_letters(summary: Summary) -> Iterator[Family]:
         ),
     )
     yield gauge(
+        "ottla_dead_letters_expiry_seconds",
+        "When the retention of its topic may delete the oldest open dead letter, in seconds since 1970.",
+        (
+            ({"topic": topic, "reader": reader}, expiry_ms // 1000)
+            for topic, expiries_ms in sorted(summary.expiries_ms.items())
+            for reader, expiry_ms in expiries_ms.items()
+        ),
+    )
+    yield gauge(
         "ottla_dead_letters_uncounted_topics",
         "Topics whose dead letters could not be read, for example without the ACL Read.",
         len(summary.unread),
