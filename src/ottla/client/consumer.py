@@ -4,6 +4,7 @@ import asyncio
 import re
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
+from dataclasses import replace
 from functools import partial
 from typing import Generic, Self
 
@@ -16,6 +17,7 @@ from ottla.client.consuming.earlier_letters import EarlierLetters
 from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.group_replays import GroupReplays
 from ottla.client.consuming.membership import Membership
+from ottla.client.consuming.open_transactions import OpenTransactions
 from ottla.client.consuming.processing_state import HANDLED_RECORD, ProcessingState
 from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.consuming.record_processor import (
@@ -96,6 +98,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         names = topics if isinstance(topics, re.Pattern) else self._topics
         self._subscription = Subscription(names, self._cluster, settings, self._fetcher, self._fetch_sender)
         self._membership: Membership | None = None
+        self._open_transactions = OpenTransactions(self._cluster, self._fetcher, settings.stall_timeout_ms)
         self._telemetry = Telemetry(self._cluster, "consumer", self._member_id)
         self._starting = asyncio.Lock()
         self._is_started = False
@@ -140,6 +143,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._background.start(self._subscription.run())
         self._background.start(self._fetch_sender.run())
         self._background.start(self._state.watch_application(self._unhandled_offsets))
+        self._background.start(self._open_transactions.watch())
         self._telemetry.start()
         if wait:
             await self._subscription.find_start()
@@ -229,11 +233,13 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
     @property
     def health(self) -> Health:
-        """Whether this consumer makes progress, and where it waits. Use it for probes."""
+        """Whether this consumer can read and makes progress, or what it waits for. Use it for probes."""
         health = self._state.health(self._stream.failure, is_started=self._is_started)
-        if health and self._membership is not None and not self._membership.has_coordinator:
-            return Health("waiting", "The group coordinator is unavailable.", health.waiting_records)
-        return health
+        if not health:
+            return health
+        if obstacle := self._subscription.obstacle:
+            return Health("waiting", obstacle, health.waiting_records)
+        return replace(self._open_transactions.health, waiting_records=health.waiting_records)
 
     def metrics(self) -> dict[MetricName, float]:
         """Return the current metrics, with the names and groups of Java's client."""

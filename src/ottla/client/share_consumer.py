@@ -129,8 +129,10 @@ class ShareConsumer(Generic[Key, Value]):
 
     @property
     def health(self) -> Health:
-        """Whether this consumer makes progress, and where it waits. Use it for probes."""
-        return self._state.health(self._deliveries.failure, is_started=self._is_started)
+        """Whether this consumer can read and makes progress, or what it waits for. Use it for probes."""
+        health = self._state.health(self._deliveries.failure, is_started=self._is_started)
+        obstacle = self._deliveries.obstacle if health else ""
+        return Health("waiting", obstacle, health.waiting_records) if obstacle else health
 
     @property
     def assignment(self) -> list[TopicPartition]:

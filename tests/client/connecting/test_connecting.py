@@ -12,6 +12,7 @@ from ottla.testing import broker
 from tests.client.running import run
 from tests.support.nodes.ottla_node import both_listeners, ottla_node
 from tests.support.oracle.ports import free_ports
+from tests.support.waiting import wait_until_async
 
 
 def error_of(client: Producer | Consumer) -> str:
@@ -54,7 +55,7 @@ def test_a_consumer_is_ready_only_while_a_broker_is_connected() -> None:
             consumer = Consumer("t", bootstrap_servers=running.bootstrap)
             assert not consumer.health.is_ready
             await consumer.start()
-            assert consumer.health.is_ready
+            await wait_until_async(lambda: consumer.health.is_ready, "the consumer to be ready")
         while consumer.health.is_ready:
             await consumer.poll(timeout_ms=10)
         await consumer.close()

@@ -326,3 +326,11 @@ async def test_a_task_that_ends_within_a_write_commits_what_the_target_has_accep
         with suppress(ConnectError):
             await ending
     assert await committed(kafka, kafka_topic) == 2
+
+
+@in_loop
+async def test_a_sink_says_that_no_topic_matches_its_pattern(kafka: Kafka, kafka_topic: str) -> None:
+    keys = {"name": kafka_topic, "topics.regex": "misspelt"}
+    async with running(runner(kafka.bootstrap, Collector(), keys)) as task:
+        await until(lambda: task.progress.is_started)
+        assert task.progress.outage == "its consumer (No topic matches the pattern misspelt)"

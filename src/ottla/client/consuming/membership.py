@@ -13,6 +13,7 @@ from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.consuming.record_queue import Positions
 from ottla.client.consuming.user_code import Exit, call_in_loop
 from ottla.client.core.admin.committed_offsets import commit_offsets, fetch_offsets
+from ottla.client.core.admin.groups import describe_consumer_group
 from ottla.client.core.call import COORDINATOR_RETRIABLE, Coordinator, RetriableError, error_code
 from ottla.client.core.consumer.classic_member import ClassicMember
 from ottla.client.core.consumer.consumer_member import ConsumerMember
@@ -86,8 +87,9 @@ class Membership:
         self._joining_since_ms: int | None = None
         self._awaits_rebalance = False
         """Whether a request that waits for other members blocks the connection to the coordinator."""
-        self.has_coordinator = True
+        self._has_coordinator = True
         """Whether the last request has reached the coordinator."""
+        self._awaits_offsets = False
         self.has_left = False
         """Whether the member is out of the group: after a fatal error, or while the application is slow."""
         self.offsets_in_doubt: Positions = {}
@@ -100,6 +102,22 @@ class Membership:
         # Coordinators accept generation -1 without a check, even if the partitions have a new owner.
         generation = max(member.generation, _NOT_JOINED) if self._joins else member.generation
         return ConsumerGroupMetadata(member.group_id, generation, member.member_id, self._instance_id)
+
+    @property
+    def obstacle(self) -> str:
+        """Why this member does not have its partitions now, or ""."""
+        group_id = self._member.group_id
+        if not self._has_coordinator:
+            return "The group coordinator is unavailable."
+        if self.has_left:
+            return (
+                f"The consumer has left the group {group_id}, because it has exceeded max_poll_interval_ms."
+            )
+        if self._joins and not self._member.is_stable:
+            return f"The group {group_id} is rebalancing."
+        if self._awaits_offsets:
+            return "The offsets of new partitions are not loaded yet. An open transaction may hold them."
+        return ""
 
     @property
     def _free_connection(self) -> str:
@@ -242,11 +260,9 @@ class Membership:
             self._joining_since_ms = self._joining_since_ms or self._now_ms()
         try:
             response = await self._cluster.request(self._coordinator, request, timeout_ms=timeout_ms)
-            self.has_coordinator = True
             events = self._member.handle_response(request, response, self._now_ms())
         except (Disconnected, RetriableError):
-            self.has_coordinator = False
-            return self._member.handle_disconnect(self._now_ms())
+            events = self._member.handle_disconnect(self._now_ms())
         except (ApiError, UnsupportedVersion) as error:
             code = error.code if isinstance(error, ApiError) else ErrorCode.UNSUPPORTED_VERSION
             classic = isinstance(self._member, ConsumerMember) and self._member.classic_member_after(code)
@@ -255,9 +271,26 @@ class Membership:
             _log.info("Joining the group %s with the classic protocol: %s", classic.group_id, error)
             self._member = classic
             return []
-        if isinstance(self._member, ConsumerMember) and self._member.needs_metadata:
-            self._fetch_sender.metadata_is_stale.set()
+        self._has_coordinator = not any(isinstance(event, CoordinatorLost) for event in events)
+        if isinstance(self._member, ConsumerMember):
+            if self._member.needs_metadata:
+                self._fetch_sender.metadata_is_stale.set()
+            elif self._member.needs_description and not events:
+                await self._describe_group(self._member)
         return events
+
+    async def _describe_group(self, member: ConsumerMember) -> None:
+        call = describe_consumer_group(member.group_id)
+        try:
+            group = call.read(await self._cluster.request(call.to, call.request))
+        except (Disconnected, RetriableError):
+            return  # the next heartbeat tries again
+        except (ApiError, UnsupportedVersion):  # for example, another member reads a forbidden topic
+            member.mark_spare()
+            return
+        has_target = any(each.target for each in group.members if each.id == member.member_id)
+        if group.target_epoch == group.epoch and not has_target:
+            member.mark_spare()
 
     async def _handle_events(self, events: list[MemberEvent]) -> None:
         began_ms = self._joining_since_ms or self._now_ms()
@@ -384,12 +417,14 @@ class Membership:
 
         This waits while an open transaction has pending offsets for these partitions.
         """
+        self._awaits_offsets = True
         if self._fetch_sender.load_positions is not None:  # a running handler may still store an offset
             await self._pause_application(partitions)
         asking = asyncio.create_task(self._fetch_sender.start_positions(partitions))
         await self._stay_member_during(asking)
         committed, topic_ids = asking.result()
         self._fetch_sender.add(partitions)
+        self._awaits_offsets = False
         self._fetch_sender.seek_to_committed(committed, topic_ids)
         self._cluster.metrics.gauges["coordinator.assigned.partitions"] = len(self._member.owned)
         if self._has_listener:

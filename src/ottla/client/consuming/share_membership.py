@@ -7,7 +7,8 @@ from contextlib import suppress
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.consuming.subscription import check_access
+from ottla.client.connecting.notices import Surprise
+from ottla.client.consuming.subscription import check_topics
 from ottla.client.core.call import Coordinator, RetriableError
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.core.consumer.share_member import ShareMember
@@ -40,6 +41,9 @@ class ShareMembership:
         self._coordinator = Coordinator(settings.group_id)
         self._lacks_leaders = asyncio.Event()
         """Set while a partition has no known leader."""
+        self._missing = ""
+        """Names the topics that the last refresh has not found."""
+        self._has_coordinator = True
         self.changed = asyncio.Event()
         """Set when the assignment or a leader may have changed."""
 
@@ -62,6 +66,18 @@ class ShareMembership:
         ]
         return [TopicPartition(name, partition) for name, partition in found if name is not None]
 
+    @property
+    def obstacle(self) -> str:
+        """Why the member can't fetch now, or "". A share group gives each member a partition."""
+        if self._missing:
+            return self._missing
+        if not self._has_coordinator:
+            return "The group coordinator is unavailable."
+        if not (partitions := self.assignment):
+            return f"The share group {self._settings.group_id} has assigned no partition yet."
+        leaderless = [each for each in partitions if self._cluster.view.leader(each) == NO_LEADER]
+        return f"{leaderless[0]} has no leader." if leaderless else ""
+
     def by_leader(self) -> dict[int, set[TopicIdPartition]]:
         """Return the assigned partitions by the node id of their leader."""
         view = self._cluster.view
@@ -76,7 +92,10 @@ class ShareMembership:
     async def refresh(self) -> None:
         with suppress(CallTimedOut):
             await self._cluster.refresh(self._names, create=True)
-        check_access(self._cluster.view, self._names)
+        missing = check_topics(self._cluster.view, self._names)
+        if missing and missing != self._missing:
+            self._cluster.notify(Surprise(missing))
+        self._missing = missing
         if self._all_have_leaders():
             self._lacks_leaders.clear()
         else:
@@ -110,9 +129,9 @@ class ShareMembership:
             before = self._member.assigned
             try:
                 response = await self._cluster.request(self._coordinator, self._member.heartbeat())
-                is_coordinator = self._member.handle_response(response)
+                self._has_coordinator = self._member.handle_response(response)
             except (Disconnected, RetriableError):
-                is_coordinator = False
+                self._has_coordinator = False
             except UnsupportedVersion:
                 raise self._unsupported() from None
             except ApiError as error:
@@ -125,7 +144,7 @@ class ShareMembership:
                 )
                 if not self._all_have_leaders():  # such as a partition that was just added
                     self._lacks_leaders.set()
-            if is_coordinator:
+            if self._has_coordinator:
                 pause_ms = self._member.heartbeat_interval_ms
             else:
                 self._cluster.forget_coordinator(self._coordinator)

@@ -8,6 +8,7 @@ from contextlib import suppress
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.notices import Surprise
 from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.group_offsets import commit_start
 from ottla.client.consuming.membership import Membership
@@ -47,6 +48,8 @@ class Subscription:
         self._fetch_sender = fetch_sender
         self._refreshing = asyncio.Lock()
         self._has_refreshed = False
+        self._missing = ""
+        """Names the topics that the last refresh has not found."""
         self.keeps_start = settings.auto_offset_reset == "latest"
         """Whether to skip only the records from before the start. Kafka's tools skip more, as in Java."""
         self.membership: Membership | None = None
@@ -62,6 +65,14 @@ class Subscription:
     def _starts_at_end(self) -> bool:
         has_only_stored = self._settings.group_id is None and self._fetch_sender.load_positions is not None
         return bool(self) and self.keeps_start and not has_only_stored
+
+    @property
+    def obstacle(self) -> str:
+        """Why the consumer can't read now, or "". It needs its topics, its group, and each partition."""
+        if self and not self._has_refreshed:
+            return "The consumer looks for its topics."
+        of_group = "" if self.membership is None else self.membership.obstacle
+        return self._missing or of_group or self._fetcher.obstacle
 
     async def find_start(self) -> None:
         """With `latest`, find the ends of the partitions now, so that no later record is missed.
@@ -132,7 +143,12 @@ class Subscription:
         else:
             wanted = self._topics or {partition.topic for partition in self._fetcher.partitions}
             view = await self._cluster.refresh(wanted, create=self._settings.allow_auto_create_topics)
-        check_access(view, self._topics)
+        missing = check_topics(view, self._topics)
+        if self._pattern is not None and not self._topics:
+            missing = f"No topic matches the pattern {self._pattern.pattern}."
+        if missing and missing != self._missing:
+            self._cluster.notify(Surprise(missing))
+        self._missing = missing
 
     async def _update_group(self, membership: Membership, partitions: list[TopicPartition]) -> None:
         if self._starts_at_end and not self._fetcher.has_group_start:
@@ -156,8 +172,10 @@ class Subscription:
                 self._fetcher.seek_to_time(partition, EARLIEST)
 
 
-def check_access(view: ClusterView, topics: Sequence[str]) -> None:
-    """Raise ApiError if the metadata says that a topic is invalid, or not allowed for this client."""
+def check_topics(view: ClusterView, topics: Sequence[str]) -> str:
+    """Return a text that names the missing topics, or "". Raises ApiError for invalid or forbidden ones."""
     for code, text in _NO_ACCESS.items():
         if refused := [name for name in topics if name in view.topics and view.topics[name].error == code]:
             raise ApiError(code, f"{text}: [{', '.join(refused)}]")
+    missing = ", ".join(name for name in topics if not view.partitions_of(name))
+    return missing and f"Topics that do not exist yet: [{missing}]. Check their names."

@@ -48,9 +48,9 @@ class Health:
     """
 
     status: Literal["starting", "running", "waiting", "stalled", "hung", "stopped", "failed"]
-    """With "waiting", the brokers, the stored offsets or a rebalance listener hold up all records. With
-    "stalled", a partition has records to handle, and none was finished for `stall_timeout_ms`. With "hung",
-    an overdue call can't be cancelled.
+    """With "waiting", something that the work needs is missing, such as a broker, a topic or a stable group.
+    With "stalled", a partition has records to handle, and none was finished for `stall_timeout_ms`. With
+    "hung", an overdue call can't be cancelled.
     """
     reason: str = ""
     """The cause of the status. It never has the content of a record."""
@@ -67,7 +67,7 @@ class Health:
 
     @property
     def is_ready(self) -> bool:
-        """Whether the work goes on now. Use it for a readiness probe, or an alert."""
+        """Whether the work goes on now. Use it for an alert, or for the readiness probe of a worker."""
         return self.status == "running"
 
     @property

@@ -6,6 +6,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
+from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import report_progress
 from ottla.client.producer import Producer
@@ -30,6 +31,9 @@ from ottla.connect.tasks.steps import Interrupted
 from ottla.java.regex import compile_java
 
 _TICK_S: Final = 1.0
+_START_S: Final = 5
+"""After this time, a task whose consumer is not ready counts as started, and says what it waits for."""
+_START_CHECK_S: Final = 0.05
 
 
 class SinkRunner(BaseRunner):
@@ -135,21 +139,34 @@ class SinkRunner(BaseRunner):
         self._spawn(self._report_late_rejections())
         if self._failures.producer is not None:
             self._follow_replays(self._failures.producer, self.replays)
-        self.progress.is_started = True
 
     async def _watch(self) -> None:
         """Keep the consumer in its group while the sink is slow, and show the lag and the waiting records."""
         consumer = self._consumer
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_START_S):
+                while not consumer.health:  # noqa: ASYNC110  # health has no event
+                    await asyncio.sleep(_START_CHECK_S)
+        self.progress.is_started = True
         while True:
+            if need := self._missing_need():
+                self.progress.lag = None
+                with self._steps.step(need):
+                    self.progress.outage = need
+                    while self._missing_need() == need:
+                        await self._tick()
+                continue
             await self._tick()
             lags = [consumer.current_lag(partition) for partition in consumer.assignment]
             self.progress.lag = None if None in lags else len(self._backlog) + sum(filter(None, lags))
-            if consumer.health.status == "waiting":
-                self.progress.lag = None
-                with self._steps.step("a connection to Kafka"):
-                    self.progress.outage = "a connection to Kafka"
-                    while consumer.health.status == "waiting":
-                        await self._tick()
+
+    def _missing_need(self) -> str:
+        """Return what the consumer waits for, or ""."""
+        health = self._consumer.health
+        if health.status != "waiting":
+            return ""
+        has_brokers = cluster_of(self._consumer).health(is_started=True)
+        return f"its consumer ({health.reason.removesuffix('.')})" if has_brokers else "a connection to Kafka"
 
     async def _tick(self) -> None:
         await asyncio.sleep(self._tick_s)

@@ -106,6 +106,16 @@ class Membership:
         )
 
     @property
+    def obstacle(self) -> str:
+        """Why this process does not have its tasks now, or ""."""
+        for problem in self._member.problems:
+            if problem.status is not ProblemCode.STALE_TOPOLOGY:
+                return problem.detail
+        if self.assigned is None or self.identity.generation <= 0:
+            return f"The process joins the group {self._coordinator.key}."
+        return ""
+
+    @property
     def awaits_old_version(self) -> bool:
         """Whether this process can only join when the processes of another version have stopped."""
         return self._topology_refusals >= _REFUSALS_OF_OLD_VERSION and self.assigned is None

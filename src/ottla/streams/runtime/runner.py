@@ -53,6 +53,7 @@ from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.cleaning import clean_regularly, delete_unused_state
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.offset_ranges import POSITION_LOST
+from ottla.streams.topics.output_topics import OutputTopics
 from ottla.streams.topics.partition_counts import exists, refresh_regularly
 from ottla.streams.topics.start_offsets import StartOffsets
 from ottla.streams.topics.upgrades import (
@@ -139,6 +140,7 @@ class Runner:
         """The router for queries. None until this process is a member of the group."""
         self._retries = Retries(settings.failure_policy, can_skip=settings.can_skip_records)
         self._registry = RegistryWait()
+        self._outputs = OutputTopics(topology)
         self._progress = Progress(settings)
         self.replays = DeadLetterReplays(self._progress, self._retries)
         """The target for the requests of operators."""
@@ -201,10 +203,18 @@ class Runner:
             return Health("waiting", outage, health.waiting_records)
         if self._membership.awaits_old_version:
             return Health("running", _OLD_VERSION)
-        if not self.running.is_set() and health:
-            return Health("starting")
-        connections = self._consumer.health
-        return health if connections else replace(connections, waiting_records=health.waiting_records)
+        if not health:
+            return health
+        obstacle = self._obstacle(self._membership, self._manager)
+        if obstacle or not self.running.is_set():
+            return Health(
+                "waiting" if self.running.is_set() else "starting", obstacle, health.waiting_records
+            )
+        return replace(self._consumer.health, waiting_records=health.waiting_records)
+
+    def _obstacle(self, membership: Membership, manager: TaskManager) -> str:
+        restoring = "A task restores its state." if manager.is_restoring else ""
+        return membership.obstacle or self._outputs.obstacle or restoring
 
     def _outage(self, membership: Membership, manager: TaskManager) -> str:
         if not membership.is_connected:
@@ -254,6 +264,7 @@ class Runner:
             stack.push_async_callback(background.stop)
             heartbeats.start(self._run_heartbeats(membership.run(lambda: self._leaves_group)))
             background.start(restorer.run())
+            background.start(self._outputs.find(offsets_cluster))
             background.start(self.global_tables.run(global_consumer, offsets_cluster.view))
             background.start(refresh_regularly(offsets_cluster, self._topics_that_can_grow))
             self._start_maintenance(background, cluster_of(consumer), manager)

@@ -70,6 +70,22 @@ class ConsumerMember:
         In this phase, a static member may make one attempt to replace a process with the same instance id.
         """
         self._replacement: LeaveGroupRequest | None = None
+        self._spare_epoch: int | None = None
+        """An epoch in which the group has no partitions for this member."""
+
+    @property
+    def is_stable(self) -> bool:
+        """Whether the member has its partitions, or knows that it gets none."""
+        return self._target is None and (bool(self.owned) or self._spare_epoch == self.generation)
+
+    @property
+    def needs_description(self) -> bool:
+        """Whether to describe the group: heartbeats do not tell if another member holds back partitions."""
+        return self.generation != _JOIN and not self.owned and self._spare_epoch != self.generation
+
+    def mark_spare(self) -> None:
+        """Called when the description of the group shows that no partition is on its way to this member."""
+        self._spare_epoch = self.generation
 
     @property
     def needs_metadata(self) -> bool:

@@ -30,6 +30,10 @@ class FetchPosition:
     """Node that the leader recommends for reading (KIP-392)."""
     end_offset: int | None = None
     """Offset after the last record that this consumer could read at the last fetch."""
+    high_watermark: int = 0
+    """The end of the log at the last fetch. An open transaction keeps `end_offset` below it."""
+    is_readable: bool = False
+    """Whether the last fetch has succeeded."""
     topic_id: bytes = NO_TOPIC_ID
     """Id of the topic that `offset` belongs to."""
     is_unknown_to_node: bool = False

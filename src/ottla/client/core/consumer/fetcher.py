@@ -104,6 +104,28 @@ class Fetcher:
         failures = (position.failure for position in self._positions.values() if not position.is_paused)
         return next(filter(None, failures), None)
 
+    @property
+    def obstacle(self) -> str:
+        """Why a partition can't be read now, or "". Any thread may read it."""
+        for partition, position in self._positions.copy().items():
+            if position.is_paused or (position.is_readable and position.offset is not None):
+                continue
+            if self._view.leader(partition) == NO_LEADER:
+                return f"{partition} has no leader."
+            if position.offset is None:
+                return f"{partition} has no offset to start at yet."
+            return f"Node {self._view.leader(partition)} does not serve {partition} yet."
+        return ""
+
+    def held_up(self) -> list[tuple[TopicPartition, int]]:
+        """Return the partitions that are read up to an open transaction, each with the offset of that."""
+        return [
+            (partition, end)
+            for partition, position in self._positions.copy().items()
+            if (end := position.end_offset) is not None and not position.is_paused
+            if end <= (position.offset or 0) and end < position.high_watermark
+        ]
+
     def assign(self, partitions: Iterable[TopicPartition]) -> None:
         """Read exactly these partitions. New ones have no position yet."""
         wanted = set(partitions)
@@ -140,6 +162,8 @@ class Fetcher:
         if before is not None:
             position.is_paused = before.is_paused
             position.end_offset = before.end_offset
+            position.high_watermark = before.high_watermark
+            position.is_readable = before.is_readable
             position.nearest_replica = before.nearest_replica
             position.topic_id = before.topic_id
         self._positions[partition] = position
@@ -284,6 +308,8 @@ class Fetcher:
                 return []
             raise ApiError(code)
         session.succeeded(response.session_id)
+        for partition in fetch.offsets.keys() & self._positions.keys():
+            self._positions[partition].is_readable = True  # the response leaves out unchanged partitions
         fetched = []
         for topic in response.responses:
             name = topic.topic or self._view.name_of(topic.topic_id)
@@ -331,12 +357,14 @@ class Fetcher:
             assert self._positions[partition].may_fetch, "a partition is fetched once from each position"
             self._positions[partition].is_in_flight = True
         session = self._sessions.setdefault(node, FetchSession())
-        if any(
-            self._positions[partition].end_offset is None and partition in session for partition in offsets
-        ):
+        unread = [partition for partition in offsets if self._positions[partition].end_offset is None]
+        if any(partition in session for partition in unread):
             session.reset()  # within a session, the node sends the end of a partition only when it changes
         wanted = {partition: self._wanted(partition, offset) for partition, offset in offsets.items()}
-        return Fetch(node, self._request(session, wanted), offsets)
+        request = self._request(session, wanted)
+        if unread:  # the consumer is ready only after the response
+            request.max_wait_ms = 0
+        return Fetch(node, request, offsets)
 
     def _wanted(self, partition: TopicPartition, offset: int) -> Position:
         # With the newest epoch, a node without current metadata returns a retriable error instead of
@@ -364,7 +392,9 @@ class Fetcher:
             return None
         code = error_code(data.error_code)
         position.is_unknown_to_node = code is ErrorCode.UNKNOWN_TOPIC_ID
+        position.is_readable = code is ErrorCode.NONE
         if code is ErrorCode.NONE:
+            position.high_watermark = data.high_watermark
             position.end_offset = data.last_stable_offset if self.read_committed else data.high_watermark
         if position.offset != asked or position.unread is not None:
             return None
@@ -429,3 +459,4 @@ class Fetcher:
         if position is not None:
             position.not_before_ms = now_ms + self._settings.retry_backoff_ms
             position.nearest_replica = None
+            position.is_readable = False

@@ -1,0 +1,43 @@
+"""Checks that the topics to which an application writes exist, or that the brokers will create them."""
+
+import asyncio
+from contextlib import suppress
+from typing import Final
+
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.configs import describe_configs
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import KafkaError
+from ottla.streams.topology.graph import Sink, Topology
+
+_RETRY_S: Final = 2
+
+
+class OutputTopics:
+    """The outputs that the topology names. The coordinator checks the inputs and the internal topics."""
+
+    def __init__(self, topology: Topology) -> None:
+        named = {topology.topic(node.topic) for node in topology.nodes.values() if isinstance(node, Sink)}
+        self._missing = sorted(named - topology.internal_topics())
+
+    @property
+    def obstacle(self) -> str:
+        """Names the topics that were not found yet, or is ""."""
+        missing = ", ".join(self._missing)
+        return missing and f"Output topics that were not found yet: [{missing}]. Check their names and ACLs."
+
+    async def find(self, cluster: Cluster) -> None:
+        """Look for the topics until all can be written. This creates none of them."""
+        while self._missing:
+            with suppress(KafkaError):
+                view = await cluster.refresh(self._missing)
+                self._missing = [topic for topic in self._missing if not view.partitions_of(topic)]
+                if self._missing and await _creates_topics(cluster):
+                    self._missing = []
+            await asyncio.sleep(_RETRY_S)
+
+
+async def _creates_topics(cluster: Cluster) -> bool:
+    broker = ConfigResource(ConfigResourceType.BROKER, str(min(cluster.view.nodes)))
+    configs = await cluster.call(describe_configs([broker], names=["auto.create.topics.enable"]))
+    return any(entry.value == "true" for entry in configs[broker])
