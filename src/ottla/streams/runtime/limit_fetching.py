@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Iterable
+from contextlib import suppress
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -59,6 +60,9 @@ async def note_unusable_topics(
 
 async def refresh_limits(cluster: Cluster, skipper: Skipper, interval_ms: int) -> None:
     """Fetch the known limits regularly, so that no records are skipped after a limit was raised."""
+    if skipper.topic is not None:  # without transactions, a refusal would repeat the other dead letters
+        with suppress(ApiError, CallTimedOut):
+            await fetch_limits(cluster, skipper, [skipper.topic])
     while True:
         await asyncio.sleep(interval_ms / 1000)
         try:
