@@ -198,8 +198,8 @@ def _why_missing(need: str) -> str | None:
     if need.startswith("kafka"):
         version = need.removeprefix("kafka").lstrip("-") or LATEST
         return _why_missing("java") or _why_not_made(jars(version) / "complete")
-    if need == "postgres":
-        return None if postgres.programs() else "PostgreSQL is not installed"
+    if need in postgres.FINDERS:
+        return None if postgres.FINDERS[need]() else f"{need} is not installed"
     if need in ("docker", "kubernetes"):
         return missing_docker() if need == "docker" else missing_kubernetes()
     if need in ("gssapi", "rocksdict"):

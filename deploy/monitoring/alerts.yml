@@ -234,8 +234,7 @@ groups:
         annotations:
           summary: "Task {{ $labels.task }} of the connector {{ $labels.connector }} needs an operator."
           description: >-
-            It runs, but its job is not done. For example, the copy of a captured table may be wrong.
-            `ottla connect` shows the warning with its remedy.
+            It runs, but its job is not done. {{ $labels.warning }} `ottla connect` shows the whole warning.
 
       # These rules need the metrics of the console.
       - alert: OttlaBackupFailing

@@ -5,7 +5,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from itertools import count
@@ -31,6 +31,25 @@ def programs() -> Path | None:
     """Return the folder with `initdb` and `postgres`. Debian does not put it into PATH."""
     found = shutil.which("initdb") or max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
     return Path(found).resolve().parent if found else None
+
+
+def has_extension(name: str) -> bool:
+    if (folder := programs()) is None:
+        return False
+    shared = subprocess.check_output([folder / "pg_config", "--sharedir"], text=True).strip()
+    return Path(shared, "extension", f"{name}.control").exists()
+
+
+def pgbouncer_program() -> str | None:
+    return shutil.which("pgbouncer") or shutil.which("pgbouncer", path="/usr/sbin")
+
+
+FINDERS: Final[dict[str, Callable[[], object]]] = {
+    "postgres": programs,
+    "pg_partman": lambda: has_extension("pg_partman"),
+    "pgbouncer": pgbouncer_program,
+}
+"""For each need of a test, a function whose result is true if it is installed."""
 
 
 @dataclass
@@ -159,3 +178,31 @@ def postgres_server(settings: Sequence[str] = _SETTINGS) -> Iterator[Postgres]:
             yield server
         finally:
             server.kill()
+
+
+@contextmanager
+def pgbouncer(database: Database) -> Iterator[Database]:
+    """Provide a database through PgBouncer, whose clients share one connection, a transaction at a time."""
+    import psycopg
+
+    def is_ready() -> bool:
+        with suppress(psycopg.OperationalError):
+            return bool(pooled.execute("select 1"))
+        return False
+
+    pooled = Database(free_ports(1)[0], database.name)
+    with tempfile.TemporaryDirectory(prefix="pgbouncer-", dir="/tmp") as directory:
+        Path(directory).chmod(0o755)
+        Path(directory, "users").write_text(f'"{USER}" "{PASSWORD}"')
+        Path(directory, "ini").write_text(
+            f"[databases]\n* = host=127.0.0.1 port={database.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\n"
+            f"listen_port = {pooled.port}\nunix_socket_dir =\nauth_type = plain\nauth_file = users\n"
+            "pool_mode = transaction\ndefault_pool_size = 1\n"
+        )
+        user = "nobody" if os.geteuid() == 0 else None
+        with subprocess.Popen([str(pgbouncer_program()), "-q", "ini"], cwd=directory, user=user) as process:
+            try:
+                wait_until(is_ready, "PgBouncer")
+                yield pooled
+            finally:
+                process.kill()

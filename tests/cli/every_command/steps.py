@@ -172,6 +172,8 @@ CONSOLE = [Step("console $S --port $PORT &", "is ready")]
 CONNECT = [
     Step("connect start $S --port $PORT &", "is ready"),
     Step("connect apply connectors --url $URL --yes", "lines"),
+    Step("connect snapshot lines public.beds --url $URL --yes", "Only change capture", code=1),
+    Step("connect dismiss lines --url $URL", "Only change capture", code=1),
     Step("connect show --url $URL [--json]", "lines.*RUNNING", waits=True),
     Step("tail lines $B --no-follow", "one", waits=True),
 ]

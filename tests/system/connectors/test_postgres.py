@@ -14,8 +14,8 @@ from ottla.connect import ConnectError, Retry, SourceRecord
 from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres import stream
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.later_snapshots import plan_snapshot
 from ottla.connect.connectors.postgres.progress import CaptureProgress
+from ottla.connect.connectors.postgres.review import review
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import Retention
 from ottla.connect.connectors.postgres.source import PostgresSource
@@ -64,6 +64,16 @@ def streaming(database: Database, **keys: object) -> SourceDriver:
     return source
 
 
+def wait_for_warning(source: SourceDriver, text: str) -> None:
+    """Wait until the warning has a text. No record may arrive before."""
+
+    def has_text() -> bool:
+        assert source.read() == []
+        return text in (source.warning or "")
+
+    wait_until(has_text, details=lambda: str(source.warning))
+
+
 def summary(records: list[SourceRecord]) -> list[tuple[Any, ...]]:
     events = [each.value for each in records if each.value]
     return [(each["op"], *(each["after"] or each["before"]).values()) for each in events]
@@ -103,8 +113,7 @@ def test_partitions_inherit_masks_and_exclusions(database: Database) -> None:
     with capture(database, column_mask_with_2_chars="public.t.a", column_exclude_list="public.t.b") as source:
         assert summary(source.read(1)) == [("r", 1, "**")]
         database.execute("alter table t rename a to c; insert into t values (2, 'Ada')")
-        with pytest.raises(ConnectError, match="renamed"):
-            source.read(1)
+        wait_for_warning(source, "left out: The masked or excluded column public.t.a was renamed")
 
 
 def test_a_child_table_inherits_masks_and_exclusions(database: Database) -> None:
@@ -158,7 +167,7 @@ def test_a_mask_that_loses_the_old_name_does_not_expose_the_backlog(
         progress = CaptureProgress.of(source.read(1)[0].source_offset or {})
     database.execute(f"insert into beds values (2, 60); alter table beds {rename}")
 
-    async def start(columns: str) -> None:
+    async def start(columns: str) -> str:
         keys = {
             "topic.prefix": "db",
             "table.include.list": "public.(beds|cots)",
@@ -166,11 +175,10 @@ def test_a_mask_that_loses_the_old_name_does_not_expose_the_backlog(
         }
         config = CaptureConfig.configured(database.capture_keys() | keys)
         async with aclosing(await Session.connect(config.libpq_options())) as session:
-            await plan_snapshot(session, config, progress)
+            return " ".join((await review(session, config, progress)).refusals.values())
 
-    with pytest.raises(ConnectError, match="needs both names"):
-        asyncio.run(start(new_name))
-    asyncio.run(start(f"public.beds.bpm,{new_name}"))
+    assert "needs both names" in asyncio.run(start(new_name))
+    assert asyncio.run(start(f"public.beds.bpm,{new_name}")) == ""
 
 
 def test_the_log_names_the_patterns_that_hide_no_column(
@@ -202,17 +210,13 @@ def test_field_names_are_adjusted_for_avro(database: Database, keys: dict[str, s
         (record,) = source.read(1)
         assert (record.key, record.value["after"]) == ({"_1st": 1}, {"_1st": 1, "a_o_x": "*"})
         database.execute("alter table t add a_o_x int; insert into t values (2)")
-        with pytest.raises(ConnectError, match="same field name"):
-            source.read(1)
+        wait_for_warning(source, "same field name")
 
 
 def test_a_mask_that_would_give_all_rows_one_key_is_refused(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 60)")
-    with (
-        capture(database, column_mask_with_2_chars=".*id") as source,
-        pytest.raises(ConnectError, match="must be unique"),
-    ):
-        source.read(1)
+    with capture(database, column_mask_with_2_chars=".*id") as source:
+        wait_for_warning(source, "must be unique")
 
 
 def test_a_transaction_that_is_open_at_the_start_appears_once(database: Database) -> None:
@@ -440,12 +444,10 @@ def test_a_default_is_rounded_to_the_scale_of_its_column(database: Database) -> 
     assert record.value_schema.fields["after"].fields["n"].default == record.value["after"]["n"]
 
 
-def test_the_log_names_a_partitioned_table_whose_rows_are_not_captured(
-    database: Database, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_the_status_names_a_partitioned_table_whose_rows_are_not_captured(database: Database) -> None:
     database.execute(f"{BEDS} partition by range (id); create table rest partition of beds default")
-    with streaming(database, table_include_list="public.beds"):
-        assert "publish.via.partition.root" in caplog.text
+    with streaming(database, table_include_list="public.beds") as source:
+        assert "SET (publish_via_partition_root)" in (source.warning or "")
 
 
 def test_a_task_that_waits_for_kafka_lets_the_server_shut_down(
@@ -479,15 +481,14 @@ def test_a_publication_that_is_gone_is_a_gap(database: Database) -> None:
             source.read()
 
 
-def test_a_table_that_is_created_again_returns_to_a_filtered_publication(
-    database: Database, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+def test_a_table_that_is_created_again_returns_to_a_filtered_publication_without_a_snapshot(
+    database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(capturing, "_LISTING_INTERVAL_MS", 0, raising=False)
+    monkeypatch.setattr(capturing, "_REVIEW_INTERVAL_MS", 0)
     database.execute(BEDS)
     with streaming(database, publication_autocreate_mode="filtered") as source:
         database.execute(f"drop table beds; {BEDS}; insert into beds values (7, 0)")
-        assert summary(source.read(1)) == [("r", 7, 0)]
-        assert "earlier changes are not captured: public.beds" in caplog.text
+        wait_for_warning(source, "public.beds (it has replaced a table")
         database.execute("insert into beds values (1, 0)")
         assert summary(source.read(1)) == [("c", 1, 0)]
 
@@ -501,10 +502,10 @@ def test_the_log_names_a_table_whose_key_is_deferrable(
 
 
 def test_the_snapshot_of_a_table_that_joins_resumes_and_leaves_the_others_alone(database: Database) -> None:
-    database.execute(f"create table a (id int primary key); {BEDS}")
+    database.execute(BEDS)
     with streaming(database, publication_autocreate_mode="filtered") as source:
         source.restart()
-        database.execute("alter publication dbz_publication drop table a; insert into a values (1), (2)")
+        database.execute("create table a (id int primary key); insert into a values (1), (2)")
         database.execute("insert into beds values (7, 0)")
         assert summary(source.read(2)) == [("c", 7, 0), ("r", 1)]
         source.restart()
@@ -545,21 +546,21 @@ def test_a_server_that_is_connected_but_silent_is_left(database: Database, postg
 
 
 def test_a_table_gets_its_snapshot_although_no_offset_says_that_it_has_joined(database: Database) -> None:
-    database.execute(BEDS)
+    database.execute("create table wards (id int primary key)")
     mode = {"publication_autocreate_mode": "filtered"}
     with streaming(database, **mode) as source:
         source.restart()
-        database.execute(f"drop table beds; {BEDS}; insert into beds values (7, 0)")
+        database.execute(f"{BEDS}; insert into beds values (7, 0)")
         with capture(database, slot_name=f"{database.name}_b", **mode) as other:
             other.read(1)  # it adds the table, as a task does that crashes afterwards
         database.execute("update beds set bpm = 1")
-        assert summary(source.read(2)) == [("u", 7, 1), ("r", 7, 1)]
+        assert summary(source.read(1)) == [("r", 7, 1)]
         source.restart()
         database.execute("update beds set bpm = 2")
         assert summary(source.read(1)) == [("u", 7, 2)]
 
 
-def test_a_delete_before_the_snapshot_of_a_replaced_table_is_captured(database: Database) -> None:
+def test_the_changes_of_a_replaced_table_are_captured(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 0), (2, 0)")
     with capture(database, table_include_list="public.beds") as source:
         assert len(source.read()) == 2
@@ -646,33 +647,6 @@ def test_plain_json_keeps_the_unit_of_a_timestamp(database: Database) -> None:
     assert database.execute("select at::text from copy") == [("2026-03-01 00:00:00",)]
 
 
-@pytest.mark.parametrize(
-    ("migration", "read_again"),
-    [
-        ("alter table beds add isolated boolean not null default false", [("r", 1, 60, False)]),
-        ("alter table beds rename to places", [("r", 1, 60)]),
-        ("alter table beds alter bpm set not null", [("r", 1, 60)]),
-        ("alter table beds drop bpm", []),
-        ("grant select on beds to public; create index on beds (bpm)", []),
-    ],
-)
-@pytest.mark.parametrize(
-    "parts", ["", "partition by range (id); create table part partition of beds default"]
-)
-def test_a_table_is_read_again_after_a_migration_of_its_columns(
-    database: Database, migration: str, read_again: list[object], parts: str
-) -> None:
-    database.execute(f"{BEDS} {parts}; insert into beds values (1, 60); create table marks (id int)")
-    with capture(database, publish_via_partition_root=True) as source:
-        source.read(1)
-        source.restart()
-        database.execute(migration)
-        database.execute("insert into marks values (8)")
-        assert summary(source.read(1)) == [("c", 8)]
-        database.execute("insert into marks values (9)")
-        assert summary(source.read(1 + len(read_again))) == [*read_again, ("c", 9)]
-
-
 @pytest.mark.parametrize("is_older", [True, False])
 def test_a_table_that_is_captured_later_gets_its_old_rows(database: Database, is_older: bool) -> None:
     wards = "create table wards (id int primary key); insert into wards values (5)"
@@ -726,7 +700,7 @@ def test_a_snapshot_gives_way_to_a_migration(database: Database) -> None:
 
 @pytest.mark.parametrize("setting", ["column.exclude.list", "column.mask.with.2.chars"])
 @pytest.mark.parametrize("is_streaming", [False, True])
-def test_a_rename_that_exposes_a_column_fails_the_task(
+def test_a_rename_that_exposes_a_column_leaves_out_its_table(
     database: Database, setting: str, *, is_streaming: bool
 ) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 60), (2, 60)")
@@ -738,35 +712,4 @@ def test_a_rename_that_exposes_a_column_fails_the_task(
         else:
             source.restart()
         database.execute("alter table beds rename bpm to pulse; insert into beds values (4, 60)")
-        with pytest.raises(ConnectError, match=r"renamed to public\.beds\.pulse"):
-            source.read(1)
-
-
-@pytest.mark.parametrize(
-    ("migration", "read_again"),
-    [
-        ("alter type state rename value 'free' to 'vacant'", [("r", 1, "vacant")]),
-        (
-            """
-            create table staging (like beds including all); insert into staging values (2, 'free');
-            drop table beds; alter table staging rename to beds
-            """,
-            [("r", 2, "free")],
-        ),
-    ],
-)
-def test_rows_that_a_rename_changes_are_read_again(
-    database: Database, migration: str, read_again: list[object]
-) -> None:
-    database.execute("""
-        create type state as enum ('free'); create table marks (id int primary key);
-        create table beds (id int primary key, state state); insert into beds values (1, 'free')
-    """)
-    with capture(database, table_exclude_list="public.staging") as source:
-        source.read(1)
-        source.restart()
-        database.execute(f"{migration}; insert into marks values (8)")
-        assert summary(source.read(1)) == [("c", 8)]
-        database.execute("insert into marks values (9)")
-        for expected in (*read_again, ("c", 9)):
-            assert summary(source.read(1)) == [expected]
+        wait_for_warning(source, "left out: The masked or excluded column public.beds.bpm was renamed")

@@ -1,5 +1,6 @@
-"""The status names what change capture can't repair. `copies/test_migrations.py` has the migrations."""
+"""The status names what change capture waits for, or can't repair. See also `copies/test_migrations.py`."""
 
+import re
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
@@ -10,7 +11,8 @@ from ottla.connect.connectors.postgres import source as capturing
 from ottla.testing import SourceDriver
 from tests.support.postgres import Database, Postgres
 from tests.support.waiting import wait_until
-from tests.system.connectors.test_postgres import capture, drop_slots, summary
+from tests.system.connectors.copies.links import request
+from tests.system.connectors.test_postgres import capture, drop_slots, summary, wait_for_warning
 
 pytestmark = pytest.mark.needs("postgres")
 TABLES = """
@@ -44,7 +46,7 @@ def drain(source: SourceDriver, database: Database) -> list[SourceRecord]:
     return [record for record in records if record.topic.endswith(".t")]
 
 
-def test_the_status_names_a_transaction_that_delays_the_snapshot_of_a_migration(
+def test_the_status_names_a_transaction_that_delays_a_snapshot(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(capturing, "_PATIENCE_S", 0.1)
@@ -52,10 +54,10 @@ def test_the_status_names_a_transaction_that_delays_the_snapshot_of_a_migration(
         source.read(2)
         with database.connect() as slow:
             slow.execute("insert into signals default values")
-            database.execute("alter table t add b int default 1")
+            request(source, "snapshot", "public.t")
             records = thread.submit(drain, source, database)
             wait_until(lambda: f"process {slow.info.backend_pid}." in (source.warning or ""))
-        assert [record.value["after"]["b"] for record in records.result()] == [1, 1]
+        assert [record.value["after"]["id"] for record in records.result()] == [1, 2]
         assert source.warning is None
 
 
@@ -83,13 +85,13 @@ def test_a_byte_that_is_not_utf_8_makes_only_its_row_invalid(postgres: Postgres,
         drop_slots(database)
 
 
-def test_a_later_mask_is_applied_to_the_rows_and_the_status_names_the_clear_values(
+def test_after_a_later_mask_the_status_names_the_clear_values(
     database: Database,
 ) -> None:
     with source_of(database) as source:
         source.read(2)
         source._properties["column.mask.with.2.chars"] = "public.t.a"
-        assert [record.value["after"]["a"] for record in drain(source, database)] == ["**", "**"]
+        assert drain(source, database) == []
         assert "clear" in (source.warning or "")
 
 
@@ -133,3 +135,81 @@ def test_a_warning_outlasts_snapshots_and_restarts_until_a_later_signal(database
         database.execute(signal)
         drain(source, database)
         assert source.warning is None
+
+
+@pytest.mark.parametrize(("action", "rows"), [("dismiss", 0), ("snapshot", 2)])
+def test_a_request_ends_the_warning_of_its_table_and_is_applied_once(
+    database: Database, action: str, rows: int
+) -> None:
+    with source_of(database) as source:
+        source.read(2)
+        drain(source, database)
+        database.execute("alter table t add b int default 1; alter table marks add b int default 1")
+        assert drain(source, database) == []
+        request(source, action, "public.t")
+        assert [len(drain(source, database)) for _ in range(2)] == [rows, 0]
+        assert ["public.t" in str(source.warning), "public.marks" in str(source.warning)] == [False, True]
+
+
+def test_the_status_shows_a_snapshot_while_it_runs(database: Database) -> None:
+    database.execute("create table t as select generate_series(1, 5) id; alter table t add primary key (id)")
+    database.execute("analyze t")
+    with capture(database, max_batch_size=3) as source:
+        source.read(1)
+        assert source.activity == "A snapshot reads table 1 of 1, public.t: 2 of about 5 rows so far."
+        source.read()
+        assert source.activity is None
+
+
+def test_a_table_that_joins_the_publication_late_gets_a_snapshot_and_a_warning(database: Database) -> None:
+    database.execute("create table marks (id serial primary key)")
+    with capture(database, publication_autocreate_mode="filtered") as source:
+        drain(source, database)
+        database.execute("create table t (id int primary key); insert into t values (1)")
+        assert summary(drain(source, database)) == [("r", 1)]
+        assert "public.t (it has joined the publication late, so earlier events" in (source.warning or "")
+
+
+@pytest.mark.parametrize("is_at_start", [True, False])
+@pytest.mark.parametrize(
+    "obstacle",
+    [
+        "",
+        "alter publication dbz_publication add table t",
+        "alter table t enable row level security; grant select on t to public;"
+        "alter publication dbz_publication add table t",
+        "alter table t set unlogged",
+    ],
+    ids=["not owned", "not readable", "with row security", "unlogged"],
+)
+def test_the_others_go_on_and_the_sql_in_the_status_fixes_a_table(
+    database: Database, obstacle: str, is_at_start: bool
+) -> None:
+    user = f"{database.name}_user"
+    table = f"create table t (id int primary key); insert into t values (1); {obstacle}"
+    database.execute(f"""
+        create user {user} replication password 'p';
+        create table marks (id serial primary key); grant select on marks to {user};
+        create publication dbz_publication for table marks; {table if is_at_start else ""}
+    """)
+    keys = {"database_user": user, "database_password": "p", "table_include_list": "public.(t|marks)"}
+    with capture(database, publication_autocreate_mode="filtered", **keys) as source:
+        records = drain(source, database)
+        if not is_at_start:
+            database.execute(table)
+            records += drain(source, database)
+        assert records == []
+        while found := re.search(r"public\.t .*?[Rr]un: ([^`]*?;)( Copies|$)", source.warning or ""):
+            database.execute(found[1])
+            records += drain(source, database)
+        assert summary(records) == [("r", 1)]
+
+
+def test_a_locked_table_delays_no_other(database: Database) -> None:
+    with source_of(database) as source, database.connect() as slow:
+        source.read(2)
+        database.execute("alter table t alter a set default 'x'; insert into t values (3)")
+        slow.execute("lock table t")
+        request(source, "snapshot", "public.t")
+        assert summary(drain(source, database)) == [("c", 3, "x")]
+        wait_for_warning(source, "The snapshot of public.t waits. Another transaction has locked")

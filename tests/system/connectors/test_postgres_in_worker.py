@@ -1,18 +1,23 @@
 """Change capture in a worker: the examples of its page, and outages."""
 
 import json
+import re
 import signal
+import subprocess
+import sys
 import threading
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import count
 from pathlib import Path
 from typing import Any
+from urllib.request import urlopen
 
 import psycopg
 import pytest
 
 from tests.docs.page import blocks
+from tests.support.console import console
 from tests.support.paths import ROOT
 from tests.support.postgres import Database, Postgres
 from tests.system.connectors.debezium_cases import CONNECTOR
@@ -61,6 +66,40 @@ def test_the_status_of_a_running_task_has_its_warning(deployment: Deployment, da
     worker.expect(lambda: any("public.doses" in task.get("trace", "") for task in worker.tasks("doses")))
     assert worker.tasks("doses")[0]["state"] == "RUNNING"
     worker.request("DELETE", "/connectors/doses")
+
+
+def test_commands_and_a_button_dismiss_a_warning_and_request_a_snapshot(
+    deployment: Deployment, database: Database
+) -> None:
+    def ottla(*arguments: str) -> str:
+        command = [sys.executable, "-m", "ottla", "connect", *arguments, "--url", worker.url]
+        return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout
+
+    database.execute("create table orders (id int primary key); insert into orders values (1)")
+    worker = deployment.worker
+    worker.put("orders", CONNECTOR, topic_prefix="o", slot_name="orders", **database.capture_keys(), **JSON)
+    values(deployment, "o.public.orders", 1)
+    database.execute("alter table orders add dose int default 5")
+    worker.expect(lambda: "public.orders" in worker.tasks("orders")[0].get("trace", ""))
+    with urlopen(f"{worker.url}/metrics") as metrics:
+        assert re.search(r'task_warning{.*warning=".*public.orders.*} 1', metrics.read().decode())
+    assert "captures no table public.order." in ottla("snapshot", "orders", "public.order", "--yes")
+    assert "warnings end" in ottla("dismiss", "orders")
+    worker.expect(
+        lambda: [(task["state"], task.get("trace")) for task in worker.tasks("orders")],
+        equals=[("RUNNING", None)],
+    )
+    assert "requested" in ottla("snapshot", "orders", "public.orders", "--yes")
+    assert [event["after"] for event in values(deployment, "o.public.orders", 2)] == [
+        {"id": 1},
+        {"id": 1, "dose": 5},
+    ]
+    with console(deployment.kafka.bootstrap, {"connect.url": worker.url}) as visitor:
+        assert "Take a snapshot" in visitor.get("/connectors/orders").text
+        visitor.post("/connectors/orders/requests", action="snapshot", tables="public.orders")
+    assert [event["op"] for event in values(deployment, "o.public.orders", 3)] == ["r"] * 3
+    worker.expect(lambda: "snapshot_request" not in str(worker.request("GET", "/connectors/orders/offsets")))
+    worker.request("DELETE", "/connectors/orders")
 
 
 def change_until(stop: threading.Event, database: Database) -> None:

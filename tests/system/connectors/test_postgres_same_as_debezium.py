@@ -29,7 +29,6 @@ def start(worker: WorkerProcess, database: Database, side: str) -> None:
     for name, keys in CASES.items():
         config = {**database.capture_keys(), **keys, "topic.prefix": name, "slot.name": f"{side}_{name}"}
         config |= {
-            "snapshot.on.migration": "false",
             "value.converter.replace.null.with.default": "false",
             "transforms": "t,side" if "transforms" in keys else "side",
             "transforms.side.type": "org.apache.kafka.connect.transforms.RegexRouter",

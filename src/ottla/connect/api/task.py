@@ -79,6 +79,9 @@ class SourceTask(ConnectorTask, Protocol):
     def warn(self, text: str | None) -> None:
         """Show a lasting problem in the task's status and metrics, with its remedy. None ends the warning."""
 
+    def report(self, activity: str | None) -> None:
+        """Show the progress of long work, such as a snapshot, in the task's status. None ends the report."""
+
     async def advance(self, partition: Position, offset: Position | None) -> None:
         """Set the offset of a source partition without writing a record.
 

@@ -7,13 +7,15 @@ status-topic-TOPIC:connector-NAME  {"topic": {...}}: the connector has used the 
 
 import json
 from enum import StrEnum
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.connect.core.entries import Entry, entry
 from ottla.connect.core.task_spec import TaskId
 
 Subject = str | TaskId
 """The name of a connector, or a task."""
+ACTIVITY: Final = "In progress: "
+"""Begins the last line of a trace, if that line reports progress and no problem."""
 
 
 class State(StrEnum):

@@ -52,6 +52,8 @@ class TaskProgress:
     """The last non-fatal error, without record content."""
     warning: str | None = None
     """A problem that lasts until an operator acts, although the task runs."""
+    activity: str | None = None
+    """The progress of long work, such as a snapshot."""
     step: str | None = None
     """What the task waits for, such as "the sink's write". None while it only waits for new records."""
     step_since_s: float = 0.0

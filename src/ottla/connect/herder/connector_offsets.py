@@ -5,7 +5,9 @@ from contextlib import suppress
 from typing import Any, Final
 
 from ottla.client import Admin
+from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import as_connect_error
+from ottla.connect.api.snapshot_source import SnapshotRequest
 from ottla.connect.core.config_state import Properties, TargetState
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.herder import jobs
@@ -72,6 +74,13 @@ class ConnectorOffsets:
         await self._wait_until_stopped(name)  # it may have been resumed while its code ran
         with as_connect_error():
             return await self._sources.store(name, properties, offsets)
+
+    async def store_request(self, name: str, properties: Properties, request: SnapshotRequest) -> None:
+        """Store a request for the next start of a source's task. Raises BadRequest."""
+        if refusal := await self._worker.host.call(jobs.why_refused, properties, request):
+            raise BadRequest(refusal)
+        with as_connect_error():
+            await self._sources.store(name, properties, [SourceOffset(*request.as_offset(wall_ms()))])
 
     async def _wait_until_stopped(self, name: str) -> None:
         """Wait until all tasks have stopped, because a later commit would overwrite the new offsets."""

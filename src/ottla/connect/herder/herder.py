@@ -16,6 +16,7 @@ from ottla.client import Admin
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.client.runtime.background import Background
+from ottla.connect.api.snapshot_source import SnapshotRequest
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.core import config_state
 from ottla.connect.core.assignment import Plan
@@ -169,6 +170,12 @@ class Herder:
     async def read_offsets(self, name: str) -> list[SourceOffset]:
         await self.refresh()
         return await self._offsets.read(name, self.properties_of(name))
+
+    async def request_snapshot(self, name: str, request: SnapshotRequest) -> None:
+        """Pass a request to the task of a source, by a restart. Also raises ConnectError."""
+        await self.refresh()
+        await self._offsets.store_request(name, self.properties_of(name), request)
+        await self.restart(Restart(name, include_tasks=True))
 
     async def reset_topics(self, name: str) -> None:
         """Forget which topics a connector has used."""

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from ottla.connect.api.calling import Caller
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.snapshot_source import SnapshotRequest, SnapshotSource
 from ottla.connect.config.connector_config import SourceConfig, configure_connector
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.source_offsets import SourceOffset
@@ -85,3 +86,15 @@ async def check_offsets(
     for partition, offset in offsets:
         if offset is not None:
             connector.check_offset(partition, offset)
+
+
+async def why_refused(worker: WorkerConfig, properties: Mapping[str, str], request: SnapshotRequest) -> str:
+    """Return why a connector can't fulfil a request, or an empty string."""
+    connector = configure_connector(properties, worker).connector
+    if not isinstance(connector, SnapshotSource):
+        return "Only change capture has snapshots and their warnings."
+    try:
+        await connector.check_request(request)
+    except ConnectError as error:
+        return str(error)
+    return ""

@@ -9,7 +9,7 @@ from ottla.client.core.health import Health, WaitingRecord
 from ottla.client.runtime.background import Background
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.core.config_state import TargetState
-from ottla.connect.core.status_state import ReportedStatus, State
+from ottla.connect.core.status_state import ACTIVITY, ReportedStatus, State
 from ottla.connect.core.task_spec import TaskId, TaskProgress, TaskSpec
 from ottla.connect.herder.changes import now_ms
 from ottla.connect.herder.worker_state import WorkerState
@@ -196,12 +196,14 @@ class SupervisedTask:
         A stalled task stays RUNNING, with the reason in its trace, because Kafka's tools know no other state.
         """
         trace = self.stall or self.progress.warning
-        if trace and (self.status is None or self.status.trace != trace):
+        if trace and (self.status is None or not (self.status.trace or "").startswith(trace)):
             _log.warning("Task %s: %s", self._id, trace)
         if trace is None and self.waiting_records:
             trace = f"Other keys go on, but {self.waiting_records[0]}"
         if trace is None and self.progress.is_started and self.progress.outage:
             trace = f"The task waits for {self.progress.outage}, which is tried again."
+        if self.progress.activity:
+            trace = f"{trace or ''}\n{ACTIVITY}{self.progress.activity}".lstrip()
         if trace or self.progress.is_started:
             self._set(State.RUNNING, trace)
         elif now_ms() - self._started_ms > _START_MS:

@@ -5,10 +5,13 @@ from collections.abc import Collection
 from http import HTTPStatus
 from typing import Any
 
+import msgspec
+
+from ottla.connect.api.snapshot_source import SnapshotRequest
 from ottla.connect.core.config_state import Restart, TargetState
 from ottla.connect.core.status_state import State, Subject
 from ottla.connect.core.task_spec import TaskId
-from ottla.connect.herder.errors import NotFound
+from ottla.connect.herder.errors import BadRequest, NotFound
 from ottla.connect.rest.bodies import read_flag
 from ottla.connect.rest.context import Context
 from ottla.web.errors import HttpError
@@ -52,6 +55,17 @@ async def restart(context: Context, request: Request) -> Response:
 async def restart_task(context: Context, request: Request) -> Response:
     await context.herder.restart_task(_task(request))
     return Response(HTTPStatus.NO_CONTENT)
+
+
+async def request_snapshot(context: Context, request: Request) -> Response:
+    """Request a snapshot of tables, or dismiss their warnings."""
+    try:
+        wanted = msgspec.convert(request.json(), SnapshotRequest)
+    except msgspec.ValidationError as error:
+        shape = '{"action": "snapshot", "tables": ["SCHEMA.TABLE"]}'
+        raise BadRequest(f"{error}. The body must be {shape}, or the same with dismiss.") from None
+    await context.herder.request_snapshot(request.parts["name"], wanted)
+    return Response(HTTPStatus.ACCEPTED)
 
 
 def describe_status(context: Context, name: str, restarting: Collection[Subject] = ()) -> dict[str, Any]:

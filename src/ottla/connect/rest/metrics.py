@@ -2,6 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
+from typing import Final
 
 from ottla.client.connecting.cluster import TRAFFIC
 from ottla.connect.core.status_state import State
@@ -12,6 +13,7 @@ from ottla.web.messages import Request, Response
 from ottla.web.metrics import metrics_response
 
 _Sample = tuple[Labels, float]
+_LABEL_LENGTH_MAX: Final = 1_000
 
 
 async def get_metrics(context: Context, _: Request) -> Response:
@@ -108,7 +110,8 @@ def _tasks(context: Context) -> Iterator[Family]:
         outages.append((labels, int(supervised.progress.outage is not None)))
         if context.type_of(task.connector) == "source":
             duplicates.append((labels, supervised.progress.duplicates))
-        warnings.append((labels, int(supervised.progress.warning is not None)))
+        warning = context.without_secrets(task.connector, supervised.progress.warning or "")
+        warnings.append(({**labels, "warning": warning[:_LABEL_LENGTH_MAX]}, 1) if warning else (labels, 0))
         stalls.append((labels, int(supervised.stall is not None)))
         for (topic, partition), offset, since_ms, error_class, _ in supervised.waiting_records:
             place: Labels = {"topic": topic, "partition": partition, "offset": offset}

@@ -5,7 +5,7 @@ import json
 from http import HTTPStatus
 from typing import Any, Final
 
-from ottla.connect.core.status_state import State, Subject
+from ottla.connect.core.status_state import ACTIVITY, State, Subject
 from ottla.connect.core.task_spec import TaskId
 from ottla.connect.rest.context import Context
 from ottla.web.http_client import PeerUnreachable
@@ -57,9 +57,10 @@ def _connector(context: Context, name: str, progress: _Progress) -> dict[str, An
 def _status(context: Context, name: str, subject: Subject) -> dict[str, Any]:
     status = context.state.statuses.statuses.get(subject)
     if status is None:
-        return {"state": State.UNASSIGNED, "worker_id": None, "trace": None}
-    trace = status.trace and context.without_secrets(name, status.trace)
-    return {"state": status.state, "worker_id": status.worker_id, "trace": trace}
+        return {"state": State.UNASSIGNED, "worker_id": None, "trace": None, "activity": None}
+    trace, _, activity = context.without_secrets(name, status.trace or "").partition(ACTIVITY)
+    texts = {"trace": trace.rstrip() or None, "activity": activity or None}
+    return {"state": status.state, "worker_id": status.worker_id, **texts}
 
 
 async def _progress_at(context: Context, request: Request, url: str) -> tuple[_Progress, str | None]:

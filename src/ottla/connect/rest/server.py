@@ -61,6 +61,7 @@ _PATHS: Final[dict[str, _Handler]] = {
     "PUT /connector-plugins/{plugin}/config/validate": plugins.validate,
     "GET /metrics": metrics.get_metrics,
     "GET /ottla/overview": overview.get_overview,
+    "POST /ottla/connectors/{name}/requests": lifecycle.request_snapshot,
     "POST /ottla/check-permission": health.check_permission,
 }
 _ADMIN_PATHS: Final[dict[str, _Handler]] = {

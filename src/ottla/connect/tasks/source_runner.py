@@ -110,6 +110,9 @@ class SourceRunner(BaseRunner, ReplayTarget):
     def warn(self, text: str | None) -> None:
         self.progress.warning = text
 
+    def report(self, activity: str | None) -> None:
+        self.progress.activity = activity
+
     async def _send(self, record: SourceRecord, *, is_offered: bool) -> bool:
         self._check_running()
         if self._writer.is_in_block:

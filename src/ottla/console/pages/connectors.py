@@ -23,6 +23,10 @@ _ACTIONS: Final = {
     "restart": ("POST", "includeTasks=true", Text("The connector and its tasks restart.")),
 }
 """For each action: the HTTP method, the query, and the notice for the user."""
+_REQUESTS: Final = {
+    "snapshot": Text("The snapshot is requested."),
+    "dismiss": Text("The warnings end when the task has restarted."),
+}
 
 
 async def all_connectors(request: ConsoleRequest) -> list[Connector]:
@@ -114,6 +118,21 @@ async def control_connector(request: ConsoleRequest) -> Response:
     return request.redirect(request.url("connectors", name), notice)
 
 
+async def request_snapshot(request: ConsoleRequest) -> Response:
+    """Request a snapshot of captured tables, or dismiss their warnings."""
+    name = request.parts["name"]
+    action = request.form["action"]
+    connect = await _connect(request)
+    if action not in _REQUESTS:
+        raise HttpError(HTTPStatus.BAD_REQUEST)
+    tables = [table.strip() for table in request.form.get("tables", "").split(",") if table.strip()]
+    await request.audit(f"connector.{action}", connector=name, tables=tables)
+    await connect.call(
+        "POST", "ottla", "connectors", name, "requests", body={"action": action, "tables": tables}
+    )
+    return request.redirect(request.url("connectors", name), _REQUESTS[action])
+
+
 async def delete_connector(request: ConsoleRequest) -> Response:
     name = request.parts["name"]
     connect = await _connect(request)
@@ -165,5 +184,6 @@ PAGES: Final = [
     Page("GET", "/connectors/{name}", show_connector),
     Page("POST", "/connectors/{name}", control_connector),
     Page("POST", "/connectors/{name}/config", configure_connector),
+    Page("POST", "/connectors/{name}/requests", request_snapshot),
     Page("POST", "/connectors/{name}/delete", delete_connector),
 ]

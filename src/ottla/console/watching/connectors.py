@@ -39,6 +39,7 @@ class TaskStatus(Struct):
     state: str = "UNASSIGNED"
     worker_id: str | None = None
     trace: str | None = None
+    activity: str | None = None
     records: int | None = None
     failed_records: int | None = None
     duplicates: int | None = None

@@ -60,6 +60,8 @@ class SourceDriver(Driver):
         """The number of duplicates that the source has dropped."""
         self.warning: str | None = None
         """The lasting problem that the source has reported with `warn`."""
+        self.activity: str | None = None
+        """The progress that the source has shown with `report`."""
         self._stored: dict[bytes, SourceOffset] = {}
         super().__init__(source, config, plugins, timeout_ms / 1000)
 
@@ -114,6 +116,9 @@ class SourceDriver(Driver):
 
     def warn(self, text: str | None) -> None:
         self.warning = text
+
+    def report(self, activity: str | None) -> None:
+        self.activity = activity
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         self._buffer.append(_Buffered(None, self._note(SourceOffset(partition, offset))))

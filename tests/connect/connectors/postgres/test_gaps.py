@@ -5,8 +5,8 @@ from ottla.connect.connectors.postgres.gaps import Gap, warning_of
 
 def test_the_warning_names_each_table_of_a_large_migration() -> None:
     gaps = [Gap(f"public.t{number:02}", reason, 0) for number in range(30) for reason in ("one", "two")]
-    assert [gap.table for gap in gaps if gap.table not in str(warning_of(gaps))] == []
+    assert [gap.table for gap in gaps if gap.table not in str(warning_of("db", gaps))] == []
 
 
 def test_the_warning_stays_short_for_thousands_of_tables() -> None:
-    assert len(str(warning_of([Gap(f"public.t{number}", "one", 0) for number in range(5_000)]))) < 3_000
+    assert len(str(warning_of("db", [Gap(f"public.t{number}", "one", 0) for number in range(5_000)]))) < 3_000

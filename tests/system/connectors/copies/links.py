@@ -1,15 +1,27 @@
 """A source and the SQL sink: in drivers, which is quick, or in a worker that is really killed."""
 
+import asyncio
 import signal
 from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any
 
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.connect import Source
+from ottla.connect.api.snapshot_source import SnapshotRequest
 from ottla.connect.connectors.sql.sink import SqlSink
 from ottla.testing import SinkDriver, SourceDriver
+from tests.support.waiting import wait_until
 from tests.system.connect.worker_process import WorkerProcess
 
 Keys = Mapping[str, str]
+
+
+def request(source: SourceDriver, action: Any, *tables: str) -> None:
+    """Store a request, as a worker does. The next task applies it."""
+    source.restart()
+    asyncio.run(source.advance(*SnapshotRequest(action, list(tables)).as_offset(0)))
+    source._make_durable(source._buffer.popleft())
 
 
 class InDrivers:
@@ -28,6 +40,11 @@ class InDrivers:
                 ConsumerRecord(topic, 0, len(self._sink._log), 0, key, value, tuple(headers))
             )
         self._sink.write()
+
+    def follow_warning(self) -> None:
+        """Request a snapshot if the status names the table, as an operator would."""
+        if "public.t (" in (self._source.warning or ""):
+            request(self._source, "snapshot", "public.t")
 
     def kill(self) -> None:
         self._source.restart()
@@ -53,6 +70,16 @@ class InWorker:
             lambda: [task["state"] for name in self._names for task in self._worker.tasks(name)],
             equals=["RUNNING"] * 2,
         )
+
+    def follow_warning(self) -> None:
+        def trace() -> str:
+            return "".join(task.get("trace", "") for task in self._worker.tasks(self._names[0]))
+
+        if "public.t (" in (before := trace()):
+            body = {"action": "snapshot", "tables": ["public.t"]}
+            self._worker.request("POST", f"/ottla/connectors/{self._names[0]}/requests", body)
+            with suppress(AssertionError):  # the next migration may cause the same warning
+                wait_until(lambda: trace() != before, timeout_s=10)
 
     def kill(self) -> None:
         self._worker.stop(signal.SIGKILL)

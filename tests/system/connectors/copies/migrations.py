@@ -1,6 +1,9 @@
 """Each form of ALTER TABLE, ALTER TYPE, TRUNCATE and ALTER PUBLICATION in the manual of PostgreSQL 15."""
 
+from collections.abc import Callable
 from typing import Literal, NamedTuple
+
+from tests.support.postgres import Database
 
 COLUMNS = "id int constraint pk primary key, a text, n int not null default 0"
 PLAIN = f"create table t ({COLUMNS})"
@@ -9,15 +12,20 @@ WRITES_AFTER = "insert into t (id, a, n) values (5, 'Ed', 5); delete from t wher
 
 
 class Migration(NamedTuple):
-    """Statements that run in a schema of their own, `{schema}`. Its table `t` has the rows 1 and 2."""
+    """Statements that run in a schema of their own, `{schema}`. Its table `t` has the rows 1, 2, 4 and 6."""
 
     statements: str
     setup: str = PLAIN
     outcome: Literal["equal", "warning", "refusal"] = "equal"
-    """The worst that may happen. A refusal is that of a registry, and may come with a warning."""
+    """The worst that may happen with `filtered`. A refusal is that of a registry, and may have a warning."""
     writes: str = WRITES_AFTER
     """Writes that fit the table after the migration."""
     published: str = "table t"
+    """What a publication that is made by hand has at first."""
+    tool: Callable[[Database, str], None] | None = None
+    """Makes the migration in a schema. Then `statements` is only its name."""
+    is_always_quiet: bool = False
+    """Whether it causes no warning with a publication of all tables either."""
 
 
 def _each(prefix: str, actions: str, setup: str = PLAIN, outcome: str = "equal") -> list[Migration]:
@@ -42,8 +50,8 @@ TRIGGER = f"""{PLAIN}; create trigger g before update on t
 RULE = f"{PLAIN}; create rule r as on update to t do also notify changes"
 PARENT = f"{PLAIN}; create table parent (a text); create type shape as (id int, a text, n int)"
 PARTITIONED = f"""{PLAIN} partition by list (id);
-    create table one partition of t for values in (1, 3, 5);
-    create table two partition of t for values in (2);
+    create table one partition of t for values in (1, 3, 4, 5);
+    create table two partition of t for values in (2, 6);
     create table loaded (like t); insert into loaded values (7, 'Gus', 7)"""
 ENUM = "create type e as enum ('x', 'y')"
 WITH_ENUM = _with("b e default 'x'", ENUM)
@@ -65,31 +73,51 @@ _COLUMNS = [
     *_each(
         f"{T} add",
         """
-        b int | column if not exists b text collate "C" | b int default 1 | b int not null default 1
-        b serial | b int generated always as identity | b float8 default random() | b int check (b > 0)
-        b int unique | b int references t
+        b int | column if not exists b text collate "C" | b int check (b > 0) | b int unique
+        b int references t | b int default null | b int, alter b set default 1
         """,
     ),
+    *_each(
+        f"{T} add",
+        """
+        b int default 1 | b int not null default 1 | b serial | b int generated always as identity
+        b float8 default random()
+        """,
+        outcome="warning",
+    ),
+    Migration(f"{T} add b d", f"{PLAIN}; create domain d int default 1", "warning"),
+    Migration(f"{T} add b int default 1", PARTITIONED, "warning"),
+    Migration(f"{T} add b int", PARTITIONED),
     Migration(f"{T} add b int generated always as (n + 1) stored", outcome="warning"),
     Migration(
         f"{T} add b int, add c text; update t set b = id, c = a; "
         f"{T} alter b set not null, alter c set not null",
         writes="insert into t values (5, 'Ed', 5, 5, 'Ed')",
     ),
-    Migration(f"{T} add b int not null default 1; {T} alter b drop default", writes="update t set b = 2"),
-    Migration(f"{T} add b int; update t set b = id; {T} rename b to c"),
+    Migration(
+        f"{T} add b int not null default 1; {T} alter b drop default",
+        outcome="warning",
+        writes="update t set b = 2 where id = 1",
+    ),
+    Migration(f"{T} add b int; update t set b = id; {T} rename b to c", outcome="warning"),
+    Migration(f"{T} add b int; update t set b = id; {T} drop b; {T} add b int", outcome="warning"),
+    Migration(f"{T} drop b; {T} rename c to b", _with("b int default 1, c int default 2"), "warning"),
     Migration(f"{T} drop b", _with("b int default 1")),
-    Migration(f"{T} drop column if exists b cascade, add b int", _with("b int default 1")),
+    Migration(f"{T} drop column if exists b cascade, add b int", _with("b int default 1"), "warning"),
     Migration(f"{T} drop id", outcome="warning", writes="insert into t values ('Ed', 5)"),
     *_each(
         f"{T} alter",
         """
-        n type bigint | a set data type varchar(9) | a type text collate "C" | a type text using upper(a)
+        a set data type varchar | a type text collate "C"
         a set default 'x' | n set default 1 | a set not null | n drop not null | a set statistics 5
         a set (n_distinct = 5) | a reset (n_distinct) | a set storage plain | a set storage external
         a set storage extended | a set storage main | a set compression pglz
         """,
     ),
+    *_each(f"{T} alter", "n type bigint | a type varchar(9) | a type text using upper(a)", outcome="warning"),
+    *_each(f"{T} alter b type", "varchar(40) | text", _with("b varchar(20) default 'x'")),
+    Migration(f"{T} alter b type numeric(9, 1)", _with("b numeric(4, 1)")),
+    Migration(f"{T} alter id type bigint", outcome="warning"),
     Migration(f"{T} alter n type text", outcome="refusal"),
     Migration(f"{T} alter n drop default"),
     Migration(f"{T} alter n drop default, alter n add generated by default as identity"),
@@ -97,9 +125,9 @@ _COLUMNS = [
     Migration(f"{T} alter b drop expression", _with("b int generated always as (id) stored"), "warning"),
     *_each(f"{T} alter b", "set generated always | set increment 2 | restart with 9", IDENTITY),
     Migration(f"{T} alter b drop identity", IDENTITY, writes="update t set b = 9"),
-    Migration(f"{T} rename n to m", writes="update t set m = 5"),
+    Migration(f"{T} rename n to m", outcome="warning", writes="update t set m = 5 where id = 1"),
     Migration(f"{T} rename id to number", outcome="warning", writes=ONLY_INSERTS),
-    Migration(f"{T} rename a to b; update t set b = 'Flo'; {T} rename b to a"),
+    Migration(f"{T} rename a to b; update t set b = 'Flo'; {T} rename b to a", outcome="warning"),
 ]
 _TABLES = [
     *_each(
@@ -132,15 +160,23 @@ _TABLES = [
     *_each(T, "inherit parent | of shape", PARENT),
     Migration(f"{T} no inherit parent", f"{PARENT}; {T} inherit parent"),
     Migration(f"{T} not of", TYPED),
-    Migration(f"{T} owner to pg_monitor", outcome="warning"),
+    Migration(f"{T} owner to pg_monitor", is_always_quiet=True),
+    *_each("grant", "select on t to public | update (a) on t to public"),
+    *_each("", "create index on t (a) | comment on column t.a is 'x' | analyze t | reindex table t"),
     Migration("alter table all in tablespace old set tablespace elsewhere", f"{PLAIN} tablespace old"),
     Migration(f"{T} rename to u", outcome="warning", writes="delete from u where id = 2"),
     Migration(f"{T} set schema public", outcome="warning", writes="delete from public.t where id = 2"),
     Migration(f"{T} rename to u; delete from u where id = 1; alter table u rename to t", outcome="warning"),
     Migration(f"{T} set unlogged", outcome="warning", published=SCHEMA),
     Migration(f"{T} set unlogged; {MISSED}; {T} set logged", outcome="warning", published=SCHEMA),
-    Migration(f"{T} set logged", PLAIN.replace("table", "unlogged table"), published=SCHEMA),
-    *_each(f"{T} attach partition loaded", "for values in (7) | default", PARTITIONED),
+    Migration(f"{T} set logged", PLAIN.replace("table", "unlogged table"), "warning", published=SCHEMA),
+    *_each(f"{T} attach partition loaded", "for values in (7) | default", PARTITIONED, "warning"),
+    Migration("create table more partition of t default; insert into t values (8)", PARTITIONED),
+    Migration(
+        f"create table more (like t); insert into more values (8, '', 8); {T} attach partition more default",
+        PARTITIONED,
+        "warning",
+    ),
     Migration(f"{T} alter a type text using upper(a)", PARTITIONED, "warning"),
     *_each(f"{T} detach partition", "two | two concurrently | two finalize", PARTITIONED, "warning"),
     Migration(
@@ -151,23 +187,23 @@ _TYPES = [
     *_each(
         "alter type e",
         """
-        owner to pg_monitor | rename to f | set schema public | add value 'z' | rename value 'x' to 'z'
+        owner to pg_monitor | rename to f | set schema public | add value 'z'
         add value if not exists 'z' before 'x' | add value 'z' after 'x'
         """,
         WITH_ENUM,
     ),
-    Migration("alter type e rename value 'x' to 'z'", _with("b d default 'x'", f"{ENUM}; create domain d e")),
-    Migration("alter type e rename value 'x' to 'z'", WITH_COMPOSITE),
-    *_each(
-        "alter type c", "rename attribute i to k | drop attribute i | add attribute k int", WITH_COMPOSITE
+    *(
+        Migration("alter type e rename value 'x' to 'z'", setup, "warning")
+        for setup in (WITH_ENUM, WITH_COMPOSITE, _with("b d default 'x'", f"{ENUM}; create domain d e"))
     ),
+    Migration("alter type c rename attribute i to k", WITH_COMPOSITE),
+    *_each("alter type c", "drop attribute i | add attribute k int", WITH_COMPOSITE, "warning"),
+    *_each("alter type c", "add attribute d int cascade | drop attribute b cascade", TYPED),
     *_each(
         "alter type c",
-        """
-        rename attribute b to d cascade | add attribute d int cascade | drop attribute b cascade
-        alter attribute b type bigint cascade
-        """,
+        "rename attribute b to d cascade | alter attribute b type bigint cascade",
         TYPED,
+        "warning",
     ),
     Migration("alter type base set (storage = main)", WITH_BASE),
 ]
@@ -183,9 +219,10 @@ _REMOVALS = [
     Migration(f"drop table t; {PLAIN}; {ONLY_INSERTS}", PLAIN, "warning", "update t set n = 1", SCHEMA),
 ]
 _MEMBERS = [
-    Migration(f"{PUBLICATION} add table t", published=""),
-    Migration(f"{PUBLICATION} add {SCHEMA}", published=""),
-    Migration(f"{PUBLICATION} add tables in schema current_schema", published=""),
+    *(
+        Migration(f"{PUBLICATION} add {member}", outcome="warning", published="")
+        for member in ("table t", SCHEMA, "tables in schema current_schema")
+    ),
     *(
         Migration(statements, outcome="warning", published=member)
         for member in ("table t", SCHEMA)
@@ -196,14 +233,34 @@ _MEMBERS = [
     ),
 ]
 _NEW_TABLES = [
-    Migration(f"{PLAIN}; insert into t values (1, 'Ada'); {statements}", "", published=member)
+    Migration(f"{PLAIN}; insert into t values (1, 'Ada'); {statements}", "", "warning", published=member)
     for statements, member in (
         (f"{PUBLICATION} add table t", ""),
         (f"{T} add b int default 1", SCHEMA),
         (f"{T} rename a to b; {T} rename b to a", SCHEMA),
     )
 ]
-OF_ONE_TABLE = _COLUMNS + _TABLES + _TYPES + _REMOVALS + _MEMBERS + _NEW_TABLES
+_SWAP = (
+    "create table u (like t including all); insert into u table t; drop table t; alter table u rename to t"
+)
+_NO_TOAST = f"{PLAIN.replace('text', 'varchar(20)')}; {T} add b int default 1"
+_REWRITES = [
+    *(
+        Migration(statement, setup, is_always_quiet=True)
+        for statement in ("vacuum full t", "cluster t using pk")
+        for setup in (PLAIN, _NO_TOAST, PARTITIONED)
+    ),
+    Migration(f"{T} alter a type varchar(40), add c int;; vacuum full t", _NO_TOAST, is_always_quiet=True),
+    Migration(f"{T} add b int default 1; {T} alter b drop default;; vacuum full t", outcome="warning"),
+    Migration(f"{T} alter a type text using upper(a);; vacuum full t", outcome="warning"),
+    Migration(f"{T} alter b type int using b + 1", _NO_TOAST, "warning"),
+    Migration(_SWAP, outcome="warning"),
+    Migration(
+        f"{PLAIN}; insert into t values (1, 'Ada')", "", "warning", published=SCHEMA, is_always_quiet=True
+    ),
+]
+"""A double semicolon ends a transaction."""
+OF_ONE_TABLE = _COLUMNS + _TABLES + _TYPES + _REMOVALS + _MEMBERS + _NEW_TABLES + _REWRITES
 OF_THE_PUBLICATION = [
     Migration(f"{PUBLICATION} {action}", outcome="warning")
     for action in (
@@ -214,8 +271,7 @@ OF_THE_PUBLICATION = [
         "set (publish = 'insert')",
         f"set (publish = 'insert'); {MISSED}; {PUBLICATION} set (publish = 'insert,update,delete,truncate')",
         "set (publish_via_partition_root = false)",
-        "owner to pg_monitor",
         "rename to other; alter publication other rename to dbz_publication",
     )
-]
+] + [Migration(f"{PUBLICATION} owner to pg_monitor")]
 """These affect all tables, so each needs a capture of its own."""

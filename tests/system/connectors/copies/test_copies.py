@@ -13,8 +13,9 @@ from uuid import uuid4
 import pytest
 
 from ottla.connect import ConnectError
-from ottla.connect.connectors.postgres import inventory, snapshot, stream
+from ottla.connect.connectors.postgres import snapshot, stream
 from ottla.connect.connectors.postgres import source as capturing
+from ottla.connect.connectors.postgres.migrations import Migrations
 from ottla.connect.connectors.sql.source import SqlSource
 from ottla.connect.connectors.typed_fields import logical_types
 from ottla.testing.brokers import broker
@@ -54,7 +55,7 @@ def registry_url() -> Iterator[str]:
 def _without_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(snapshot, "_LOCK_CHECK_S", 0.2)
     monkeypatch.setattr(stream, "_WAIT_S", 0.02)
-    monkeypatch.setattr(capturing, "_LISTING_INTERVAL_MS", 100)
+    monkeypatch.setattr(capturing, "_REVIEW_INTERVAL_MS_MAX", 100)
 
 
 class Route:
@@ -114,7 +115,7 @@ class Route:
 def judge(
     route: Route, seed: object, link_type: Callable[..., Any] = InDrivers, patience_s: int = 60
 ) -> None:
-    """Compare after each round, because the snapshot after a migration would hide an earlier difference."""
+    """Compare after each round, because the snapshot after a warning would hide an earlier difference."""
     random = Random(str(seed))
     history = History(random, route.source, route.target, route.accepted)
     changes = [history.insert, history.update, history.update]
@@ -135,6 +136,7 @@ def judge(
             deadline_s = time.monotonic() + patience_s
             while differences := history.differences():
                 must(time.monotonic() < deadline_s, "The copy equals the source", *sorted(set(differences)))
+                link.follow_warning()
                 link.advance()
 
 
@@ -175,7 +177,7 @@ def test_a_listed_pair_is_refused(request: pytest.FixtureRequest, column: Column
 
 PLANTED: dict[str, Callable[[pytest.MonkeyPatch], None]] = {
     "milliseconds count as microseconds": lambda patch: patch.setitem(logical_types._NANOSECONDS, "ms", 1000),
-    "migrations are not noticed": lambda patch: patch.setattr(inventory, "has_new_values", lambda *_: False),
+    "migrations are not noticed": lambda patch: patch.setattr(Migrations, "_of_columns", lambda *_, **__: ()),
     "a new key loses long values": lambda patch: patch.setattr(stream, "lacks_values", lambda *_: False),
 }
 

@@ -1,4 +1,7 @@
-"""After each migration, the copy equals the source, or the status names the table until someone acts."""
+"""No migration repeats an event, and a harmless one causes no warning.
+
+After any other, the copy equals the source, or the status names the table until an operator acts.
+"""
 
 import re
 import urllib.request
@@ -6,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from functools import partial
 from itertools import product
 from typing import Any, NamedTuple
 
@@ -20,38 +24,57 @@ from ottla.connect.tasks.pipeline import StageError
 from ottla.testing.brokers import broker
 from ottla.testing.registries import schema_registry
 from tests.support.postgres import Database
+from tests.support.waiting import wait_until
 from tests.system.connectors.copies.migrations import (
     OF_ONE_TABLE,
     OF_THE_PUBLICATION,
     WRITES_BEFORE,
     Migration,
 )
+from tests.system.connectors.copies.tools import OF_TOOLS
 from tests.system.connectors.test_postgres import capture, drop_slots
 
 pytestmark = pytest.mark.needs("postgres")
 SETUP = """
     create table signals (id serial primary key, type text, data text);
     create access method other type table handler heap_tableam_handler;
-    create publication dbz_publication for table signals with (publish_via_partition_root)
 """
+BY_HAND = "create publication dbz_publication for table signals with (publish_via_partition_root)"
 PUBLISHED = """
     select name, array(
         select attname from pg_attribute
         where attrelid = name::regclass and attname = any(attnames) and attgenerated = ''
     ), coalesce(rowfilter, 'true')
     from pg_publication_tables, concat(schemaname, '.', tablename) name
+    where name ~ '^m[0-9]+[.]t(_p[0-9]+|_default)?$'
 """
 SIGNAL = """insert into signals (type, data) values ('execute-snapshot', '{"data-collections": ["%s"]}')"""
 
 
 class Mode(NamedTuple):
+    publication: str
     capture: str
     transaction: str
-    converter: str
+    converter: str = "Json"
+    is_via_root: bool = True
+
+    def __str__(self) -> str:
+        return "-".join([*self[:4], "root" if self.is_via_root else "partitions"])
+
+    def allows(self, migration: Migration) -> bool:
+        """Return whether PostgreSQL accepts the migration with this kind of publication."""
+        if self.publication == "disabled":
+            return True
+        is_refused = self.publication == "filtered" and "set unlogged" in migration.statements
+        return not is_refused and "alter publication" not in migration.statements
 
 
-MODES = [Mode(*mode) for mode in product(("stopped", "running"), ("alone", "with writes"), ("Json", "Avro"))]
-USUAL = Mode("stopped", "with writes", "Json")
+TIMINGS = list(product(("stopped", "running"), ("alone", "with writes")))
+MODES = [
+    *(Mode(kind, *timing) for kind in ("filtered", "all_tables", "disabled") for timing in TIMINGS),
+    *(Mode("disabled", *timing, "Avro") for timing in TIMINGS),
+]
+USUAL = Mode("filtered", "stopped", "with writes")
 
 
 @pytest.fixture(scope="module")
@@ -65,7 +88,7 @@ def registry_url() -> Iterator[str]:
 def _without_pauses(monkeypatch: pytest.MonkeyPatch, database: Database) -> Iterator[None]:
     monkeypatch.setattr(stream, "_WAIT_S", 0.02)
     monkeypatch.setattr(capturing, "_REVIEW_INTERVAL_MS", 0)
-    monkeypatch.setattr(capturing, "_LISTING_INTERVAL_MS", 0)  # it limits the pause between two checks
+    monkeypatch.setattr(capturing, "_REVIEW_INTERVAL_MS_MAX", 0)
     yield
     drop_slots(database)
 
@@ -80,6 +103,8 @@ class Trial:
         self._migrations = {f"m{index}": migration for index, migration in enumerate(migrations)}
         self._copies: dict[str, dict[str, dict[str, Any]]] = defaultdict(dict)
         self._refused: set[str] = set()
+        self._events: set[str] = set()
+        self._repeated: set[str] = set()
         self._create_tables()
         keys = {"": f"{mode.converter}Converter"}
         if mode.converter == "Avro":
@@ -88,7 +113,9 @@ class Trial:
             database,
             topic_prefix=database.name,
             signal_data_collection="public.signals",
-            table_include_list=r"m\d+.t,public.signals",
+            table_include_list=r"m\d+.t,public.signals" + r",m\d+.t_(p\d+|default)" * (not mode.is_via_root),
+            publication_autocreate_mode=mode.publication,
+            publish_via_partition_root=mode.is_via_root,
             include_unknown_datatypes=True,
             **{f"{part}.converter{key}": text for part in ("key", "value") for key, text in keys.items()},
         )
@@ -110,33 +137,39 @@ class Trial:
 
     def catch_up(self) -> None:
         """Read all changes, and the snapshots that they cause."""
+
+        def has_read(mark: int) -> bool:
+            self._poll()
+            return repr({"id": mark}) in self._copies["public.signals"] and self._progress().table_oid is None
+
         for _ in range(3):
             [(mark,)] = self._database.execute("insert into signals default values returning id")
-            while (
-                repr({"id": mark}) not in self._copies["public.signals"]
-                or self._progress().table_oid is not None
-            ):
-                self._poll()
+            wait_until(partial(has_read, mark), timeout_s=120, interval_s=0)
 
     def faults(self) -> list[str]:
         warned = self.warned_tables()
-        unequal = self._unequal_tables()
+        silent = _schemas(self._unequal_tables() - warned)
         found = []
         for schema, migration in self._migrations.items():
-            table = f"{schema}.t"
-            if table in self._refused and migration.outcome != "refusal":
-                found.append(f"The registry refuses: {migration.statements}")
-            elif table in warned and migration.outcome == "equal" and self._mode.capture == "stopped":
-                # A check that overlaps a migration can see it twice, and then warns.
-                found.append(f"A needless warning: {migration.statements}")
-            elif table not in warned and table in unequal:
-                found.append(f"A silent difference: {migration.statements}")
+            is_harmless = migration.outcome == "equal"
+            if self._mode.publication == "all_tables":  # then only old rows prove that a rewrite is harmless
+                is_harmless = migration.is_always_quiet
+            checks = {
+                "The registry refuses": f"{schema}.t" in self._refused and migration.outcome != "refusal",
+                "A needless warning": schema in _schemas(warned) and is_harmless,
+                "A silent difference": schema in silent,
+                "A repeated event": schema in _schemas(self._repeated),
+            }
+            reasons = [gap.reason for gap in self._progress().gaps if gap.table.startswith(f"{schema}.")]
+            found += [
+                f"{fault}: {migration.statements} {reasons}" for fault, is_so in checks.items() if is_so
+            ]
         return found
 
     def warned_tables(self) -> set[str]:
         """Return the tables of the warning, whose text has only the first ones."""
         tables = [gap.table for gap in self._progress().gaps]
-        assert re.search(f"{tables[0]} .* signal" if tables else "^$", self.source.warning or "")
+        assert not tables or re.search(f"{tables[0]} .* snapshot", self.source.warning or "")
         return set(tables)
 
     def repair(self) -> None:
@@ -152,6 +185,8 @@ class Trial:
 
     def _create_tables(self) -> None:
         self._database.execute(SETUP)
+        if is_by_hand := self._mode.publication == "disabled":
+            self._database.execute(BY_HAND)
         with self._session("public") as session:
             session.execute("set allow_in_place_tablespaces = on")
             for name in ("old", "elsewhere"):
@@ -160,8 +195,10 @@ class Trial:
             for schema, migration in self._migrations.items():
                 session.execute(f"create schema {schema}; set search_path = {schema}; {migration.setup}")
                 if migration.setup:
-                    session.execute("insert into t (id, a) values (1, 'Ada'), (2, 'Bo')")
-                if member := migration.published.format(schema=schema):
+                    session.execute(
+                        "insert into t (id, a) values (1, 'Ada'), (2, 'Bo'), (4, 'Di'), (6, 'Fe')"
+                    )
+                if is_by_hand and (member := migration.published.format(schema=schema)):
                     session.execute(f"alter publication dbz_publication add {member}")
 
     @contextmanager
@@ -171,15 +208,19 @@ class Trial:
             yield session
 
     def _run(self, schema: str, migration: Migration) -> None:
-        steps = [migration.statements]
+        before, after = "select", "select"
         if self._mode.transaction == "with writes":
-            steps = [WRITES_BEFORE if migration.setup else "select", *steps, migration.writes]
+            before, after = WRITES_BEFORE if migration.setup else "select", migration.writes
         if migration.statements.endswith("finalize"):
             self._interrupt_detach(schema)
-        is_divided = migration.statements.endswith("concurrently")  # no transaction may contain it
+        steps = [before, *migration.statements.split(";;"), after]
+        is_divided = migration.tool or re.search("concurrently|vacuum|^cluster|;;", migration.statements)
         with self._session(schema) as session:
             for step in steps if is_divided else ["; ".join(steps)]:
-                session.execute(step.format(schema=schema))
+                if migration.tool and step == migration.statements:
+                    migration.tool(self._database, schema)
+                else:
+                    session.execute(step.format(schema=schema))
 
     def _interrupt_detach(self, schema: str) -> None:
         with self._session(schema) as reader, self._session(schema) as session:
@@ -212,7 +253,15 @@ class Trial:
 
     def _apply(self, record: SourceRecord) -> None:
         """Upsert or delete a row, as the SQL sink does."""
-        copy = self._copies[record.topic.partition(".")[2]]
+        table = record.topic.partition(".")[2]
+        copy = self._copies[table]
+        if event := record.value:
+            identity = repr((table, record.key, event["op"], event["after"], event["source"]["lsn"]))
+            if identity in self._events or (
+                event["op"] == "r" and repr(record.key or event["after"]) in copy
+            ):
+                self._repeated.add(table)
+            self._events.add(identity)
         if row := record.value and record.value["after"]:
             copy.setdefault(repr(record.key or row), {}).update(row)
         else:
@@ -220,7 +269,7 @@ class Trial:
 
     def _unequal_tables(self) -> set[str]:
         """Compare the rows and columns that the publication has."""
-        unequal = {table for table, copy in self._copies.items() if copy}
+        unequal = {table for table, copy in self._copies.items() if copy and table != "public.signals"}
         with self._session("public") as session:
             for table, names, condition in session.execute(PUBLISHED).fetchall():
                 rows = session.execute(f"select {', '.join(names)} from {table} where {condition}")
@@ -230,13 +279,17 @@ class Trial:
         return unequal
 
 
+def _schemas(tables: set[str]) -> set[str]:
+    return {table.partition(".")[0] for table in tables}
+
+
 def _texts(row: Any) -> list[str]:
     return [value.decode() if isinstance(value, bytes) else str(value) for value in row]
 
 
 def judge(request: pytest.FixtureRequest, migrations: list[Migration], mode: Mode) -> None:
     registry = request.getfixturevalue("registry_url") if mode.converter == "Avro" else ""
-    trial = Trial(request.getfixturevalue("database"), migrations, mode, registry)
+    trial = Trial(request.getfixturevalue("database"), list(filter(mode.allows, migrations)), mode, registry)
     with trial.source:
         trial.catch_up()
         trial.migrate()
@@ -253,12 +306,35 @@ def judge(request: pytest.FixtureRequest, migrations: list[Migration], mode: Mod
 
 
 @pytest.mark.parametrize(
-    "mode",
-    [pytest.param(mode, marks=[pytest.mark.slow] * (mode != USUAL)) for mode in MODES],
-    ids="-".join,
+    "mode", [pytest.param(mode, marks=[pytest.mark.slow] * (mode != USUAL)) for mode in MODES], ids=str
 )
-def test_no_migration_of_a_table_is_silent(request: pytest.FixtureRequest, mode: Mode) -> None:
+def test_each_migration_of_a_table_is_harmless_or_warned_of(
+    request: pytest.FixtureRequest, mode: Mode
+) -> None:
     judge(request, OF_ONE_TABLE, mode)
+
+
+def test_a_publication_of_all_tables_tells_a_rewrite_from_an_unlogged_load(
+    request: pytest.FixtureRequest,
+) -> None:
+    migrations = [each for each in OF_ONE_TABLE if each.is_always_quiet or "logged" in each.statements]
+    judge(request, migrations, USUAL._replace(publication="all_tables"))
+
+
+@pytest.mark.needs("pg_repack", "pg_partman", "pgbouncer")
+@pytest.mark.parametrize(
+    "mode",
+    [
+        pytest.param(mode, marks=[pytest.mark.slow] * (mode != USUAL))
+        for kind, capture_, is_via_root in product(("filtered", "all_tables"), ("stopped", "running"), (1, 0))
+        for mode in [Mode(kind, capture_, "with writes", is_via_root=bool(is_via_root))]
+    ],
+    ids=str,
+)
+def test_each_migration_of_a_tool_is_harmless_or_warned_of(
+    request: pytest.FixtureRequest, mode: Mode
+) -> None:
+    judge(request, OF_TOOLS, mode)
 
 
 def test_a_registry_accepts_columns_that_become_required(request: pytest.FixtureRequest) -> None:
@@ -267,7 +343,7 @@ def test_a_registry_accepts_columns_that_become_required(request: pytest.Fixture
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mode", MODES, ids="-".join)
+@pytest.mark.parametrize("mode", [Mode("disabled", *timing) for timing in TIMINGS], ids=str)
 @pytest.mark.parametrize("migration", OF_THE_PUBLICATION, ids=lambda migration: migration.statements[34:])
 def test_no_change_of_the_publication_is_silent(
     request: pytest.FixtureRequest, migration: Migration, mode: Mode

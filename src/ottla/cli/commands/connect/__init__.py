@@ -1,9 +1,9 @@
 """`ottla connect`: show and change connectors, or run a Connect worker."""
 
-from ottla.cli.commands.connect import apply, show, start
+from ottla.cli.commands.connect import apply, show, snapshot, start
 from ottla.cli.toolkit.default_group import DefaultGroup
 
 command = DefaultGroup(
-    commands=[show.command, start.command, apply.command],
+    commands=[show.command, start.command, apply.command, snapshot.snapshot, snapshot.dismiss],
     help="Show and change connectors, or run a worker. The exit code is 3 if a connector has a problem.",
 )

@@ -84,6 +84,8 @@ def _task_notes(task: Json) -> Iterator[str]:
         yield f"last error: {printable(task['last_error'])}"
     if task["trace"]:
         yield printable(task["trace"])
+    if task.get("activity"):
+        yield printable(task["activity"])
 
 
 def _skip_hint(connector: str, record: Json, brokers: str) -> str:

@@ -15,10 +15,11 @@ from ottla.connect.connectors.postgres.types import PgType
 
 _log: Final = logging.getLogger("ottla.connect")
 _COLUMNS: Final = """
-    SELECT attname, attnotnull, pg_get_expr(adbin, adrelid)
+    SELECT attname, attnotnull, CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, 0) END
     FROM pg_attribute LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
     WHERE attrelid = %s AND attnum > 0
 """
+"""Given the oid of the table, `pg_get_expr` would wait for its lock."""
 _KEY: Final = """
     SELECT attname FROM pg_index, unnest(indkey) WITH ORDINALITY AS k (number, place), pg_attribute
     WHERE indrelid = %s AND CASE WHEN %s THEN indisreplident ELSE indisprimary END

@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import field
 from pathlib import Path
-from typing import Literal, Self
+from typing import Final, Literal, Self
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Configurable, Secret, not_empty, setting
@@ -13,6 +13,9 @@ from ottla.connect.connectors.postgres.types import Codecs
 from ottla.connect.connectors.typed_fields.debezium import PLACEHOLDER
 from ottla.connect.transforms.shared.checks import are_regexes
 from ottla.java.regex import compile_java
+
+_REPACK_SCHEMA: Final = "repack"
+"""The schema in which the extension pg_repack makes its temporary copies of tables."""
 
 
 def _check_host(text: str) -> None:
@@ -98,22 +101,17 @@ class CaptureConfig(Configurable):
     publication_autocreate_mode: Literal["all_tables", "filtered", "disabled"] = "all_tables"
     """`all_tables` creates a missing publication, and needs a superuser.
 
-    `filtered` adds the captured tables at each start and each minute, and needs a user who owns these tables.
-    Tables are never removed.
+    `filtered` adds the captured tables when it finds them, and needs a user who owns these tables. Tables
+    are never removed. It is best with `table.include.list`, because it avoids most warnings.
     """
     publish_via_partition_root: bool = False
     """Whether a new publication treats a partitioned table as one table."""
     snapshot_mode: Literal["initial", "always", "no_data", "never"] = "initial"
     """`initial` first reads the rows that exist, and `always` at each start. The others read only changes."""
-    snapshot_on_migration: bool = True
-    """Whether a table is read again after a migration, such as a new or altered column.
-
-    PostgreSQL's log has no events for such changes. Needs `snapshot.mode=initial` or `always`.
-    """
     signal_data_collection: str = ""
     """The `SCHEMA.TABLE` with the columns `id`, `type` and `data`, in which a new row requests a snapshot."""
     schema_include_list: list[str] = setting(default=[], other_key="schema.whitelist", check=are_regexes)
-    """Regular expressions for the schemas to capture. Default: all."""
+    """Regular expressions for the schemas to capture. Default: all but `repack`, which pg_repack uses."""
     schema_exclude_list: list[str] = setting(default=[], other_key="schema.blacklist", check=are_regexes)
     """Regular expressions for the schemas to leave out."""
     table_include_list: list[str] = setting(
@@ -195,10 +193,12 @@ class CaptureConfig(Configurable):
 
     @property
     def takes_snapshots(self) -> bool:
-        """Whether snapshots start without a signal."""
+        """Whether snapshots start without a request."""
         return self.snapshot_mode in ("initial", "always")
 
     def captures_table(self, schema: str, table: str) -> bool:
+        if schema == _REPACK_SCHEMA and schema not in self.schema_include_list:
+            return False
         return _is_wanted(self.schema_include_list, self.schema_exclude_list, schema) and _is_wanted(
             self.table_include_list, self.table_exclude_list, f"{schema}.{table}"
         )

@@ -1,9 +1,7 @@
 """The tables and columns that Kafka's records account for.
 
-PostgreSQL's log has no events for migrations. So the offset has an inventory of the tables, which is compared
-with the catalog from time to time. One rule applies: whatever was written in the catalog counts as changed,
-even if it looks as before. So a version consists of the `xmin` of rows of the catalog, which is the
-transaction that has last written them, and versions are only compared for equality.
+PostgreSQL's log has no events for migrations. So the offset has an inventory of the tables, which
+`review.py` compares with the catalog from time to time.
 """
 
 import zlib
@@ -11,7 +9,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Iterable
 from functools import lru_cache
 from itertools import product
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
@@ -30,31 +28,40 @@ PARENTS: Final = """ARRAY(
     FROM up JOIN pg_class p USING (oid) JOIN pg_namespace n ON n.oid = p.relnamespace ORDER BY depth, p.oid
 )"""
 """The names of the tables that the table `c` is a partition of, or inherits from. The root is last."""
-_TYPE_VERSION: Final = """
-    WITH RECURSIVE part (oid, version) AS (
-        SELECT a.atttypid, ''
+_TYPE_PARTS: Final = """
+    WITH RECURSIVE part (oid, fact) AS (
+        SELECT a.atttypid, NULL::text COLLATE "C"
         UNION SELECT inside.* FROM part JOIN pg_type t USING (oid), LATERAL (
-            VALUES (t.typelem, ''), (t.typbasetype, '')
-            UNION ALL SELECT rngsubtype, '' FROM pg_range WHERE rngtypid = t.oid
-            UNION ALL SELECT atttypid, xmin::text FROM pg_attribute WHERE attrelid = t.typrelid
-            UNION ALL SELECT 0, xmin::text FROM pg_enum WHERE enumtypid = t.oid
+            VALUES (t.typelem, NULL), (t.typbasetype, NULL)
+            UNION ALL SELECT rngsubtype, NULL FROM pg_range WHERE rngtypid = t.oid
+            UNION ALL SELECT atttypid, string_agg(attnum::text, ' ') OVER (
+                ORDER BY attnum ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING
+            )
+            FROM pg_attribute WHERE attrelid = t.typrelid AND attnum > 0 AND NOT attisdropped
+            UNION ALL SELECT 0, concat_ws(' ', oid, enumlabel) FROM pg_enum WHERE enumtypid = t.oid
         ) inside
     )
-    SELECT string_agg(version, ' ' ORDER BY version) FROM part
+    SELECT DISTINCT fact FROM part WHERE fact IS NOT NULL ORDER BY 1
 """
-"""The version of the enums and composite types of which the column `a` consists."""
-# A rename writes the table's type. Its row in pg_class would also change with each GRANT.
-# A new file may mean that the table was unlogged for a while, or truncated. The first is impossible for a
-# table that the publication names, and the second is in the log if the publication has truncates.
+"""The enum labels and composite layouts within the type of the column `a`."""
+_ENTRIES: Final = """
+    SELECT xmin, cmin FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = ANY(up.oids)
+    UNION ALL SELECT xmin, cmin FROM pg_inherits
+    WHERE inhrelid = ANY(up.oids) AND c.relispartition AND NOT p.puballtables
+"""
+"""The rows of the catalog that put the table `c` into the publication `p`."""
+_SCHEMA_ENTRIES: Final = """
+    UNION ALL SELECT entry.* FROM pg_publication_namespace s
+        JOIN pg_depend d ON (refclassid, refobjid) = ('pg_namespace'::regclass, pnnspid),
+        LATERAL (VALUES (s.xmin, s.cmin), (d.xmin, d.cmin)) entry
+    WHERE pnpubid = p.oid AND classid = 'pg_class'::regclass AND objid = ANY(up.oids)
+"""
+"""The same for published schemas, which exist since PostgreSQL 15."""
 _TABLES: Final = f"""
-    SELECT c.oid,
-        concat_ws(' ', p.xmin, row_type.xmin, ARRAY(
-            SELECT oid FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = ANY(up.oids)
-            UNION $schemas
-            UNION SELECT xmin::text::oid FROM pg_inherits WHERE inhrelid = ANY(up.oids) AND c.relispartition
-            ORDER BY 1
-        ), CASE WHEN entry.oid IS NULL OR NOT p.pubtruncate THEN c.relfilenode END),
-        entry.oid IS NOT NULL,
+    SELECT c.oid, c.relnatts,
+        json_build_array(p.xmin::text, pubowner::int8, pubinsert, pubupdate, pubdelete, pubtruncate),
+        (SELECT json_agg(json_build_array(xmin::text::int8, cmin::text::int8)) FROM ($entries) entry),
+        EXISTS (SELECT FROM pg_publication_rel WHERE (prpubid, prrelid) = (p.oid, c.oid)),
         coalesce((
             SELECT indkey::int2[] FROM pg_index WHERE indrelid = c.oid AND (indisreplident OR indisprimary)
             ORDER BY indisreplident DESC LIMIT 1
@@ -63,40 +70,83 @@ _TABLES: Final = f"""
             SELECT attname::text FROM pg_attribute
             WHERE attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped
         ),
-        CASE WHEN c.relkind = 'p' THEN (
-            SELECT json_object_agg(part.oid, concat_ws(' ', i.xmin, part.relfilenode) ORDER BY part.oid)
-            FROM pg_inherits i JOIN pg_class part ON part.oid = inhrelid
-            WHERE part.relispartition AND pg_partition_root(part.oid) = pg_partition_root(c.oid)
-        ) END,
+        (
+            SELECT json_object_agg(part.oid, json_build_array(
+                part.oid::regclass::text, relfilenode::int8,
+                CASE WHEN part.oid <> c.oid THEN ARRAY[i.xmin::text::int8, i.cmin::text::int8] END
+            ) ORDER BY part.oid)
+            FROM pg_class part LEFT JOIN pg_inherits i ON inhrelid = part.oid AND relispartition
+            WHERE part.oid = ANY(down.oids) AND relkind = 'r'
+        ),
         {PARENTS},
         (
-            SELECT json_agg(json_build_array(attnum, attname, attnotnull, concat_ws(
-                ' ', a.xmin, CASE WHEN atttypid >= 16384 THEN ({_TYPE_VERSION}) END
-            )) ORDER BY attnum)
+            SELECT json_agg(json_build_array(
+                attnum, attname, attnotnull, a.xmin::text,
+                EXISTS (
+                    SELECT FROM pg_attribute
+                    WHERE attrelid = ANY(down.oids) AND attname = a.attname AND atthasmissing
+                ),
+                CASE WHEN atttypid >= 16384 THEN ARRAY({_TYPE_PARTS}) ELSE '{{}}' END
+            ) ORDER BY attnum)
             FROM pg_attribute a
             WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
         )
-    FROM pg_class c JOIN pg_type row_type ON row_type.oid = c.reltype
-        JOIN pg_publication p ON pubname = %s
-        LEFT JOIN pg_publication_rel entry ON (entry.prpubid, entry.prrelid) = (p.oid, c.oid),
-        LATERAL (SELECT c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)) AS oids) up
+    FROM pg_class c JOIN pg_publication p ON pubname = %s,
+        LATERAL (SELECT c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)) AS oids) up,
+        LATERAL (SELECT ARRAY(
+            WITH RECURSIVE tree (oid) AS (
+                SELECT c.oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = tree.oid
+                WHERE c.relkind = 'p'
+            ) TABLE tree
+        ) AS oids OFFSET 0) down
     WHERE c.oid = ANY(%s::oid[])
 """  # noqa: S608
-_SCHEMAS: Final = """
-    SELECT oid FROM pg_publication_namespace
-    WHERE pnpubid = p.oid AND pnnspid IN (SELECT relnamespace FROM pg_class WHERE oid = ANY(up.oids))
-"""
-"""The entries for schemas in a publication, which exist since PostgreSQL 15."""
+"""Takes no lock on a table, unlike `pg_partition_tree`. So no migration delays it."""
 _ALL_TABLES: Final = """
     SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND relpersistence <> 't' AND oid >= 16384 ORDER BY 1
 """
 
 
-class ColumnState(msgspec.Struct, array_like=True):
+class Entry(NamedTuple):
+    """When a row of the catalog was written: by which transaction, and by which of its commands."""
+
+    xid: int
+    command: int
+
+
+class PublicationState(NamedTuple):
+    """The options of the publication."""
+
+    version: str
+    """The transaction that has last written them. An option may have been off in between."""
+    owner: int
+    has_inserts: bool
+    has_updates: bool
+    has_deletes: bool
+    has_truncates: bool
+
+
+class Storage(NamedTuple):
+    """A plain table or a partition."""
+
+    name: str
+    """The name as SQL needs it."""
+    file: int
+    """Changes with each rewrite, and with TRUNCATE."""
+    attached: Entry | None
+    """When it became a partition, if its table is published as a whole."""
+
+
+class ColumnState(msgspec.Struct, array_like=True, kw_only=True):
     """The definition of a column."""
 
     name: str
     version: str
+    """The transaction that has last written the definition. It matters only together with a rewrite."""
+    has_missing_value: bool
+    """Whether the rows from before the column was added have its default."""
+    type_parts: list[str]
+    """The enum labels and composite layouts within its type. Values change if one of these goes."""
     is_required: bool
     """Whether the column has been NOT NULL since the table is captured. Otherwise its field is optional."""
     is_captured: bool
@@ -108,20 +158,27 @@ class TableState(msgspec.Struct, array_like=True, kw_only=True):
     """The definition of a captured table."""
 
     name: str
-    version: str
-    """Changes with all that can keep changes out of the log, such as the table's entry in the publication."""
+    publication: PublicationState
+    entries: list[Entry]
+    """What puts the table into the publication. Changes may be missing if an entry goes or is replaced."""
     is_listed: bool
-    """Whether the publication names the table itself."""
+    """Whether the publication names the table itself. Such a table can't become unlogged."""
     key: list[int]
     """The numbers of the columns of its primary key or replica identity."""
     generated: list[str]
     """The generated columns that the settings would capture. PostgreSQL's log lacks them."""
-    partitions: dict[int, str]
-    """The version of each partition by its oid, if the table is published as a whole."""
+    storage: dict[int, Storage]
+    """The table itself by its oid, or its partitions if it is published as a whole."""
+    column_count: int
+    """The highest column number so far. It includes dropped and generated columns."""
     columns: dict[int, ColumnState]
     """The columns by their numbers, which survive a rename and are never used again."""
     parents: list[str]
     """The tables whose settings also apply to this table. See `former_parents`."""
+    is_unread: bool = False
+    """Whether the table has joined the capture, and its first snapshot has not begun yet."""
+    is_dropped: bool = False
+    """Whether the table is kept only for its parents. See `read_inventory`."""
 
     def names_of(self, number: int) -> list[str]:
         """Return each `SCHEMA.TABLE.COLUMN` by which a setting can name a column."""
@@ -153,40 +210,45 @@ async def read_inventory(session: Session, config: CaptureConfig, earlier: Inven
     published = await published_tables(session, config)
     captured = {table.oid: table for table in published if config.captures_table(table.schema, table.name)}
     inventory: Inventory = dict.fromkeys(oid for (oid,) in await session.query(_ALL_TABLES))
-    query = _TABLES.replace("$schemas", _SCHEMAS if session.version >= 15 else "SELECT 0")
+    query = _TABLES.replace("$entries", _ENTRIES + _SCHEMA_ENTRIES * (session.version >= 15))
     rows = await session.query(query, config.publication_name, list(captured))
-    for oid, version, is_listed, key, generated, partitions, ancestors, found in rows:
+    for oid, count, publication, entries, is_listed, key, generated, storage, ancestors, found in rows:
         table = captured[oid]
         name = f"{table.schema}.{table.name}"
         old_columns = old.columns if (old := earlier.get(oid)) else {}
         required = {(number, column.name) for number, column in old_columns.items() if column.is_required}
         columns = {number: replace(column, is_captured=False) for number, column in old_columns.items()}
         parents = ancestors or former_parents(oid, (column[1] for column in found or ()), earlier)
-        for number, column, is_not_null, column_version in found or ():
+        for number, column, is_not_null, version, has_missing_value, type_parts in found or ():
             names = [f"{owner}.{column}" for owner in (name, *parents)]
             is_published = table.columns is None or column in table.columns
             columns[number] = ColumnState(
                 name=column,
-                version=column_version,
+                version=version,
+                has_missing_value=has_missing_value,
+                type_parts=type_parts,
                 is_required=is_not_null and (old is None or (number, column) in required),
                 is_captured=is_published and config.captures_column(*names),
                 is_hidden=config.hides_column(*names),
             )
         inventory[oid] = TableState(
             name=name,
-            version=version,
+            publication=PublicationState(*publication),
+            entries=sorted(map(Entry._make, entries or ())),
             is_listed=is_listed,
             key=key,
             generated=[column for column in generated if config.captures_column(f"{name}.{column}")],
-            partitions={int(part): text for part, text in (partitions or {}).items()},
+            storage=msgspec.convert(storage or {}, dict[int, Storage], str_keys=True),
+            column_count=count,
             columns=columns,
             parents=parents,
+            is_unread=old is not None and old.is_unread,
         )
     roots = {state.parents[-1] for state in inventory.values() if state and state.parents}
     for oid, state in earlier.items():
         if oid not in inventory and state and state.parents and state.parents[-1] not in roots:
             roots.add(state.parents[-1])
-            inventory[oid] = state
+            inventory[oid] = replace(state, is_dropped=True, is_unread=False)
     return inventory
 
 
@@ -215,22 +277,22 @@ def has_hidden_column(table: TableState | None, config: CaptureConfig) -> bool:
     return table is not None and any(config.hides_column(*table.names_of(number)) for number in table.columns)
 
 
-def check_renames(earlier: Inventory, current: Inventory, config: CaptureConfig) -> None:
-    """Raise ConnectError if the settings hide a column under only one of its old and new names."""
-    for oid, table in current.items():
-        if table is None or (old := earlier.get(oid)) is None or old == table:
-            continue
-        for number in old.columns:
-            old_names = old.names_of(number)
-            names = table.names_of(number)
-            is_visible = table.columns[number].is_captured and not config.hides_column(*names)
-            was_hidden = config.hides_column(*old_names)
-            has_lost_old_name = old.columns[number].is_hidden and old_names[0] != names[0] and not was_hidden
-            if (is_visible and was_hidden) or (has_lost_old_name and config.hides_column(*names)):
-                raise ConnectError(
-                    f"The masked or excluded column {old_names[-1]} was renamed to {names[-1]}. Its setting "
-                    "needs both names until the connector has caught up."
-                )
+def exposing_rename(old: TableState | None, table: TableState | None, config: CaptureConfig) -> str | None:
+    """Describe a column that the settings hide under only one of its old and new names, if there is one."""
+    if table is None or old is None or old == table:
+        return None
+    for number in old.columns:
+        old_names = old.names_of(number)
+        names = table.names_of(number)
+        is_visible = table.columns[number].is_captured and not config.hides_column(*names)
+        was_hidden = config.hides_column(*old_names)
+        has_lost_old_name = old.columns[number].is_hidden and old_names[0] != names[0] and not was_hidden
+        if (is_visible and was_hidden) or (has_lost_old_name and config.hides_column(*names)):
+            return (
+                f"The masked or excluded column {old_names[-1]} was renamed to {names[-1]}. Its setting "
+                "needs both names until the connector has caught up."
+            )
+    return None
 
 
 def unmatched_patterns(tables: Inventory, config: CaptureConfig) -> list[str]:
@@ -251,9 +313,3 @@ def unmatched_patterns(tables: Inventory, config: CaptureConfig) -> list[str]:
         if matches([pattern], *shorter, f"{config.database_dbname}.{name}", f"{config.topic_prefix}.{name}"):
             raise ConnectError(f"The mask or exclusion {pattern} would hide nothing. Write {name} instead.")
     return unmatched
-
-
-def has_new_values(number: int, table: TableState, old_table: TableState) -> bool:
-    """Return whether a column of the existing rows may look different, although the log has no events."""
-    column = table.columns[number]
-    return column.is_captured and column != old_table.columns.get(number)

@@ -16,6 +16,12 @@ _log: Final = logging.getLogger("ottla.connect")
 _IS_RUNNING: Final = "SELECT 1 FROM pg_locks WHERE transactionid::text = %s"
 
 
+async def check_visible(session: Session, xid: int) -> None:
+    """Raise Retry unless queries see the effects of a transaction."""
+    if await session.query(_IS_RUNNING, str(xid)):
+        raise Retry("A transaction is in PostgreSQL's log, but other sessions can't see it yet.")
+
+
 def lacks_values(table: Table, change: TableChange) -> bool:
     """Return whether a change gives a row a new key, and omits a captured value."""
     new = change.new or []
@@ -24,8 +30,7 @@ def lacks_values(table: Table, change: TableChange) -> bool:
 
 async def with_current_values(session: Session, table: Table, change: TableChange, xid: int) -> TableChange:
     """Fill in the omitted values from the table. If the row has changed since, a later event follows."""
-    if await session.query(_IS_RUNNING, str(xid)):
-        raise Retry("A transaction is in PostgreSQL's log, but other sessions can't see it yet.")
+    await check_visible(session, xid)
     row = list(change.new or ())
     _, schema, name, _, columns = table.relation
     omitted = {

@@ -7,7 +7,7 @@ import msgspec
 
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position
-from ottla.connect.connectors.postgres.gaps import Gap
+from ottla.connect.connectors.postgres.gaps import Gap, with_gaps
 from ottla.connect.connectors.postgres.inventory import decode
 
 _LISTS: Final = ("only", "repeated", "requested")
@@ -41,16 +41,19 @@ class CaptureProgress(NamedTuple):
     repeated: tuple[int, ...] = ()
     """The tables of `only` whose rows Kafka has already. None of their changes may be skipped."""
     requested: tuple[int, ...] = ()
-    """The tables that signals have requested for the next snapshot."""
+    """The tables that an operator has requested, and those that can't be read yet. Their changes go on."""
     inventory: str = ""
     """The encoded tables and columns that earlier snapshots account for. See `inventory.py`."""
     gaps: tuple[Gap, ...] = ()
-    """The warnings that no signal has ended yet."""
+    """The warnings that no operator has ended yet."""
+    checked_xid: int = 0
+    """All transactions before this one had ended when the inventory was read."""
 
     @classmethod
     def of(cls, offset: Position) -> Self:
         """Parse a source offset. Raises ConnectError."""
         numbers = [offset.get("position"), offset.get("changes", 0), offset.get("snapshot_table", 0)]
+        numbers.append(offset.get("_checked_xid", 0))
         try:
             last_key = msgspec.json.decode(offset.get("_last_key", "[]"), type=tuple[KeyPart, ...])
             gaps = msgspec.json.decode(offset.get("_gaps", "[]"), type=tuple[Gap, ...])
@@ -74,6 +77,7 @@ class CaptureProgress(NamedTuple):
             requested=requested,
             inventory=inventory,
             gaps=gaps,
+            checked_xid=offset.get("_checked_xid", 0),
         )
 
     def has_passed(self, oid: int) -> bool:
@@ -85,14 +89,18 @@ class CaptureProgress(NamedTuple):
         repeated = (*self.repeated, oid) if is_repeat else self.repeated
         return self._replace(table_oid=0, only=(*self.only, oid), repeated=repeated)
 
+    def with_gap(self, table: str, reason: str) -> Self:
+        return self._replace(gaps=with_gaps(self.gaps, [Gap(table, reason, self.position)]))
+
     def after_snapshot(self, position: int) -> "CaptureProgress":
-        return CaptureProgress(position, requested=self.requested, inventory=self.inventory, gaps=self.gaps)
+        return self._replace(position=position, changes=0, table_oid=None, last_key=(), only=(), repeated=())
 
     def offset(self) -> Position:
         offset: dict[str, Any] = {
             "position": self.position,
             "changes": self.changes,
             "_inventory": self.inventory,
+            "_checked_xid": self.checked_xid,
         }
         if self.table_oid is not None:
             offset["snapshot_table"] = self.table_oid

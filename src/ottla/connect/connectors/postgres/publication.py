@@ -1,17 +1,18 @@
-"""Creates the publication, and finds the tables that it has."""
+"""Creates the publication, and finds the tables that it has or lacks."""
 
 import logging
 from typing import Final, NamedTuple
 
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.session import Session, identifier
+from ottla.connect.connectors.postgres.session import Session, TableUnavailable, identifier
 from ottla.connect.connectors.postgres.slot import START_ANEW
 
 _log: Final = logging.getLogger("ottla.connect")
 _TABLES: Final = """
-    SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-    WHERE relkind IN ('r', 'p') AND relpersistence = 'p'
+    SELECT nspname, relname, relpersistence = 'u', relkind = 'r' AND NOT relispartition
+    FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE relkind IN ('r', 'p') AND relpersistence <> 't'
         AND c.oid >= 16384 AND nspname <> 'information_schema'
 """
 _HAS_ALL_TABLES: Final = "SELECT puballtables FROM pg_publication WHERE pubname = %s"
@@ -21,10 +22,11 @@ _MEMBERS: Final = """
     WHERE pubname = %s
 """
 _PARTITIONS: Final = """
-    SELECT r.oid, rn.nspname, r.relname, n.nspname, c.relname
+    SELECT rn.nspname, r.relname, n.nspname, c.relname
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
         JOIN pg_class r ON r.oid = pg_partition_root(c.oid) JOIN pg_namespace rn ON rn.oid = r.relnamespace
     WHERE c.relispartition AND c.relkind = 'r'
+        AND EXISTS (SELECT FROM pg_publication WHERE pubname = %s AND NOT pubviaroot)
 """
 _PUBLISHED: Final = """
     SELECT c.oid, nspname, relname, relreplident::text, relkind = 'p',
@@ -58,7 +60,7 @@ async def published_tables(session: Session, config: CaptureConfig) -> list[Publ
 
 
 async def ensure_publication(session: Session, config: CaptureConfig, *, has_offset: bool) -> None:
-    """Create or extend the publication.
+    """Create the publication if it is missing.
 
     The publication must be created before the slot, because the server decodes each change with the
     publication as it was at the time of that change.
@@ -76,67 +78,66 @@ async def ensure_publication(session: Session, config: CaptureConfig, *, has_off
         raise ConnectError(f"The publication {name} does not exist. Create it, or change publication.name.")
     if not found and mode == "all_tables":
         await _define(session, config, f"CREATE PUBLICATION {name} FOR ALL TABLES{options}")
-    elif mode == "filtered" and found != [(True,)]:
-        if not (captured := await _captured_tables(session, config)):
+    elif not found:
+        if not await _wanted_tables(session, config):
             raise ConnectError("No table matches. Check table.include.list, whose names have a schema.")
-        if not found:
-            await _define(
-                session, config, f"CREATE PUBLICATION {name} FOR TABLE {_listed(captured)}{options}"
-            )
-        await add_new_tables(session, config, has_offset=has_offset)
-    published = await published_tables(session, config)
-    _warn(published, config)
-    await _warn_of_partitions(session, config, published)
-    plain = await session.query(f"{_TABLES} AND relkind = 'r' AND NOT relispartition")
-    missing = set(plain) - {(table.schema, table.name) for table in published}
-    if names := sorted(".".join(table) for table in missing if config.captures_table(*table)):
-        _log.warning(
-            "These tables are not captured, because the publication %s lacks them: %s", name, ", ".join(names)
-        )
+        await _define(session, config, f"CREATE PUBLICATION {name}{options}")
 
 
-async def add_new_tables(session: Session, config: CaptureConfig, *, has_offset: bool) -> None:
-    """Add the captured tables that the publication lacks.
+async def complete_publication(session: Session, config: CaptureConfig) -> list[str]:
+    """With `filtered`, add the tables that the publication lacks. Return why tables are not captured.
 
     No table is removed, because another connector may use the same publication.
     """
     name = config.publication_name
-    if await session.query(_HAS_ALL_TABLES, name) != [(False,)]:
-        return
-    before = await published_tables(session, config)
-    members = {*await session.query(_MEMBERS, name), *((table.schema, table.name) for table in before)}
-    if new := [table for table in await _captured_tables(session, config) if table not in members]:
-        await _define(session, config, f"ALTER PUBLICATION {identifier(name)} ADD TABLE {_listed(new)}")
-        if has_offset:
-            _log.warning(
-                "These tables are new in the publication %s. Their earlier changes are not captured: %s",
-                name,
-                ", ".join(map(".".join, new)),
-            )
+    may_add = config.publication_autocreate_mode == "filtered"
+    may_add = may_add and await session.query(_HAS_ALL_TABLES, name) == [(False,)]
+    wanted = await _wanted_tables(session, config)
+    published = await published_tables(session, config)
+    members = {*await session.query(_MEMBERS, name), *((table.schema, table.name) for table in published)}
+    problems = []
+    for schema, table, is_unlogged, is_plain in wanted:
+        if (schema, table) in members:
+            continue
+        add = f"ALTER PUBLICATION {identifier(name)} ADD TABLE ONLY {identifier(schema, table)}"
+        lacks = f"The table {schema}.{table} is not captured"
+        # Without a list of tables, the publication is the operator's choice.
+        is_named = bool(config.table_include_list) or config.is_signal_table(schema, table)
+        if is_unlogged and is_named:
+            problems.append(f"{lacks}. Run: ALTER TABLE {identifier(schema, table)} SET LOGGED;")
+        elif may_add and not is_unlogged:
+            try:
+                await session.probe(add)
+            except TableUnavailable as error:
+                problems.append(f"{lacks}. {error} As an administrator, run: {add};")
+        elif is_named and is_plain:
+            problems.append(f"{lacks}, because the publication lacks it. Run: {add};")
+    if (
+        not any(config.captures_table(schema, table) for schema, table, *_ in wanted)
+        and config.table_include_list
+    ):
+        problems.append("No table matches table.include.list, whose names have a schema.")
+    return problems + await _lost_partitions(session, config)
 
 
-async def _captured_tables(session: Session, config: CaptureConfig) -> list[tuple[str, str]]:
+async def _wanted_tables(session: Session, config: CaptureConfig) -> list[tuple[str, str, bool, bool]]:
+    """Return the schema and name of each table, whether it is unlogged, and whether it is a plain table."""
     tables = await session.query(_TABLES)
-    return [table for table in tables if config.captures_table(*table) or config.is_signal_table(*table)]
+    return [row for row in tables if config.captures_table(*row[:2]) or config.is_signal_table(*row[:2])]
 
 
-def _listed(tables: list[tuple[str, str]]) -> str:
-    return ", ".join(f"ONLY {identifier(*table)}" for table in tables)
-
-
-async def _warn_of_partitions(session: Session, config: CaptureConfig, published: list[Published]) -> None:
-    oids = {table.oid for table in published}
+async def _lost_partitions(session: Session, config: CaptureConfig) -> list[str]:
     names = {
         f"{schema}.{name}"
-        for oid, schema, name, *partition in await session.query(_PARTITIONS)
-        if oid not in oids and config.captures_table(schema, name) and not config.captures_table(*partition)
+        for schema, name, *partition in await session.query(_PARTITIONS, config.publication_name)
+        if config.captures_table(schema, name) and not config.captures_table(*partition)
     }
-    if names:
-        _log.warning(
-            "Rows of these partitioned tables are not captured: %s. Add their partitions to "
-            "table.include.list, or set publish.via.partition.root=true with a new publication.",
-            ", ".join(sorted(names)),
-        )
+    return [
+        f"Rows of the partitioned table {name} are not captured. Add its partitions to table.include.list, "
+        f"or run: ALTER PUBLICATION {identifier(config.publication_name)} SET (publish_via_partition_root);"
+        for name in sorted(names)
+        if config.table_include_list
+    ]
 
 
 async def _define(session: Session, config: CaptureConfig, statement: str) -> None:
@@ -151,13 +152,8 @@ async def _define(session: Session, config: CaptureConfig, statement: str) -> No
         ) from None
 
 
-def _warn(tables: list[Published], config: CaptureConfig) -> None:
-    if not any(config.captures_table(table.schema, table.name) for table in tables):
-        _log.warning(
-            "No table of the publication %s matches table.include.list yet.", config.publication_name
-        )
-    if config.signal_data_collection and not any(config.is_signal_table(*table[1:3]) for table in tables):
-        _log.warning("The publication %s lacks the table of signal.data.collection.", config.publication_name)
+async def log_keyless_tables(session: Session, config: CaptureConfig) -> None:
+    tables = await published_tables(session, config)
     if names := [f"{table.schema}.{table.name}" for table in tables if not table.has_identity]:
         _log.warning(
             "PostgreSQL refuses updates and deletes of published tables without a primary key, or with a "

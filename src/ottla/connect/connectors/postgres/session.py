@@ -30,6 +30,7 @@ _SETTINGS: Final = {
     # Compiling a query of the catalog takes longer than running it.
     "jit": "off",
 }
+_PROBE_LOCK_MS: Final = 200
 _BATCH_BYTES: Final = 4 * 1024 * 1024
 _log: Final = logging.getLogger("ottla.connect")
 
@@ -40,6 +41,15 @@ def identifier(*names: str) -> str:
 
 def literal(text: str) -> str:
     return "'" + text.replace("'", "''") + "'"
+
+
+class TableUnavailable(ConnectError):
+    """A statement about one table has failed, although the connection works."""
+
+    def __init__(self, message: str, *, is_busy: bool) -> None:
+        super().__init__(message)
+        self.is_busy = is_busy
+        """Whether the statement has waited too long, usually for a lock."""
 
 
 class Session:
@@ -77,6 +87,17 @@ class Session:
                 return await cursor.fetchall() if cursor.description else []
         finally:
             watching.cancel()
+
+    async def probe(self, statement: str, *parameters: Any) -> list[Any]:
+        """Run a statement about one table, which must not delay the others. Raises TableUnavailable."""
+        await self.query(f"BEGIN; SET LOCAL lock_timeout = {_PROBE_LOCK_MS}")
+        try:
+            rows = await self.query(statement, *parameters)
+        except ConnectError as error:
+            await self.query("ROLLBACK")  # raises Retry if the connection is the cause
+            raise TableUnavailable(str(error), is_busy=isinstance(error, Retry)) from None
+        await self.query("COMMIT")
+        return rows
 
     async def start_copy(self, command: str) -> None:
         """Run a command after which the server sends messages."""

@@ -35,8 +35,12 @@ _COLUMNS: Final = """
 """
 _STORAGE: Final = """
     SELECT coalesce(pg_relation_filenode(oid), 0) <> relfilenode,
-        coalesce((SELECT sum(pg_table_size(relid)) FROM pg_partition_tree(oid)), pg_table_size(oid))
-    FROM pg_class WHERE oid = %s
+        coalesce((SELECT sum(pg_table_size(relid)) FROM pg_partition_tree(oid)), pg_table_size(oid)),
+        coalesce((
+            SELECT sum(greatest(p.reltuples, 0))
+            FROM pg_partition_tree(c.oid) JOIN pg_class p ON p.oid = relid WHERE isleaf
+        ), reltuples)::int8
+    FROM pg_class c WHERE oid = %s
 """
 _NOW: Final = "SELECT txid_snapshot_xmax(txid_current_snapshot()), (extract(epoch FROM now()) * 1e6)::int8"
 _END_IF_BLOCKING: Final = """
@@ -54,8 +58,10 @@ class _Part(NamedTuple):
     """The rows of one table that are not read yet."""
 
     table: Table
-    rows: str
-    """The clauses FROM and WHERE."""
+    query: str
+    """Selects the rows, in no order. Has NULL for the columns that events do not use."""
+    estimated_rows: int
+    """The number of all rows in PostgreSQL's statistics. It is not positive if unknown."""
     is_undivided: bool
     key: list[tuple[str, str, int]]
     """For each column of the key: its `KeyPart.order`, its name, and its index in a row."""
@@ -74,6 +80,8 @@ class Snapshot:
         self._config = config
         self._events = events
         self._parts: list[_Part] = []
+        self.activity = ""
+        """What the snapshot reads now, and how far it is."""
         self._casts: dict[str, str] = {}
         """For each key column of the interrupted table, the cast that makes a literal sort like the column.
         """
@@ -82,21 +90,29 @@ class Snapshot:
         """Lock the remaining tables against changes of their columns, and describe them."""
         self.progress = progress
         config = self._config
-        # A table that has joined during an interruption gets a snapshot of its own afterwards.
-        joined = {oid for oid, state in inventory.decode(progress.inventory).items() if state is None}
-        tables = [
-            table
-            for table in await published_tables(self._session, config)
-            if not progress.has_passed(table.oid)
-            and table.oid not in joined
-            and config.captures_table(table.schema, table.name)
-        ]
-        for published in tables:  # LOCK TABLE would refuse a user who may read only some columns
-            await self._session.query(f"SELECT FROM {_rows_of(published)} LIMIT 0")
-        for published in tables:
-            part = await self._part(catalog, published)
-            if await self._session.query(f"SELECT 1 {part.rows} LIMIT 1"):
-                self._parts.append(part)
+        session = self._session
+        known = inventory.decode(progress.inventory)
+        current = await inventory.read_inventory(session, config, known)
+        # These tables get a snapshot of their own afterwards.
+        later = {oid for oid, state in known.items() if state is None or state.is_unread}
+        for published in await published_tables(session, config):
+            oid = published.oid
+            if progress.has_passed(oid) or oid in later or not current.get(oid):
+                continue
+            await session.query("SAVEPOINT part")
+            try:
+                if refusal := inventory.exposing_rename(known.get(oid), current[oid], config):
+                    raise ConnectError(refusal)
+                part = await self._part(catalog, published)
+                if await session.query(f"SELECT 1 FROM ({part.query}) part LIMIT 1"):  # noqa: S608
+                    self._parts.append(part)
+            except Retry:
+                raise
+            except ConnectError as error:
+                await session.query("ROLLBACK TO part")
+                name = f"{published.schema}.{published.name}"
+                self.progress = self.progress.with_gap(name, f"the snapshot has left it out: {error}")
+            await session.query("RELEASE part")
 
     async def give_way_to_migrations(self) -> None:
         """End the snapshot's session when a statement waits for its locks. The snapshot then resumes.
@@ -132,12 +148,15 @@ class Snapshot:
 
     async def batches(self) -> AsyncGenerator[list[SourceRecord], None]:
         ((xid, now_us),) = await self._session.query(_NOW)
-        for part in self._parts:
+        for number, part in enumerate(self._parts, 1):
             is_first = part is self._parts[0] and not self.progress.table_oid
             marker = "first" if is_first else "first_in_data_collection"
             is_repeat = part.table.relation.oid in self.progress.repeated
             records: list[SourceRecord] = []
+            count = 0
             async for rows, is_end in self._rows(part):
+                count += len(rows)
+                self.activity = self._describe(number, count)
                 self._events.now_us = wall_ms() * 1000
                 for row in rows:
                     progress = self._after(part, row)
@@ -150,6 +169,15 @@ class Snapshot:
                 if is_end or not part.is_undivided:
                     yield records
                     records = []
+
+    def _describe(self, number: int, count: int) -> str:
+        part = self._parts[number - 1]
+        relation = part.table.relation
+        total = f" of about {part.estimated_rows:,}" if part.estimated_rows >= count else ""
+        return (
+            f"A snapshot reads table {number} of {len(self._parts)}, {relation.schema}.{relation.name}: "
+            f"{count:,}{total} rows so far."
+        )
 
     def _after(self, part: _Part, row: Row) -> CaptureProgress:
         key = tuple(KeyPart(order, name, row[at]) for order, name, at in part.key)
@@ -164,16 +192,10 @@ class Snapshot:
         return (marker if marker == "first" else "last_in_data_collection"), progress
 
     async def _rows(self, part: _Part) -> AsyncIterator[tuple[list[Row], bool]]:
-        """Yield batches of rows, each with a flag for the last batch.
-
-        Skips columns that events do not use.
-        """
-        table = part.table
-        needed = {*table.identity, *(field.at for field in (*table.fields, *table.key))}
-        names = [identifier(column.name) for column in table.relation.columns]
-        columns = ", ".join(name if at in needed else "NULL" for at, name in enumerate(names))
-        order = f" ORDER BY {', '.join(names[at] for at in table.identity)}" if table.identity else ""
-        await self._session.start_copy(f"COPY (SELECT {columns} {part.rows}{order}) TO STDOUT")
+        """Yield batches of rows, each with a flag for the last batch."""
+        columns = part.table.relation.columns
+        key = ", ".join(identifier(columns[at].name) for at in part.table.identity)
+        await self._session.start_copy(f"COPY ({part.query}{key and f' ORDER BY {key}'}) TO STDOUT")
         held: list[bytes] = []
         while self._session.is_copying:
             lines = held + await self._session.read(self._config.max_batch_size, timeout_s=1)
@@ -183,7 +205,9 @@ class Snapshot:
     async def _part(self, catalog: Catalog, published: Published) -> _Part:
         oid = published.oid
         name = identifier(published.schema, published.name)
-        ((is_rewritten, size),) = await self._session.query(_STORAGE, oid)
+        # Take the lock. LOCK TABLE would refuse a user who may read only some columns.
+        await self._session.query(f"SELECT FROM {_rows_of(published)} LIMIT 0")
+        ((is_rewritten, size, estimated_rows),) = await self._session.query(_STORAGE, oid)
         if is_rewritten:
             raise Retry(f"The table {name} was rewritten before the snapshot could lock it.")
         found = await self._session.query(_COLUMNS, oid)
@@ -209,8 +233,10 @@ class Snapshot:
             self._casts = {name: casts[name] for _, name, _ in key}
             last = self._key(key_part.text for key_part in last_key)
             conditions.append(f"({', '.join(map(identifier, self._casts))}) > {last}")
-        rows = f"FROM {_rows_of(published)} WHERE ({') AND ('.join(conditions)})"
-        return _Part(table, rows, is_undivided=not key and size <= _UNDIVIDED_BYTES_MAX, key=key)
+        needed = {*table.identity, *(field.at for field in (*table.fields, *table.key))}
+        names = (identifier(column.name) if at in needed else "NULL" for at, column in enumerate(columns))
+        query = f"SELECT {', '.join(names)} FROM {_rows_of(published)} WHERE ({') AND ('.join(conditions)})"  # noqa: S608
+        return _Part(table, query, estimated_rows, not key and size <= _UNDIVIDED_BYTES_MAX, key)
 
     def _key(self, texts: Iterable[str]) -> str:
         casted = (literal(text) + cast for text, cast in zip(texts, self._casts.values(), strict=True))

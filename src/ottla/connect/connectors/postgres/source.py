@@ -2,24 +2,30 @@
 
 import asyncio
 import logging
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing, suppress
 from typing import Final
 
 from ottla import __version__
 from ottla.client.runtime.ports import wall_ms
-from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Header, Position, SourceRecord
+from ottla.connect.api.snapshot_source import SnapshotRequest, SnapshotSource
 from ottla.connect.connectors.postgres import foreign_settings, inventory
 from ottla.connect.connectors.postgres.catalog import Catalog
 from ottla.connect.connectors.postgres.column_masks import MASK_PREFIXES
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.events import Events
 from ottla.connect.connectors.postgres.gaps import Gap, warning_of
-from ottla.connect.connectors.postgres.later_snapshots import plan_snapshot, with_all_tables
+from ottla.connect.connectors.postgres.later_snapshots import plan_snapshot, with_request
 from ottla.connect.connectors.postgres.progress import CaptureProgress, from_debezium
-from ottla.connect.connectors.postgres.publication import add_new_tables, ensure_publication
+from ottla.connect.connectors.postgres.publication import (
+    complete_publication,
+    ensure_publication,
+    log_keyless_tables,
+    published_tables,
+)
+from ottla.connect.connectors.postgres.review import review
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import Retention, check_no_gap, confirmed_lsn, create_slot
 from ottla.connect.connectors.postgres.snapshot import Snapshot
@@ -27,13 +33,16 @@ from ottla.connect.connectors.postgres.stream import Stream
 from ottla.connect.connectors.typed_fields.type_header import type_headers
 
 _Batches = AsyncGenerator[list[SourceRecord], None]
-_LISTING_INTERVAL_MS: Final = 60_000
 _REVIEW_INTERVAL_MS: Final = 5_000
-"""How often the catalog is checked for tables that need a snapshot."""
+"""How often the catalog is checked for new tables and for migrations."""
+_REVIEW_INTERVAL_MS_MAX: Final = 60_000
 _REVIEW_SHARE_MAX: Final = 0.02
 """The share of the time that these checks may take. A large catalog is checked less often."""
 _PATIENCE_S: Final = 5.0
 """After this time without a batch, the status names the transactions that capture waits for."""
+_ACTIVITY_INTERVAL_MS: Final = 5_000
+_DELAY_MS_MAX: Final = 60_000
+"""A later snapshot causes a warning when the changes have waited for it this long."""
 _BLOCKERS: Final = """
     SELECT DISTINCT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity
     WHERE datname = current_database() AND usename = user
@@ -42,7 +51,7 @@ _BLOCKERS: Final = """
 _log: Final = logging.getLogger("ottla.connect")
 
 
-class PostgresSource(Source, CaptureConfig):
+class PostgresSource(SnapshotSource, CaptureConfig):
     """Captures each insert, update and delete in the tables of PostgreSQL, after a snapshot of their rows."""
 
     class_name = "io.debezium.connector.postgresql.PostgresConnector"
@@ -57,12 +66,24 @@ class PostgresSource(Source, CaptureConfig):
         return type_headers(record) if self.extended_headers_enabled else ()
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
-        if "lsn" not in offset:
+        if "lsn" not in offset and not SnapshotRequest.is_partition(partition):
             CaptureProgress.of(offset)
+
+    async def check_request(self, request: SnapshotRequest) -> None:
+        unknown = {name for name in request.tables if "." not in name}
+        unknown = unknown or {name for name in request.tables if not self.captures_table(*name.split(".", 1))}
+        if request.action == "snapshot" and not unknown:
+            async with aclosing(await Session.connect(self.libpq_options())) as session:
+                published = await published_tables(session, self)
+            unknown = set(request.tables) - {f"{table.schema}.{table.name}" for table in published}
+        if unknown:
+            raise ConnectError(f"The connector captures no table {min(unknown)}. Give it as SCHEMA.TABLE.")
 
     async def open(self) -> None:
         self._batches: _Batches | None = None
         self._gaps: tuple[Gap, ...] = ()
+        self._problems: list[str] = []
+        self._delay: list[str] = []
         self._owes_snapshot = self.snapshot_mode == "always"
         self._retention = Retention(self.slot_retention_ms)
         self._events = Events(
@@ -86,11 +107,14 @@ class PostgresSource(Source, CaptureConfig):
                     return records
         finally:
             reporting.cancel()
-            self.task.warn(warning_of(self._gaps))
+            self._warn()
 
     async def close(self) -> None:
         if self._batches is not None:
             await self._batches.aclose()
+
+    def _warn(self, waits: Sequence[str] = ()) -> None:
+        self.task.warn(warning_of(self.task.connector, self._gaps, [*waits, *self._delay, *self._problems]))
 
     async def _report_blockers(self) -> None:
         """Show a wait in the status. A snapshot waits for all open transactions that have written."""
@@ -99,8 +123,14 @@ class PostgresSource(Source, CaptureConfig):
             await asyncio.sleep(_PATIENCE_S)
             with suppress(ConnectError):  # the poll reports an outage
                 async with aclosing(await Session.connect(self.libpq_options())) as session:
-                    pids = [pid for (pid,) in await session.query(_BLOCKERS)]
-                    self.task.warn(warning_of(self._gaps, blockers=pids))
+                    pids = [
+                        str(pid or "of a prepared transaction") for (pid,) in await session.query(_BLOCKERS)
+                    ]
+                wait = (
+                    f"Capture waits for the open transaction of PostgreSQL's process {', '.join(pids)}. "
+                    "Find it in pg_stat_activity, and let it end. No change is lost."
+                )
+                self._warn([wait] if pids else [])
 
     async def _capture(self) -> _Batches:
         """Yield the records of the snapshot, and then of the stream, until another snapshot is needed."""
@@ -109,19 +139,19 @@ class PostgresSource(Source, CaptureConfig):
             has_offset = self.task.offset(self._events.partition) is not None
             await ensure_publication(session, self, has_offset=has_offset)
             first = CaptureProgress(0, table_oid=0 if self.takes_snapshots else None)
-            progress = await plan_snapshot(session, self, stored or first)
-            self._gaps = progress.gaps
-            if self._owes_snapshot and stored is not None and stored.table_oid is None:
-                progress = with_all_tables(progress)
-                await self.task.advance(self._events.partition, progress.offset())
-            self._owes_snapshot = False
+            progress = await self._reviewed(await self._after_requests(stored) or first)
+            await log_keyless_tables(session, self)
             if patterns := inventory.unmatched_patterns(inventory.decode(progress.inventory), self):
                 _log.warning(
                     "These masks or exclusions hide nothing, because they match no SCHEMA.TABLE.COLUMN of a "
                     "captured table: %s",
                     ", ".join(patterns),
                 )
+            if stored is not None:
+                await self.task.advance(self._events.partition, progress.offset())
             if stored is None or progress.table_oid is not None:
+                if progress.table_oid is not None:
+                    self.task.report("A snapshot begins.")
                 reader = None if progress.table_oid is None else session
                 position = await create_slot(self, is_temporary=stored is not None, reader=reader)
                 if reader is not None:
@@ -134,47 +164,68 @@ class PostgresSource(Source, CaptureConfig):
                 progress = progress.after_snapshot(position)
                 await self.task.advance(self._events.partition, progress.offset())
                 progress = await self._reviewed(progress)
+        self._delay = []
+        self.task.report(None)
         async with aclosing(self._stream(progress)) as batches:
             async for batch in batches:
                 yield batch
 
+    async def _after_requests(self, progress: CaptureProgress | None) -> CaptureProgress | None:
+        """Apply the operator's requests and `snapshot.mode=always`. A first snapshot fulfils them all."""
+        requests = SnapshotRequest.all_in(self.task.offsets())
+        if progress is not None:
+            if self._owes_snapshot and progress.table_oid is None:
+                progress = with_request(progress, lambda _: True)
+            for _, request in requests:
+                gaps = tuple(gap for gap in progress.gaps if not request.covers(gap.table))
+                progress = progress._replace(gaps=gaps)
+                if request.action == "snapshot":
+                    progress = with_request(progress, request.covers)
+            if progress.inventory:
+                await self.task.advance(self._events.partition, progress.offset())
+        self._owes_snapshot = False
+        for partition, _ in requests:
+            await self.task.advance(partition, None)
+        return progress
+
     async def _stream(self, progress: CaptureProgress) -> _Batches:
         """Yield changes until a table needs a snapshot, which the offset then names."""
-        listed_ms = reviewed_ms = wall_ms()
+        reviewed_ms = wall_ms()
         pause_ms: float = _REVIEW_INTERVAL_MS
-        is_filtered = self.publication_autocreate_mode == "filtered"
         stream = Stream(self.task, self, self._events, progress, retention=self._retention)
         async with aclosing(stream.batches()) as batches:
             while stream.progress.table_oid is None:
+                before = stream.progress
                 batch = await anext(batches)
                 self._gaps = stream.progress.gaps
                 yield batch
                 now_ms = wall_ms()
-                if is_filtered and abs(now_ms - listed_ms) >= _LISTING_INTERVAL_MS:
-                    await self._add_new_tables()
-                    listed_ms = now_ms
-                    pause_ms = 0
-                if stream.progress.requested or abs(now_ms - reviewed_ms) >= pause_ms:
+                has_news = (stream.progress.requested, stream.progress.inventory) != (
+                    before.requested,
+                    before.inventory,
+                )
+                if has_news or abs(now_ms - reviewed_ms) >= pause_ms:
                     stream.progress = await self._reviewed(stream.progress)
                     reviewed_ms = wall_ms()
                     pause_ms = max(_REVIEW_INTERVAL_MS, (reviewed_ms - now_ms) / _REVIEW_SHARE_MAX)
-                    pause_ms = min(pause_ms, _LISTING_INTERVAL_MS)
+                    pause_ms = min(pause_ms, _REVIEW_INTERVAL_MS_MAX)
+                if stream.progress.gaps != before.gaps:  # only a stored warning can be dismissed
+                    await self.task.advance(self._events.partition, stream.progress.offset())
         await self.task.advance(self._events.partition, stream.progress.offset())
 
     async def _reviewed(self, progress: CaptureProgress) -> CaptureProgress:
+        """Compare the catalog with the inventory, and plan the next snapshot."""
+        is_first = not progress.inventory and progress.table_oid is not None
         async with aclosing(await Session.connect(self.libpq_options())) as session:
-            progress = await plan_snapshot(session, self, progress)
+            problems = await complete_publication(session, self)
+            progress, refusals = await review(session, self, progress)
+            progress, waits = await plan_snapshot(session, self, progress, is_first=is_first)
+        problems += [*refusals.values(), *waits]
+        for problem in set(problems) - set(self._problems):
+            _log.warning("%s", problem)
+        self._problems = problems
         self._gaps = progress.gaps
         return progress
-
-    async def _add_new_tables(self) -> None:
-        """Add new and recreated tables to the publication. A failure does not delay the other tables."""
-        try:
-            async with aclosing(await Session.connect(self.libpq_options())) as session:
-                await session.query("SET lock_timeout = '1s'")
-                await add_new_tables(session, self, has_offset=True)
-        except ConnectError as error:
-            _log.warning("New tables may be missing in the publication %s: %s", self.publication_name, error)
 
     async def _stored_progress(self, session: Session) -> CaptureProgress | None:
         """Return the progress in the source offset, or None at the first start."""
@@ -189,6 +240,7 @@ class PostgresSource(Source, CaptureConfig):
 
     async def _snapshot(self, snapshot: Snapshot, *, catches_up: bool) -> _Batches:
         """Yield the rows of a snapshot. With `catches_up`, the changes up to its position come first."""
+        began_ms = wall_ms()
         watching = asyncio.create_task(snapshot.give_way_to_migrations())
         try:
             if catches_up:
@@ -204,8 +256,15 @@ class PostgresSource(Source, CaptureConfig):
                     async for batch in batches:
                         yield batch
                 snapshot.progress = stream.progress
+            self._gaps = snapshot.progress.gaps
+            reported_ms = 0
             async with aclosing(snapshot.batches()) as batches:
                 async for batch in batches:
+                    if abs(wall_ms() - reported_ms) >= _ACTIVITY_INTERVAL_MS:
+                        reported_ms = wall_ms()
+                        self.task.report(snapshot.activity)
+                        if snapshot.progress.only and reported_ms - began_ms >= _DELAY_MS_MAX:
+                            self._delay = ["The changes of all tables wait for the end of a long snapshot."]
                     yield batch
         finally:
             watching.cancel()

@@ -7,15 +7,14 @@ from struct import Struct
 from typing import Final
 
 from ottla.client.runtime.ports import wall_ms
-from ottla.connect.api.errors import Retry
+from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.api.records import SourceRecord
 from ottla.connect.api.task import SourceTask
 from ottla.connect.connectors.postgres import inventory
 from ottla.connect.connectors.postgres.catalog import Catalog
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.events import Events, Place, completed
-from ottla.connect.connectors.postgres.gaps import Gap, with_gaps
-from ottla.connect.connectors.postgres.large_values import lacks_values, with_current_values
+from ottla.connect.connectors.postgres.large_values import check_visible, lacks_values, with_current_values
 from ottla.connect.connectors.postgres.later_snapshots import after_signal
 from ottla.connect.connectors.postgres.pgoutput import (
     Begin,
@@ -27,6 +26,7 @@ from ottla.connect.connectors.postgres.pgoutput import (
     parse,
 )
 from ottla.connect.connectors.postgres.progress import CaptureProgress
+from ottla.connect.connectors.postgres.review import GONE, Review, review
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 from ottla.connect.connectors.postgres.slot import Retention
 from ottla.connect.connectors.postgres.snapshot import Snapshot
@@ -74,6 +74,12 @@ class Stream:
         self._start = self.progress = start
         self._tables: dict[int, Table | None] = {}
         self._names: dict[int, str] = {}
+        self._refusals: dict[int, str] = {}
+        """By oid, why the changes of a captured table are left out."""
+        self._review: Review | None = None
+        """The review that is newer than the messages of the current batch, if one was needed."""
+        self._unread: set[int] = set()
+        """The tables that have joined the capture. A new stream follows their snapshot."""
         self._deferrable: set[int] = set()
         """The tables in which two rows can have the same key until a transaction ends."""
         self._transaction: Begin | None = None
@@ -106,6 +112,7 @@ class Stream:
                         batch = await self._next_batch()
                     self._unread_since_ms = wall_ms()
                     self._catalog_session = None
+                    self._review = None
                     yield batch
                     self._unread_since_ms = None
             finally:
@@ -175,17 +182,47 @@ class Stream:
         self._names[oid] = f"{relation.schema}.{relation.name}"
         if self._config.is_signal_table(relation.schema, relation.name):
             self._signal_oid = oid
-        if self._config.captures_table(relation.schema, relation.name):
-            known = inventory.decode(self.progress.inventory)
-            if inventory.has_hidden_column(known.get(oid), self._config):
-                current = await inventory.read_inventory(await self._query_session(), self._config, known)
-                inventory.check_renames(known, current, self._config)
-            self._tables[oid] = await self._catalog.table(await self._query_session(), relation, known)
-            self._deferrable.discard(oid)
-            if await (await self._query_session()).query(_IS_DEFERRABLE, oid):
-                self._deferrable.add(oid)
-        else:
-            self._tables[oid] = None
+        self._tables[oid] = None
+        self._refusals.pop(oid, None)
+        await self._compare_with_inventory(relation)
+        if oid in self._refusals or not self._config.captures_table(relation.schema, relation.name):
+            return
+        session = await self._query_session()
+        known = inventory.decode(self.progress.inventory)
+        if (state := known.get(oid)) and state.is_unread:
+            self._unread.add(oid)
+        try:
+            self._tables[oid] = await self._catalog.table(session, relation, known)
+        except Retry:
+            raise
+        except ConnectError as error:
+            self._refusals[oid] = str(error)
+        self._deferrable.discard(oid)
+        if await session.query(_IS_DEFERRABLE, oid):
+            self._deferrable.add(oid)
+
+    async def _compare_with_inventory(self, relation: Relation) -> None:
+        """Warn of names that a table or its columns had only between two reviews. Only the log has these."""
+        oid = relation.oid
+        known = inventory.decode(self.progress.inventory)
+        state = known.get(oid)
+        is_captured = self._config.captures_table(relation.schema, relation.name)
+        is_news = _unknown_name(relation, state) if state else is_captured or oid not in known
+        if not is_news and not inventory.has_hidden_column(state, self._config):
+            return
+        assert self._transaction is not None, "a relation precedes a change"
+        await check_visible(await self._query_session(), self._transaction.xid)
+        if self._review is None:
+            self._review = await review(await self._query_session(), self._config, self.progress)
+            self.progress = self._review.progress
+        state = inventory.decode(self.progress.inventory).get(oid)
+        if oid in self._review.refusals:
+            self._refusals[oid] = self._review.refusals[oid]
+        elif state is None:
+            if is_captured:
+                self._add_gap(oid, GONE)
+        elif (name := _unknown_name(relation, state)) and not (state.is_unread or oid in self.progress.only):
+            self.progress = self.progress.with_gap(state.name, f"earlier changes have the name {name}")
 
     async def _query_session(self) -> Session:
         """Return a connection for queries, which is closed at the end of the batch."""
@@ -211,6 +248,8 @@ class Stream:
         if change.oid == self._signal_oid and change.op == "c":
             self.progress = after_signal(change.new or [], self.progress)
         if (table := self._tables[change.oid]) is None:
+            if refusal := self._refusals.get(change.oid):
+                self._add_gap(change.oid, f"its changes were left out: {refusal}")
             return []
         if change.op == "t" and "t" in self._config.skipped_operations:
             self._add_gap(change.oid, "it was truncated, and skipped.operations has t")
@@ -220,18 +259,18 @@ class Stream:
         if lacks_values(table, change):
             change = await with_current_values(await self._query_session(), table, change, xid)
         place = Place(lsn, xid, committed_us, self._previous_commit_lsn, self._origin)
-        # A later snapshot may repeat rows that have a key, and so needs to replace none of their changes.
-        is_repeatable = change.oid in self.progress.repeated or (self.progress.only and table.key)
-        if self._snapshot is None or is_repeatable:
-            return self._events.of(table, change, place, self.progress.offset())
+        progress = self.progress
+        if change.oid in self._unread and change.oid not in progress.requested:
+            return self._events.of(table, change, place, progress.offset(), "dt")  # its snapshot follows
+        if self._snapshot is None or change.oid in progress.repeated:
+            return self._events.of(table, change, place, progress.offset())
         # After a crash or a restore of Kafka, a copy can have rows that the offset counts as unread.
         # The snapshot replaces these rows, but deletes none.
         ops = "cudt" if change.new and await self._snapshot.has_passed(table, change.new) else "dt"
         return self._events.of(table, change, place, self.progress.offset(), ops)
 
     def _add_gap(self, oid: int, reason: str) -> None:
-        gap = Gap(self._names[oid], reason, self.progress.position)
-        self.progress = self.progress._replace(gaps=with_gaps(self.progress.gaps, [gap]))
+        self.progress = self.progress.with_gap(self._names[oid], reason)
 
     async def _with_progress(self, records: list[SourceRecord], now_ms: int) -> list[SourceRecord]:
         """Advance the offset even while no captured table changes, so the server can delete old WAL."""
@@ -265,3 +304,11 @@ class Stream:
         self._session.send(
             _STATUS.pack(b"r", received_lsn, confirmed_lsn, confirmed_lsn, now_us, wants_reply)
         )
+
+
+def _unknown_name(relation: Relation, state: inventory.TableState) -> str | None:
+    """Return a name of the table or of a column that the inventory lacks."""
+    if (name := f"{relation.schema}.{relation.name}") != state.name:
+        return name
+    known = {column.name for column in state.columns.values()}
+    return next((f"{name}.{column.name}" for column in relation.columns if column.name not in known), None)

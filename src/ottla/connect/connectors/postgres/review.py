@@ -1,0 +1,89 @@
+"""Compares the inventory with the catalog: finds the tables that have joined, and the causes of warnings."""
+
+from collections.abc import AsyncIterator, Iterator
+from typing import Final, NamedTuple
+
+from ottla.connect.connectors.postgres import inventory
+from ottla.connect.connectors.postgres.config import CaptureConfig
+from ottla.connect.connectors.postgres.gaps import Gap, with_gaps
+from ottla.connect.connectors.postgres.inventory import Inventory
+from ottla.connect.connectors.postgres.migrations import Migrations
+from ottla.connect.connectors.postgres.progress import CaptureProgress
+from ottla.connect.connectors.postgres.session import Session
+
+GONE: Final = "it was dropped or renamed, or has left the publication"
+_OLDEST_XID: Final = "SELECT txid_snapshot_xmin(txid_current_snapshot())"
+_LSN: Final = """
+    SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - '0/0'
+"""
+
+
+class Review(NamedTuple):
+    """The result of a comparison."""
+
+    progress: CaptureProgress
+    """The progress with the current inventory, and with the new gaps."""
+    refusals: dict[int, str]
+    """By oid, why the changes of a table must be left out."""
+
+
+async def review(session: Session, config: CaptureConfig, progress: CaptureProgress) -> Review:
+    earlier = inventory.decode(progress.inventory)
+    await session.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
+    ((oldest_xid,),) = await session.query(_OLDEST_XID)
+    tables = await inventory.read_inventory(session, config, earlier)
+    await session.query("COMMIT")
+    refusals = {}
+    for oid, old in earlier.items():
+        if refusal := inventory.exposing_rename(old, tables.get(oid), config):
+            refusals[oid] = refusal
+            tables[oid] = old  # so that the next review finds the rename again
+    found = [*_gone(earlier, tables, config), *_generated(earlier, tables)]
+    found += [gap async for gap in _compare(session, config, progress, tables)]
+    progress = progress._replace(inventory=inventory.encode(tables), checked_xid=oldest_xid)
+    if found:
+        ((lsn,),) = await session.query(_LSN)
+        progress = progress._replace(gaps=with_gaps(progress.gaps, [Gap(*gap, int(lsn)) for gap in found]))
+    return Review(progress, refusals)
+
+
+def _gone(earlier: Inventory, tables: Inventory, config: CaptureConfig) -> Iterator[tuple[str, str]]:
+    for oid, old in earlier.items():
+        if old and not old.is_dropped and config.captures_table(*old.name.split(".", 1)):
+            table = tables.get(oid)
+            if table is None or table.is_dropped or table.name != old.name:
+                yield old.name, GONE
+
+
+def _generated(earlier: Inventory, tables: Inventory) -> Iterator[tuple[str, str]]:
+    for oid, table in tables.items():
+        known = old.generated if (old := earlier.get(oid)) else []
+        if table and (columns := [column for column in table.generated if column not in known]):
+            yield table.name, f"PostgreSQL does not send its generated column {', '.join(columns)}"
+
+
+async def _compare(
+    session: Session, config: CaptureConfig, progress: CaptureProgress, tables: Inventory
+) -> AsyncIterator[tuple[str, str]]:
+    """Yield the name of a table with each reason for a warning, and mark the tables that have joined."""
+    earlier = inventory.decode(progress.inventory)
+    migrations = Migrations(session, config, progress.checked_xid)
+    copied = {gap.table for gap in progress.gaps if gap.reason == GONE}
+    copied |= {old.name for old in earlier.values() if old}
+    for oid, table in tables.items():
+        if table is None or table.is_dropped or table == (old := earlier.get(oid)):
+            continue
+        if old is not None:
+            async for reason in migrations.differences(old, table):
+                yield table.name, reason
+        elif not progress.inventory:
+            table.is_unread = progress.table_oid is not None
+        elif table.name in copied:  # a snapshot would repeat the rows that a migration has moved to it
+            yield table.name, "it has replaced a table of this name, so rows may be missing"
+        elif await migrations.has_joined_late(table):
+            table.is_unread = config.takes_snapshots
+            yield table.name, "it has joined the publication late, so earlier events may be missing"
+        elif oid in earlier:
+            table.is_unread = config.takes_snapshots
+        elif await migrations.was_migrated(table):
+            yield table.name, "it was migrated soon after it was created"
