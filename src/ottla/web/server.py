@@ -180,7 +180,7 @@ class _Stages:
             while chunk := await request.content.readany():
                 body += chunk
                 if len(body) > bytes_max:
-                    text = f"The body is larger than {bytes_max} bytes."
+                    text = f"The body is larger than {bytes_max} bytes. {self._service.size_advice}".rstrip()
                     raise HttpError(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, text)
         except (web.RequestPayloadError, ConnectionError):
             raise HttpError(HTTPStatus.BAD_REQUEST, "The body is incomplete.") from None

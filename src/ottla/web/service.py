@@ -50,6 +50,8 @@ class Service:
     base_path: str = ""
     """The prefix of all paths, such as `/console`."""
     body_bytes_max: int = 2**20
+    size_advice: str = ""
+    """What the response to a larger body says about its limits."""
     line_bytes_max: int = 2**13
     timeout_s: float = 90
     """The time limit of one request, counted from the end of its headers."""

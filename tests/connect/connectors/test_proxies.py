@@ -4,8 +4,7 @@ from base64 import b64encode
 
 import pytest
 
-from ottla.connect import ConfigException, ConnectError, Sink
-from ottla.connect.connectors.fhir.sink import FhirSink
+from ottla.connect import ConfigException, ConnectError
 from ottla.connect.connectors.http.sink import HttpSink
 from ottla.connect.connectors.object_storage.sink import S3SinkConnector
 from ottla.testing import SinkDriver
@@ -26,9 +25,8 @@ def assert_was_used(proxy: WebServer) -> None:
     assert headers["proxy-authorization"] == f"Basic {b64encode(f'ana:{PASSWORD}'.encode()).decode()}"
 
 
-@pytest.mark.parametrize(("sink", "key"), [(HttpSink, "http.api.url"), (FhirSink, "fhir.url")])
-def test_a_request_goes_through_the_proxy(sink: type[Sink], key: str) -> None:
-    with WebServer() as proxy, SinkDriver(sink, through(proxy) | {key: SERVER}) as driver:
+def test_a_request_goes_through_the_proxy() -> None:
+    with WebServer() as proxy, SinkDriver(HttpSink, through(proxy) | {"http.api.url": SERVER}) as driver:
         driver.write({"resourceType": "Patient"})
     assert_was_used(proxy)
 

@@ -37,7 +37,7 @@ URLS = [
     ("HttpSink", "http.api.url", "https://{}lab/results"),
     ("HttpSink", "oauth2.token.url", "https://{}login"),
     ("HttpSink", "http.proxy.host", "{}proxy"),
-    ("FhirSink", "fhir.url", "https://{}lab/fhir"),
+    ("FhirSource", "fhir.url", "https://{}lab/fhir"),
     ("MqttSource", "mqtt.server.uri", "tcp://one:1883,ssl://{}two"),
     ("S3Sink", "store.url", "https://{}minio:9000"),
     ("S3Sink", "s3.proxy.url", "http://{}proxy:3128"),

@@ -7,7 +7,6 @@ from unittest.mock import ANY
 from urllib.request import urlopen
 
 from ottla.testing import Kafka
-from tests.connect.connectors.fhir.small_server import SmallServer
 from tests.connect.connectors.http.peers import Reply, WebServer
 from tests.support.scraping import Scrape
 from tests.system.connect.worker_process import WorkerProcess
@@ -54,17 +53,6 @@ def test_a_task_still_counts_as_failed_after_its_automatic_restart(tmp_path: Pat
             lambda: Scrape(worker.url).total("kafka_connect_connector_task_status", status="running")
         )
         assert Scrape(worker.url).total("kafka_connect_worker_connector_failed_task_count") == 1
-
-
-def test_the_status_names_the_setting_for_a_result_without_its_patient(tmp_path: Path, kafka: Kafka) -> None:
-    topic = kafka.topic()
-    kafka.produce(topic, b'{"resourceType": "Flag", "subject": {"reference": "Patient/1"}}')
-    keys = {"offset.storage.file.filename": "o", "task.stuck.timeout.ms": "2000"}
-    with SmallServer() as server, WorkerProcess(tmp_path, kafka.bootstrap, keys).start() as worker:
-        settings = {"topics": topic, "fhir_url": server.url, "default_origin": "a"}
-        worker.put("fhir", "FhirSink", value_converter="StringConverter", **settings)
-        remedy = "behavior.on.unknown.references=placeholder"
-        worker.expect(lambda: any(remedy in task.get("trace", "") for task in worker.tasks("fhir")))
 
 
 def test_a_stalled_sink_says_where_it_waits(tmp_path: Path, kafka: Kafka) -> None:

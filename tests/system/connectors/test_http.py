@@ -11,7 +11,6 @@ from typing import Any
 
 import pytest
 
-from ottla.connect.connectors.fhir.sink import FhirSink
 from ottla.connect.connectors.fhir.source import FhirSource
 from ottla.connect.connectors.http.sink import HttpSink
 from ottla.connect.connectors.http.webhook import WebhookSource
@@ -51,16 +50,13 @@ def test_the_examples_of_the_page_about_http_work() -> None:
     assert [(each.path, json.loads(each.body)) for each in server.calls] == [("/beds/7", record.value)]
 
 
-def test_the_examples_of_the_page_about_fhir_work() -> None:
-    source_keys, _, sink_keys = examples("connectors/fhir.md")
+def test_the_example_of_the_fhir_source_works() -> None:
+    source_keys, *_ = examples("connectors/fhir.md")
     with SmallServer() as server:
         server.put(7, 1, identifier=[{"system": "urn:north:mrn", "value": "4711"}])
         with SourceDriver(FhirSource, {**source_keys, "fhir.url": server.url}) as source:
             (record,) = source.read(1)
-    with SmallServer() as server, SinkDriver(FhirSink, {**sink_keys, "fhir.url": server.url}) as sink:
-        sink.write(json.dumps(record.value))
     assert (record.topic, record.key) == ("fhir.Patient", "Patient/7")
-    assert [copy["identifier"] for copy in server.patients.values()] == [record.value["identifier"]]
 
 
 def test_the_sink_calls_a_webhook_with_tls_and_a_certificate(tmp_path: Path) -> None:
@@ -183,7 +179,9 @@ def test_no_outage_loses_or_reorders_a_resource(deployment: Deployment) -> None:
             **timing,
             **common,
         )
-        worker.put("write", "FhirSink", topics=topic, fhir_url=sink_url, **common)
+        worker.put(
+            "write", "HttpSink", topics=topic, http_api_url=sink_url, request_from_headers=True, **common
+        )
         check_outages(
             deployment, Both(), write, lambda: [copy["number"] for copy in list(target.patients.values())]
         )

@@ -82,6 +82,10 @@ class Retry(ConnectError):
     """
 
 
+class RetryInOrder(Retry):
+    """An outage during which the record holds its whole partition, and not only its key."""
+
+
 class TaskStopped(ConnectError):
     """The task is stopping and accepts no more records. Do not acknowledge the record to its sender.
 

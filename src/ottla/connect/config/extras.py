@@ -60,7 +60,6 @@ EXTRAS: Final[list[Extra]] = [
     Extra("io.confluent.connect.http.HttpSinkConnector", "connectors.http.sink.HttpSink"),
     Extra("ottla.connect.FhirSource", "connectors.fhir.source.FhirSource"),
     Extra("ottla.connect.FhirWebhookSource", "connectors.fhir.webhook.FhirWebhookSource"),
-    Extra("ottla.connect.FhirSink", "connectors.fhir.sink.FhirSink"),
     # Object storage
     Extra("io.confluent.connect.s3.S3SinkConnector", "connectors.object_storage.sink.S3SinkConnector", "s3"),
     # Schema registry

@@ -90,6 +90,10 @@ class Plugins:
                 missing = " and ".join(sorted(getattr(abstract, "__abstractmethods__", ())))
                 raise UnknownPlugin(f"Class {name} must define the method {missing}.")
         advice = f" This worker can't load Java classes. {USE_JAVA}" if name.startswith(JAVA_PACKAGES) else ""
+        if name.rpartition(".")[2] == "FhirSink":
+            advice = (
+                " Use HttpSinkConnector, as in 'Forward requests to a server' in docs/connectors/fhir.md."
+            )
         raise UnknownPlugin(f"Class {name} could not be found.{advice}")
 
     def _loaded(self) -> list[type[Plugin]]:

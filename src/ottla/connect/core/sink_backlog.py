@@ -1,6 +1,6 @@
 """Decides which records a sink gets next, while other records wait.
 
-1. A failed record holds its key, or its partition if the sink keeps that order.
+1. A failed record holds its key, or its partition if the sink keeps that order or raises `RetryInOrder`.
 2. After a batch has failed, each of its records gets a `write` of its own. That finds the record that causes
    the error, and a record that the target has taken already is repeated only once.
 3. An outage slows all records down. After a failure, the next try goes to another key or partition. A record
@@ -48,6 +48,8 @@ class Failure(NamedTuple):
     due_s: float
     successes: int
     """The number of the backlog's successes at that time."""
+    is_in_order: bool
+    """Whether the record holds its partition, whatever order the sink keeps."""
 
 
 @dataclass(slots=True)
@@ -211,7 +213,15 @@ class SinkBacklog:
                 self._postponed_due_s = now_s
         return positions
 
-    def delay(self, record: RawRecord, error: Exception, decision: Decision, now_s: float) -> None:
+    def delay(
+        self,
+        record: RawRecord,
+        error: Exception,
+        decision: Decision,
+        now_s: float,
+        *,
+        is_in_order: bool = False,
+    ) -> None:
         """Let a record wait that has failed by itself."""
         assert decision.action is not Action.GIVE_UP, "a record that is given up is finished"
         previous = self.failure_of(record)
@@ -220,7 +230,7 @@ class SinkBacklog:
             delay_s = max(delay_s, now_s - self._taken_s)
         due_s = now_s + min(delay_s, self._settings.delay_ms_max / 1000)
         self._queues[partition_of(record)].failures[record.offset] = Failure(
-            error, decision, due_s, self._successes
+            error, decision, due_s, self._successes, is_in_order
         )
         self._fail([record], error, now_s)
         # If other records have succeeded since its last failure, the outage concerns only this record.
@@ -307,7 +317,7 @@ class SinkBacklog:
         held_keys = set()
         for offset, record in queue.records.items():
             if offset in queue.failures:
-                if self._settings.keeps_partition_order:
+                if self._holds_partition(queue.failures[offset]):
                     return
                 held_keys.add(record.key)
             elif record.key not in held_keys:
@@ -321,9 +331,12 @@ class SinkBacklog:
             for offset, record in queue.records.items():
                 if offset in queue.failures and record.key not in earlier_keys:
                     yield queue.failures[offset].due_s, record
-                if offset >= last or self._settings.keeps_partition_order:
+                if offset >= last or self._holds_partition(queue.failures.get(offset)):
                     break
                 earlier_keys.add(record.key)
+
+    def _holds_partition(self, failure: Failure | None) -> bool:
+        return self._settings.keeps_partition_order or (failure is not None and failure.is_in_order)
 
     @property
     def _next_try_s(self) -> float:

@@ -8,7 +8,15 @@ from typing import Final, NamedTuple
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import NOT_FAILED, Action, CallOverdue, Decision, SkippedByOperator
 from ottla.connect.api.connector import Sink, has_state
-from ottla.connect.api.errors import ConnectError, DataError, RefusedByReceiver, Retry, WriteRefused, explain
+from ottla.connect.api.errors import (
+    ConnectError,
+    DataError,
+    RefusedByReceiver,
+    Retry,
+    RetryInOrder,
+    WriteRefused,
+    explain,
+)
 from ottla.connect.core.sink_backlog import SinkBacklog, partition_of
 from ottla.connect.tasks.connector_calls import CallFailed, ConnectorCalls
 from ottla.connect.tasks.failed_records import location_in_kafka
@@ -227,7 +235,8 @@ class SinkWriter:
                 given_up.append((record, error))
             else:
                 assert isinstance(error.cause, Exception), "other errors end the task"
-                self._backlog.delay(record, error.cause, decision, _now_s())
+                is_in_order = isinstance(error.cause, RetryInOrder)
+                self._backlog.delay(record, error.cause, decision, _now_s(), is_in_order=is_in_order)
                 self._steps.survive(f"{location_in_kafka(record)} is tried again after {error}")
         await self._give_up(given_up)
 

@@ -154,7 +154,7 @@ class SourceWriter:
         finally:
             del self._sends[durable]
         if is_offered and outgoing.error is not None:
-            raise DataError(f"The record has failed in {outgoing.error}")
+            raise DataError(f"The record has failed in {outgoing.error}") from outgoing.error.cause
         return not outgoing.is_dropped
 
     async def advance(self, partition: Position, offset: Position | None) -> None:

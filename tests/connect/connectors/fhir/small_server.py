@@ -44,14 +44,8 @@ class SmallServer(WebServer):
         if call.method == "PUT" and call.path.startswith("/Patient/"):
             self.put(call.path.removeprefix("/Patient/"), self.now_s - START_S, **json.loads(call.body))
             return Reply()
-        if call.method == "POST":
-            for each in json.loads(call.body).get("entry", []):
-                if each["request"]["method"] == "PUT" and each["request"]["url"].startswith("Patient/"):
-                    self.put(each["resource"]["id"], self.now_s - START_S, **each["resource"])
         if call.method != "GET":
             return Reply()
-        if call.path.startswith("/Basic?"):
-            return Reply(200, b'{"resourceType": "Bundle"}')
         if call.path.count("/") > 1:
             found = self.patients.get(call.path.removeprefix("/Patient/"))
             return Reply(
@@ -82,12 +76,6 @@ def transaction(count: int, note: str = "") -> dict[str, Any]:
         for number, each in enumerate(resources)
     ]
     return {"resourceType": "Bundle", "type": "transaction", "entry": entries}
-
-
-def linked(number: int, *others: int) -> dict[str, object]:
-    """Return a patient with links to other patients."""
-    links = [{"other": {"reference": f"Patient/{other}"}, "type": "seealso"} for other in others]
-    return {"resourceType": "Patient", "id": str(number), "link": links}
 
 
 def entry(resource: dict[str, object], url: str, method: str = "POST", **more: str) -> dict[str, object]:

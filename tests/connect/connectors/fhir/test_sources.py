@@ -5,13 +5,11 @@ from collections.abc import Iterator
 from contextlib import closing
 from http.client import HTTPConnection
 from random import Random
-from uuid import UUID
 
 import pytest
 
 from ottla.config.config_exception import ConfigException
-from ottla.connect import ConnectError, DataError
-from ottla.connect.connectors.fhir.bundles import split
+from ottla.connect import ConnectError
 from ottla.connect.connectors.fhir.cursor import Cursor
 from ottla.connect.connectors.fhir.source import FhirSource
 from ottla.connect.connectors.fhir.webhook import FhirWebhookSource
@@ -79,57 +77,6 @@ def test_a_server_that_does_not_sort_is_refused() -> None:
         Cursor("Patient", "", {}).read({**page, "entry": page["entry"][::-1]}, START_S + 9)
 
 
-@pytest.mark.parametrize(
-    ("note", "expected"),
-    [
-        ("", ["Bundle"]),
-        ("x" * 600_000, ["Patient", "Observation", "Observation"]),
-    ],
-    ids=["small", "large"],
-)
-def test_a_bundle_is_split_if_it_is_larger_than_a_record(note: str, expected: list[str]) -> None:
-    (port,) = free_ports(1)
-    with (
-        SourceDriver(FhirWebhookSource, keys(topic="fhir", port=port)) as driver,
-        posting(port, json.dumps(transaction(2, note)).encode(), path="/Bundle") as status,
-    ):
-        assert [record.value["resourceType"] for record in driver.read(len(expected))] == expected
-        assert status() == 200
-
-
-def test_the_parts_of_a_bundle_refer_to_each_other_by_id() -> None:
-    bundle = transaction(1)
-    bundle["entry"].append({"request": {"method": "DELETE", "url": "Patient/9"}})
-    patient, observation, deleted = split(bundle)
-    assert observation.resource is not None
-    assert observation.resource["subject"] == {"reference": patient.reference}
-    assert deleted[:3] == ("DELETE", "Patient/9", None)
-
-
-@pytest.mark.parametrize(
-    "entry", [{}, {"request": {"method": "DELETE", "url": "Patient?name="}}, {"resource": 7}]
-)
-def test_a_bundle_is_refused_if_splitting_would_lose_an_entry(entry: object) -> None:
-    with pytest.raises(DataError):
-        split({"resourceType": "Bundle", "type": "batch", "entry": [entry]})
-
-
-@pytest.mark.parametrize(
-    ("full_url", "reference"),
-    [(UUID(int=7).urn,) * 2, ("urn:oid:1.2",) * 2, ("http://a/Patient/1", "Patient/1"), (None, "Patient/1")],
-)
-def test_a_created_part_gets_an_id_that_no_other_bundle_has(full_url: str | None, reference: str) -> None:
-    def patient_of(note: str) -> str | None:
-        bundle = transaction(1, note)
-        bundle["entry"][0]["resource"]["subject"]["reference"] = reference
-        bundle["entry"][1]["fullUrl"] = full_url
-        patient, observation = split(bundle)
-        assert (observation.resource or {})["subject"] == {"reference": patient.reference}
-        return patient.reference
-
-    assert patient_of("a") == patient_of("a") != patient_of("b")
-
-
 def test_a_resource_with_half_of_a_surrogate_pair_does_not_hold_up_the_others(server: SmallServer) -> None:
     server.put(1, 1, text="\ud83d")
     server.put(2, 2)
@@ -153,22 +100,19 @@ def test_a_last_page_with_resources_and_a_link_to_itself_ends_the_search() -> No
     assert (len(changes), cursor.has_more) == (1, False)
 
 
-def test_a_part_keeps_its_method_and_condition() -> None:
-    bundle = transaction(0)
-    bundle["entry"][0]["request"]["ifNoneExist"] = "identifier=7"
-    assert [(part.method, part.condition) for part in split(bundle)] == [("POST", "Patient?identifier=7")]
-
-
 def test_a_deletion_at_the_webhook_becomes_a_tombstone() -> None:
     (port,) = free_ports(1)
     with (
-        SourceDriver(FhirWebhookSource, keys(topic="fhir", port=port, origin="north")) as driver,
+        SourceDriver(FhirWebhookSource, keys(topic="fhir", port=port)) as driver,
         closing(HTTPConnection("127.0.0.1", port)) as connection,
     ):
         connection.request("DELETE", "/Patient/7")
         [record] = driver.read(1)
     assert (record.partition, record.key, record.value) == (0, "Patient/7", None)
-    assert [header[:2] for header in record.headers] == [("fhir.origin", "north"), ("fhir.method", "DELETE")]
+    assert [header[:2] for header in record.headers] == [
+        ("http.method", "DELETE"),
+        ("http.path", "Patient/7"),
+    ]
 
 
 def test_a_deletion_during_a_shutdown_is_read_unless_the_resource_exists_again(server: SmallServer) -> None:
@@ -202,3 +146,26 @@ def test_a_webhook_refuses_to_put_transactions_and_their_resources_in_different_
         SourceDriver(FhirWebhookSource, keys(topic="fhir.${type}", port=port)),
     ):
         pass
+
+
+def test_a_large_bundle_is_one_record() -> None:
+    (port,) = free_ports(1)
+    bundle = transaction(2, "x" * 600_000)
+    with (
+        SourceDriver(FhirWebhookSource, keys(topic="fhir", port=port)) as driver,
+        posting(port, json.dumps(bundle).encode()) as status,
+    ):
+        assert ([record.value for record in driver.read(1)], status()) == ([bundle], 200)
+
+
+@pytest.mark.parametrize(
+    "request_", [{}, {"method": "DELETE", "url": "Patient?name="}, {"method": "GET", "url": "Patient/7"}]
+)
+def test_a_bundle_is_refused_unless_each_entry_is_a_definite_write(request_: object) -> None:
+    (port,) = free_ports(1)
+    bundle = {"resourceType": "Bundle", "type": "batch", "entry": [{"request": request_}]}
+    with (
+        SourceDriver(FhirWebhookSource, keys(topic="fhir", port=port)),
+        posting(port, json.dumps(bundle).encode()) as status,
+    ):
+        assert status() == 400

@@ -9,8 +9,7 @@ from urllib.parse import quote
 
 from ottla.connect.api.errors import Retry
 from ottla.connect.connectors.fhir.cursor import next_link, parse_instant
-from ottla.connect.connectors.fhir.references import without_version
-from ottla.connect.connectors.fhir.resources import child, is_reference, objects
+from ottla.connect.connectors.fhir.resources import child, is_reference, objects, without_version
 from ottla.connect.connectors.fhir.server import GONE, Server
 
 _NOT_OFFERED: Final = (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_IMPLEMENTED)
@@ -45,7 +44,7 @@ class Deletions:
         url = self.next_page
         assert url is not None, "a pass is under way"
         self.next_page = None  # A history that fails must not hold up the searches
-        response = await self._server.call("GET", url, expected=_NOT_OFFERED)
+        response = await self._server.get(url, expected=_NOT_OFFERED)
         if response.resource.get("type") != "history":
             if url != self._first_page():
                 raise Retry(f"{response.describe()} It has no next page, so the history is read again.")
@@ -60,7 +59,7 @@ class Deletions:
         deleted = [
             reference
             for reference in candidates
-            if reference and (await self._server.call("GET", reference)).status in GONE
+            if reference and (await self._server.get(reference)).status in GONE
         ]
         link = next_link(response.resource, f"{self._type}/_history")
         if link in (None, url):

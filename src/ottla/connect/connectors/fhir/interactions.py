@@ -1,36 +1,35 @@
-"""What a sender asks a server to do with one resource, and the record headers that carry it."""
+"""Converts what a sender asks a FHIR server to do into a record."""
 
-from typing import Final, NamedTuple
+from typing import Final
+from urllib.parse import parse_qsl
 
-from ottla.connect.connectors.fhir.resources import Resource, reference_to
+from ottla.config.key_rules import refused
+from ottla.connect.api.errors import DataError
+from ottla.connect.api.records import SourceRecord
+from ottla.connect.connectors.fhir.resources import TYPE, Resource, is_reference, without_version
+from ottla.connect.connectors.http.forwarding import ForwardedRequest
 
-ORIGIN: Final = "fhir.origin"
-"""The header that names the system whose ids the record uses."""
-METHOD: Final = "fhir.method"
-CONDITION: Final = "fhir.condition"
-IF_MATCH: Final = "fhir.if.match"
-SEED: Final = "fhir.id.seed"
-"""The header of an unsplit bundle from which the ids of its new resources are derived."""
-
-
-class Interaction(NamedTuple):
-    """A create (POST), update (PUT) or deletion (DELETE), with the ids of its origin."""
-
-    method: str
-    reference: str | None
-    """The resource, such as `Patient/7`. None for a bundle without an id, or a conditional deletion."""
-    resource: Resource | None = None
-    condition: str | None = None
-    """A search such as `Patient?identifier=…`. A POST leaves its match alone, and a PUT replaces it."""
-    if_match: str | None = None
-    """The version that the sender expects, such as `W/"2"`."""
-
-    @property
-    def type(self) -> str:
-        if self.resource is not None:
-            return str(self.resource["resourceType"])
-        return str(self.reference or self.condition).replace("?", "/").partition("/")[0]
+SPLIT_KEYS: Final = refused("A bundle is always one record. Remove the setting.", "bundle.split")
 
 
-def update_of(resource: Resource) -> Interaction:
-    return Interaction("PUT", reference_to(resource), resource)
+def to_record(
+    topic: str, key: str, request: ForwardedRequest, resource: Resource | None = None
+) -> SourceRecord:
+    return SourceRecord(topic=topic, key=key, value=resource, headers=request.headers())
+
+
+def check_write(method: object, url: str) -> None:
+    """Raise DataError unless a request is a create, or names the resource that it updates or deletes."""
+    path, _, query = url.partition("?")
+    segments = without_version(path).strip("/").split("/")
+    if method not in ("POST", "PUT", "DELETE") or segments[-1].startswith(("$", "%24", "_")):
+        raise DataError("Only creates, updates and deletions can be passed on: no read, patch or operation.")
+    if method == "POST" or is_reference("/".join(segments[-2:])):
+        return
+    values = [value for _, value in parse_qsl(query, keep_blank_values=True)]
+    # Servers ignore an empty value, and `SYSTEM|` matches every identifier of the system.
+    if not (TYPE.fullmatch(segments[-1]) and values and all(v.rpartition("|")[2].strip() for v in values)):
+        raise DataError(
+            "An update or a deletion needs an id, or a condition with a value for each parameter, as in "
+            "Patient?identifier=SYSTEM|7."
+        )

@@ -2,7 +2,6 @@
 
 import re
 from typing import Any, Final, TypeAlias
-from uuid import NAMESPACE_URL, uuid5
 
 from ottla.connect.api.errors import DataError
 
@@ -42,9 +41,8 @@ def reference_to(resource: Resource) -> str | None:
     return f"{resource['resourceType']}/{resource['id']}" if "id" in resource else None
 
 
-def derived_id(name: str) -> str:
-    """Return a UUID that depends only on `name`."""
-    return str(uuid5(NAMESPACE_URL, name))
+def without_version(reference: str) -> str:
+    return reference.partition("/_history/")[0]
 
 
 def objects(parent: object, name: str) -> list[dict[str, Any]]:

@@ -1,6 +1,6 @@
 """The REST interface of a FHIR server."""
 
-from collections.abc import Container, Mapping
+from collections.abc import Container
 from contextlib import suppress
 from decimal import Decimal
 from http import HTTPStatus
@@ -10,7 +10,6 @@ from ottla.config.config_exception import ConfigException
 from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError, Retry
 from ottla.connect.connectors.fhir.resources import Resource, issue_codes
-from ottla.connect.connectors.http.bodies import as_json
 from ottla.connect.connectors.http.client import Client, server_time_s
 from ottla.connect.connectors.http.client_config import ClientConfig
 from ottla.connect.connectors.http.urls import Url, parse_url
@@ -20,7 +19,6 @@ GONE: Final = (404, 410)
 _JSON: Final = "application/fhir+json"
 _READING: Final = {"Accept": _JSON, "Cache-Control": "no-cache", "Prefer": "handling=strict"}
 """Headers that bypass HAPI's search cache, and make servers reject unsupported parameters."""
-_WRITING: Final = {"Accept": _JSON, "Prefer": "return=minimal"}
 
 
 class ServerConfig(ClientConfig):
@@ -46,7 +44,6 @@ class FhirResponse(NamedTuple):
     """The parsed response body. Empty if the body is not a JSON object."""
     time_s: float
     """The time of the response, by the server's clock."""
-    body: bytes
 
     def describe(self) -> str:
         return f"The FHIR server returned {self.status}{issue_codes(self.resource)}."
@@ -60,23 +57,10 @@ class Server:
         self._client = Client(config, url.origin, task_count)
         self._base = url.target.removesuffix("/")
 
-    async def call(
-        self,
-        method: str,
-        url: str,
-        resource: Resource | None = None,
-        *,
-        preconditions: Mapping[str, str] | None = None,
-        expected: Container[int] = (),
-    ) -> FhirResponse:
+    async def get(self, url: str, *, expected: Container[int] = ()) -> FhirResponse:
         """Send a request. `url` is relative to the base URL, or to the origin if it starts with a slash."""
         target = url if url.startswith("/") else f"{self._base}/{url}".removesuffix("/") or "/"
-        headers = _READING if method == "GET" else {**_WRITING, **(preconditions or {})}
-        body = b""
-        if resource is not None:
-            headers = {**headers, "Content-Type": f"{_JSON}; charset=UTF-8"}
-            body = as_json(resource)
-        response = await self._client.call(method, target, headers, body, expected=expected)
+        response = await self._client.call("GET", target, _READING, expected=expected)
         value: Any = None
         with suppress(DataError, RecursionError):
             # Lenient, so that one malformed string does not fail the page.
@@ -84,7 +68,7 @@ class Server:
         if response.status < HTTPStatus.MULTIPLE_CHOICES and response.body.strip() and value is None:
             raise Retry("The response is not JSON. It may be a page of a proxy. Check fhir.url.")
         return FhirResponse(
-            response.status, value if isinstance(value, dict) else {}, server_time_s(response), response.body
+            response.status, value if isinstance(value, dict) else {}, server_time_s(response)
         )
 
     async def aclose(self) -> None:

@@ -8,17 +8,17 @@ from typing import Final
 from urllib.parse import parse_qsl
 
 from ottla import __version__
-from ottla.config.settings import setting
+from ottla.config.settings import not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.connectors.fhir.cursor import Cursor, ResourceChange, parse_instant
 from ottla.connect.connectors.fhir.deletions import Deletions
-from ottla.connect.connectors.fhir.interactions import Interaction, update_of
-from ottla.connect.connectors.fhir.resources import TYPE, Resource, checked
+from ottla.connect.connectors.fhir.interactions import SPLIT_KEYS, to_record
+from ottla.connect.connectors.fhir.resources import TYPE, Resource, checked, reference_to
 from ottla.connect.connectors.fhir.server import Server, ServerConfig
-from ottla.connect.connectors.fhir.source_config import SourceConfig
 from ottla.connect.connectors.http.bodies import as_json
+from ottla.connect.connectors.http.forwarding import ForwardedRequest
 from ottla.connect.connectors.tls_config import JAVA_TLS_KEYS
 
 _OWN_PARAMETERS: Final = ("_sort", "_count", "_offset", "_lastUpdated", "_include", "_revinclude", "_format")
@@ -34,13 +34,16 @@ def _check_query(query: str) -> None:
         raise ValueError(f"It can't have {', '.join(_OWN_PARAMETERS)}")
 
 
-class FhirSource(Source, ServerConfig, SourceConfig):
+class FhirSource(Source, ServerConfig):
     """Reads all resources from a FHIR R4 server, and then follows their changes and deletions."""
 
     class_name = "ottla.connect.FhirSource"
     plugin_version = __version__
     ignored_keys = JAVA_TLS_KEYS
+    refused_keys = SPLIT_KEYS
 
+    topic: str = setting(check=not_empty, importance="HIGH")
+    """The topic that gets the resources. `${type}` stands for their type, as in `fhir.${type}`."""
     resource_types: list[str] = setting(check=_check_types, importance="HIGH")
     """The types to read, such as `Patient,Observation`. The types are divided among the tasks."""
     search_query: str = setting(default="", check=_check_query)
@@ -73,7 +76,6 @@ class FhirSource(Source, ServerConfig, SourceConfig):
         query = "&".join(filter(None, [self.search_query.strip("?&"), f"_count={self.page_size}"]))
         start = {"last_updated": self.since or ""}
         self._server = Server(self, self.task.count)
-        self._origin = self.origin or self.fhir_url.rstrip("/")
         self._deletions: dict[Cursor, Deletions] = {}
         for resource_type in self.resource_types:
             offset = self.task.offset({"type": resource_type}) or start
@@ -101,7 +103,7 @@ class FhirSource(Source, ServerConfig, SourceConfig):
 
     async def _search(self, cursor: Cursor) -> list[ResourceChange]:
         began_s = _now_s()
-        response = await self._server.call("GET", cursor.url)
+        response = await self._server.get(cursor.url)
         if response.resource.get("resourceType") != "Bundle":
             if cursor.next_page is not None:
                 cursor.restart()
@@ -125,20 +127,24 @@ class FhirSource(Source, ServerConfig, SourceConfig):
         deletions = self._deletions[cursor]
         records: list[SourceRecord] = []
         while deletions.next_page and not records:
-            for reference in await deletions.read():
-                records += self.to_records(Interaction("DELETE", reference), self._origin)
+            records = [
+                to_record(self._topic_of(cursor), reference, ForwardedRequest("DELETE", reference))
+                for reference in await deletions.read()
+            ]
         return self._with_offset(records, cursor, cursor.offset)
 
     def _records(self, cursor: Cursor, change: ResourceChange) -> list[SourceRecord]:
+        topic = self._topic_of(cursor)
         try:
-            update = update_of(checked(change.resource))
-            # The ids in a stored bundle were given by its author, and not by the server.
-            origin = f"{self._origin}/{update.reference}" if self.is_split(change.resource) else self._origin
-            records = self.to_records(update, origin)
+            if (reference := reference_to(checked(change.resource))) is None:
+                raise DataError("The resource has no id.")
+            record = to_record(topic, reference, ForwardedRequest("PUT", reference), change.resource)
         except DataError as error:
-            topic = self.topic_of(cursor.resource_type)
-            records = [SourceRecord(topic=topic, value=_as_it_is(change.resource), rejection=str(error))]
-        return self._with_offset(records, cursor, change.offset)
+            record = SourceRecord(topic=topic, value=_as_it_is(change.resource), rejection=str(error))
+        return self._with_offset([record], cursor, change.offset)
+
+    def _topic_of(self, cursor: Cursor) -> str:
+        return self.topic.replace("${type}", cursor.resource_type)
 
     def _with_offset(
         self, records: list[SourceRecord], cursor: Cursor, offset: Position

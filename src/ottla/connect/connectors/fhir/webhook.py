@@ -5,14 +5,13 @@ from typing import Final
 from urllib.parse import quote, urlencode
 from uuid import uuid4  # noqa: TID251  # connectors do not run in the simulator
 
-from ottla.config.config_exception import ConfigException
+from ottla.config.settings import not_empty, setting
 from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import SourceRecord
-from ottla.connect.connectors.fhir.bundles import interactions_of, is_request, parse_request, seed_of
-from ottla.connect.connectors.fhir.interactions import Interaction
-from ottla.connect.connectors.fhir.resources import Resource, checked, reference_to
-from ottla.connect.connectors.fhir.source_config import SourceConfig
+from ottla.connect.connectors.fhir.interactions import SPLIT_KEYS, check_write, to_record
+from ottla.connect.connectors.fhir.resources import Resource, checked, child, objects, reference_to
 from ottla.connect.connectors.http.bodies import as_json, parse_json
+from ottla.connect.connectors.http.forwarding import CONDITIONS, ForwardedRequest
 from ottla.connect.connectors.http.listener import ListeningSource
 from ottla.web.messages import Request, Response
 from ottla.web.routes import Route
@@ -30,20 +29,21 @@ _CAPABILITIES: Final = {
 }
 
 
-class FhirWebhookSource(ListeningSource, SourceConfig):
+def _check_topic(topic: str) -> None:
+    not_empty(topic)
+    if "${" in topic:
+        raise ValueError("Name one topic, without ${type}. Requests in several topics would lose their order")
+
+
+class FhirWebhookSource(ListeningSource):
     """Receives FHIR resources, bundles and deletions, also from a Subscription."""
 
     class_name = "ottla.connect.FhirWebhookSource"
+    refused_keys = {**ListeningSource.refused_keys, **SPLIT_KEYS}  # noqa: RUF012
 
+    topic: str = setting(check=_check_topic, importance="HIGH")
+    """The topic that gets the requests."""
     body_max_bytes = 2**23
-
-    def __post_init__(self) -> None:
-        super().__post_init__()
-        if "${type}" in self.topic and self.bundle_split != "always":
-            raise ConfigException(
-                "With ${type} in topic, a transaction and a later update of its resources go to different "
-                "topics, and lose their order. Use one topic, or set bundle.split=always."
-            )
 
     def routes(self) -> list[Route]:
         base = self.path.removesuffix("/")
@@ -55,56 +55,66 @@ class FhirWebhookSource(ListeningSource, SourceConfig):
         return [*super().routes(), *writes, Route("GET", f"{base}/metadata", _capabilities, is_public=True)]
 
     def receive(self, request: Request) -> tuple[list[SourceRecord], Response]:
-        origin = self.origin or f"urn:ottla:connector:{quote(self.task.connector)}"
         if request.method == "DELETE" and self.hmac_secret and not self.authenticates_senders():
             raise DataError("A signature does not cover the URL, so a DELETE also needs a token or password.")
         resource = None if request.method == "DELETE" else checked(parse_json(request.body))
-        if resource is not None and is_request(resource) and "id" not in request.parts:
-            bundle = Interaction("POST", reference_to(resource), resource)
-            return self._records(bundle, origin), _response_to_bundle(resource)
-        interaction = _interaction(request, resource)
         response = Response(HTTPStatus.OK, content_type=_JSON)
-        if interaction.method == "POST":
-            location = f"{request.base_url}{self.path.removesuffix('/')}/{interaction.reference}"
-            response = response._replace(status=HTTPStatus.CREATED, headers={"Location": location})
-        return self._records(interaction, origin), response
-
-    def _records(self, interaction: Interaction, origin: str) -> list[SourceRecord]:
-        """Use one partition, because no key keeps the requests for one resource in order.
-
-        A sender can name the same resource by its id, by a condition, or inside a transaction.
-        """
-        return [record.replace(partition=0) for record in self.to_records(interaction, origin)]
+        if resource is not None and _is_executed(resource) and "id" not in request.parts:
+            forwarded = ForwardedRequest("POST", "")
+            response = _response_to_bundle(resource)
+        elif (forwarded := _forwarded(request, resource)).method == "POST":
+            response = response._replace(status=HTTPStatus.ACCEPTED)  # only the server can give the id
+        # No key keeps all requests for a resource in order, because a sender can name it by its id, by a
+        # condition, or inside a transaction. So there is one partition.
+        record = to_record(self.topic, _key_of(forwarded), forwarded, resource)
+        return [record.replace(partition=0)], response
 
 
 async def _capabilities(_: Request) -> Response:
     return Response(HTTPStatus.OK, as_json(_CAPABILITIES), _JSON)
 
 
-def _interaction(request: Request, resource: Resource | None) -> Interaction:
-    """Convert a request. Only `POST /Patient` is a create: other POSTs notify, and keep their id."""
+def _is_executed(resource: Resource) -> bool:
+    return resource["resourceType"] == "Bundle" and resource.get("type") in ("transaction", "batch")
+
+
+def _forwarded(request: Request, resource: Resource | None) -> ForwardedRequest:
+    """Describe a request. A notification, whose URL says nothing of its resource, becomes an update."""
+    method = request.method
     path = "/".join(request.parts[name] for name in ("type", "id") if name in request.parts)
-    if resource is not None and request.parts.get("type") != resource["resourceType"]:
-        path = ""
+    conditions = {name: request.headers[name] for name in CONDITIONS if name in request.headers}
     search = [(name, value) for name, value in request.parameters if name not in ("_format", "_pretty")]
-    is_notification = request.method == "POST" and (not path or "id" in request.parts)
-    described = {
-        "method": "PUT" if is_notification and "If-None-Exist" not in request.headers else request.method,
-        "url": f"{path}?{urlencode(search)}" if path and search else path,
-        "ifNoneExist": request.headers.get("If-None-Exist"),
-        "ifMatch": request.headers.get("If-Match"),
-    }
-    return parse_request(described, resource, str(uuid4()))
+    if resource is not None:
+        reference = reference_to(resource)
+        if request.parts.get("type") != resource["resourceType"]:
+            is_update = reference is not None and "If-None-Exist" not in conditions
+            method, path = ("PUT", str(reference)) if is_update else ("POST", resource["resourceType"])
+            search = []
+        elif "id" in request.parts:
+            method = "PUT"
+            if reference not in (None, path):
+                raise DataError("The URL of an update must have the type and the id of its resource.")
+            resource.setdefault("id", request.parts["id"])
+            checked(resource)
+    if search:
+        path += f"?{urlencode(search, quote_via=quote, errors='replace')}"
+    check_write(method, path)
+    return ForwardedRequest(method, path, conditions)
+
+
+def _key_of(request: ForwardedRequest) -> str:
+    """Return the id or the condition. Any other request gets a key of its own, so that it can wait alone."""
+    if request.method != "POST":
+        return request.path if "/" not in (name := request.path.partition("?")[0]) else name
+    condition = request.conditions.get("If-None-Exist")
+    return f"{request.path}?{condition.rpartition('?')[2]}" if condition else uuid4().urn
 
 
 def _response_to_bundle(bundle: Resource) -> Response:
-    """Return a response for each entry, with the id by which the sender can refer to the resource later."""
-    entries = [
-        {
-            "response": {"status": "202 Accepted"}
-            | ({"location": str(part.reference)} if part.resource else {})
-        }
-        for part in interactions_of(bundle, seed_of(bundle))
-    ]
+    """Check a transaction or batch, and return a response for each entry. Raises DataError."""
+    requests = [child(entry, "request") for entry in objects(bundle, "entry")]
+    for request in requests:
+        check_write(request.get("method"), str(request.get("url", "")))
+    entries = [{"response": {"status": "202 Accepted"}}] * len(requests)
     response = {"resourceType": "Bundle", "type": f"{bundle['type']}-response"}
     return Response(HTTPStatus.OK, as_json({**response, "entry": entries} if entries else response), _JSON)

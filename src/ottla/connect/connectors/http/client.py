@@ -85,6 +85,7 @@ class Client:
             self._token = ""
             response = await self._attempt(method, target, headers, body)
         if response.status in expected:
+            self._failures[method] = 0
             return response
         summary = f"{self.origin} returned {response.status}."
         if response.status in self._retried:

@@ -19,6 +19,7 @@ from ottla.connect.api.records import SourceRecord
 from ottla.connect.connectors.http.client_config import check_token
 from ottla.connect.connectors.http.sender_login import SenderLogin, check_signature
 from ottla.connect.connectors.tls_config import ACCESS_KEYS, JAVA_TLS_KEYS, TlsServerConfig
+from ottla.protocol.errors import RecordTooLarge
 from ottla.web.errors import HttpError, unavailable
 from ottla.web.listeners import Listener
 from ottla.web.messages import Request, Response
@@ -33,6 +34,11 @@ _RECORD_BYTES: Final = 4096
 _SECRET_LENGTH_MIN: Final = 16
 _BODY_S: Final = 60
 _LOG_INTERVAL_MS: Final = 10_000
+_SIZE_ADVICE: Final = (
+    "To accept it, raise each limit that it exceeds: the connector's body.max.bytes, "
+    "producer.override.max.request.size and producer.override.buffer.memory, the topic's max.message.bytes, "
+    "and the brokers' socket.request.max.bytes."
+)
 _log = logging.getLogger("ottla.connect")
 
 
@@ -141,6 +147,7 @@ class ListeningSource(Source, TlsServerConfig):
             limits_failed_authentications=False,
             is_behind_proxy=self.behind_proxy,
             body_bytes_max=self.body_max_bytes,
+            size_advice=_SIZE_ADVICE,
             timeout_s=_BODY_S + self.response_timeout_ms / 1000,
         )
 
@@ -156,7 +163,11 @@ class ListeningSource(Source, TlsServerConfig):
             records, response = self.receive(request)
         except DataError as error:
             raise self._refusal(HTTPStatus.BAD_REQUEST, str(error)) from None
-        outcomes = await self._write(records, len(request.body))
+        self._check_outcomes(await self._write(records, len(request.body)))
+        return response
+
+    def _check_outcomes(self, outcomes: list[BaseException | bool]) -> None:
+        """Raise HttpError unless all records of a request are stored."""
         errors = [outcome for outcome in outcomes if isinstance(outcome, BaseException)]
         for failure in errors:
             if isinstance(failure, TaskStopped | asyncio.CancelledError):
@@ -164,9 +175,11 @@ class ListeningSource(Source, TlsServerConfig):
             if not isinstance(failure, DataError):
                 raise failure
         if errors:
-            share = f"{len(errors)} of {len(records)} records are refused, and the others are stored. "
-            raise self._refusal(HTTPStatus.UNPROCESSABLE_ENTITY, f"{share * (len(records) > 1)}{errors[0]}")
-        return response
+            share = f"{len(errors)} of {len(outcomes)} records are refused, and the others are stored. "
+            text = f"{share * (len(outcomes) > 1)}{errors[0]}"
+            if isinstance(errors[0].__cause__, RecordTooLarge):
+                raise self._refusal(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"{text} {_SIZE_ADVICE}")
+            raise self._refusal(HTTPStatus.UNPROCESSABLE_ENTITY, text)
 
     async def _write(self, records: list[SourceRecord], body_bytes: int) -> list[BaseException | bool]:
         """Write records, and return the result or the error of each `offer`.

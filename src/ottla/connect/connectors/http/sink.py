@@ -10,18 +10,30 @@ from typing import Final, Literal
 from ottla import __version__
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Secret, setting
-from ottla.connect.api.errors import DataError, RefusedByReceiver, WriteRefused
+from ottla.connect.api.errors import (
+    DataError,
+    RefusedByReceiver,
+    RetriableDataError,
+    Retry,
+    RetryInOrder,
+    WriteRefused,
+)
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.api.reporting_sink import ReportingSink
 from ottla.connect.connectors.http import foreign_settings
 from ottla.connect.connectors.http.bodies import as_bytes, as_json
 from ottla.connect.connectors.http.client import Client
-from ottla.connect.connectors.http.client_config import ClientConfig
+from ottla.connect.connectors.http.client_config import ClientConfig, status_codes
+from ottla.connect.connectors.http.forwarding import ForwardedRequest
 from ottla.connect.connectors.http.urls import fill, parse_url
 
 _GONE: Final = (404, 410)
 _OF_SETTINGS: Final = (405, 406, 415)
 _log = logging.getLogger("ottla.connect")
+
+
+class RefusedForNow(RefusedByReceiver, RetriableDataError):
+    """The server has responded with one of `record.retry.status.codes`."""
 
 
 class HttpSink(ReportingSink, ClientConfig):
@@ -39,6 +51,18 @@ class HttpSink(ReportingSink, ClientConfig):
     """With `true`, `http.api.url` must begin with `https://`. That URL alone turns TLS on."""
     request_method: Literal["POST", "PUT", "PATCH"] = "POST"
     """The method of the requests."""
+    request_from_headers: bool = False
+    """Whether the headers of each record give the method, the rest of the address, and the conditions.
+
+    They are `http.method`, `http.path` and, for example, `http.header.If-Match`. The FHIR sources write them.
+    """
+    record_invalid_status_codes: list[str] = setting(default=[], check=status_codes)
+    """The status codes that always mean an invalid record, even if `retry.on.status.codes` has them."""
+    record_retry_status_codes: list[str] = setting(default=[], check=status_codes)
+    """The status codes that mean that this record may work later. Records with other keys go on.
+
+    The record is tried again for `errors.retry.timeout`, whose default is then -1, which means no limit.
+    """
     request_body_format: Literal["string", "json"] = "string"
     """`string`: strings and bytes are sent unchanged, and other values as JSON.
 
@@ -72,12 +96,31 @@ class HttpSink(ReportingSink, ClientConfig):
         default="https", other_key="https.ssl.endpoint.identification.algorithm"
     )
 
+    @classmethod
+    def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
+        retries = properties.get("record.retry.status.codes", "").strip()
+        return {"errors.retry.timeout": "-1", **properties} if retries else properties
+
     def __post_init__(self) -> None:
         super().__post_init__()
+        self._invalid = status_codes(self.record_invalid_status_codes)
+        self._later = status_codes(self.record_retry_status_codes)
+        if both := self._invalid & self._later:
+            raise ConfigException(
+                f"Remove {min(both)} from record.invalid.status.codes or record.retry.status.codes."
+            )
         self._url = parse_url("http.api.url", self.http_api_url)
         if self.ssl_enabled and not self._url.origin.startswith("https:"):
             raise ConfigException("ssl.enabled=true needs https:// in http.api.url.")
-        if self.behavior_on_null_values == "delete" and "${key}" not in self._url.target:
+        if self.request_from_headers and (self.batch_max_size > 1 or "?" in self._url.target):
+            raise ConfigException(
+                "request.from.headers=true needs batch.max.size=1, and http.api.url without a query."
+            )
+        if (
+            self.behavior_on_null_values == "delete"
+            and not self.request_from_headers
+            and "${key}" not in self._url.target
+        ):
             raise ConfigException("behavior.on.null.values=delete needs ${key} in http.api.url.")
         if self.request_body_format == "json" and self.batch_max_size > 1 and not self.batch_json_as_array:
             raise ConfigException("batch.json.as.array=false needs batch.max.size=1.")
@@ -93,14 +136,18 @@ class HttpSink(ReportingSink, ClientConfig):
 
     async def write(self, records: Sequence[SinkRecord]) -> None:
         first = records[0]
+        headers = {}
+        body = b""
         if first.value is not None:
             encode = as_json if self.request_body_format == "json" else as_bytes
-            body = self._body([encode(record.value) for record in records])
-            await self._send(
-                self.request_method, first, {"Content-Type": self._content_type(first.value)}, body
-            )
-        elif self.behavior_on_null_values == "delete":
-            await self._send("DELETE", first, {}, b"")
+            values = [encode(record.value) for record in records]
+            body = values[0] if self.request_from_headers else self._body(values)
+            headers["Content-Type"] = self._content_type(first.value)
+        if self.request_from_headers:
+            await self._forward(first, headers, body)
+        elif first.value is not None or self.behavior_on_null_values == "delete":
+            method = "DELETE" if first.value is None else self.request_method
+            await self._send(method, fill(self._url.target, first), headers, body)
         else:
             raise DataError("The value is null, and behavior.on.null.values is fail.")
 
@@ -115,23 +162,37 @@ class HttpSink(ReportingSink, ClientConfig):
             return object()
 
     def _skips(self, record: SinkRecord) -> bool:
-        if record.value is not None or self.behavior_on_null_values in ("delete", "fail"):
+        is_wanted = self.request_from_headers or self.behavior_on_null_values in ("delete", "fail")
+        if record.value is not None or is_wanted:
             return False
         if self.behavior_on_null_values == "log":
             place = record.offset, record.original_topic, record.original_partition
             _log.info("The null value at offset %d of topic %s, partition %d, is not sent.", *place)
         return True
 
-    async def _send(self, method: str, record: SinkRecord, headers: dict[str, str], body: bytes) -> None:
-        response = await self._client.call(method, fill(self._url.target, record), headers, body)
+    async def _forward(self, record: SinkRecord, headers: dict[str, str], body: bytes) -> None:
+        request = ForwardedRequest.of(record)
+        target = fill(self._url.target, record)
+        if request.path:
+            target = f"{target.removesuffix('/')}/{request.path.lstrip('/')}"
+        try:
+            await self._send(request.method, target, {**headers, **request.conditions}, body)
+        except Retry as error:  # requests with different keys can change the same resource
+            raise RetryInOrder(str(error)) from None
+
+    async def _send(self, method: str, target: str, headers: dict[str, str], body: bytes) -> None:
+        expected = self._invalid | self._later
+        response = await self._client.call(method, target, headers, body, expected=expected)
         status = response.status
         if status < HTTPStatus.MULTIPLE_CHOICES or (method == "DELETE" and status in _GONE):
             self.last_response = response.body
             return
         summary = f"{self._url.origin} returned {status}."
-        if status in _OF_SETTINGS or (status in _GONE and not self._url.has_variables):
+        has_fixed_url = not self._url.has_variables and not self.request_from_headers
+        if status not in expected and (status in _OF_SETTINGS or (status in _GONE and has_fixed_url)):
             raise WriteRefused(f"{summary} Check http.api.url, request.method and headers.")
-        raise RefusedByReceiver(summary, code=str(status), response=response.body)
+        refusal = RefusedForNow if status in self._later else RefusedByReceiver
+        raise refusal(summary, code=str(status), response=response.body)
 
     def _body(self, values: list[bytes]) -> bytes:
         if self.request_body_format == "json":
