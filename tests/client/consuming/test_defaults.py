@@ -125,13 +125,17 @@ def test_a_consumer_of_two_topics_gets_the_same_partitions_of_each(bootstrap: st
     def numbers(member: Consumer, name: str) -> set[int]:
         return {partition.partition for partition in member.assignment if partition.topic == name}
 
+    def is_settled(first: Consumer, second: Consumer) -> bool:
+        """The coordinator may learn of the second topic only after its first assignment."""
+        return bool(first.assignment and second.assignment) and len(first.assignment + second.assignment) == 6
+
     async def work() -> None:
         async with Admin(bootstrap_servers=bootstrap) as admin:
             for name in topics:
                 await admin.create_topic(name, 3)
         members = [Consumer(topics, bootstrap_servers=bootstrap, group_id=topic) for _ in range(2)]
         async with members[0], members[1]:
-            await wait_until_async(lambda: all(member.assignment for member in members), "a rebalance")
+            await wait_until_async(lambda: is_settled(*members), "the end of the rebalance")
             for member in members:
                 assert numbers(member, topics[0]) == numbers(member, topics[1])
 
