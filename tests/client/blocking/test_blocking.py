@@ -9,7 +9,7 @@ import time
 import pytest
 
 from ottla.client import ConsumerRecord, Topic, TopicPartition
-from ottla.client.blocking import Consumer, Producer
+from ottla.client.blocking import Admin, Consumer, Producer
 
 pytestmark = pytest.mark.integration
 
@@ -214,6 +214,8 @@ with (
 
 
 def test_a_forked_process_needs_its_own_clients(ottla_servers: str, topic: str) -> None:
+    with Admin(bootstrap_servers=ottla_servers) as admin:
+        admin.create_topic(topic)
     command = [sys.executable, "-W", "ignore", "-c", FORKING, ottla_servers, topic]
     done = subprocess.run(command, capture_output=True, text=True, timeout=60)
     assert not done.stderr
