@@ -15,9 +15,9 @@ from ottla.overview.findings import NotFound
 from ottla.overview.reader_requests import (
     OffsetSelection,
     TimeSelection,
-    cancel_resends,
-    find_wait,
+    cancel_requests,
     plan_resend,
+    plan_skip,
     send_again,
     skip,
 )
@@ -109,7 +109,7 @@ def test_a_skipped_record_is_a_dead_letter_and_the_reader_goes_on(kind: str) -> 
         scene.errors[1] = ConnectionError
         await scene.start()
         assert await scene.waits() == [(1, "ConnectionError")]
-        skipped = await skip(scene.readers, await find_wait(scene.readers, scene.name, PARTITION, 1), 10)
+        skipped = await skip(scene.readers, await plan_skip(scene.readers, scene.name, PARTITION, 1), 10)
         await asyncio.sleep(12)
         assert (skipped.letter, set(scene.handled), await scene.waits()) == ((0, 0), {0, 2}, [])
 
@@ -129,20 +129,35 @@ def test_a_report_lasts_while_its_reader_runs_and_then_expires() -> None:
     play(script)
 
 
-def test_a_skip_does_not_apply_to_a_later_wait_at_the_same_record() -> None:
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_skip_outlasts_a_restart_and_ends_with_the_commit_of_its_record(kind: str) -> None:
     async def script(scene: Scene) -> None:
         scene.errors[0] = ConnectionError
         await scene.start()
-        report = await find_wait(scene.readers, scene.name, PARTITION, 0)
         await scene.stop()
-        assert (await skip(scene.readers, report, 1)).letter is None
-        await scene.start()
-        assert (await scene.waits(), await scene.open_letters()) == ([(0, "ConnectionError")], 0)
+        request = await plan_skip(scene.readers, scene.name, PARTITION, 0)
+        assert (await skip(scene.readers, request, 1)).letter is None
         scene.errors.clear()
-        await asyncio.sleep(35)
+        await scene.start()
+        assert (sorted(scene.handled), await scene.open_letters()) == ([1, 2], 1)
+        await asyncio.sleep(70)
         await scene.readers.refresh()
         entries = scene.readers.states_of(scene.name).entries
         assert not entries.of(WaitReport) | entries.of(SkipRequest)
+
+    play(script, kind)
+
+
+def test_a_skip_of_a_record_that_is_handled_already_says_so() -> None:
+    async def script(scene: Scene) -> None:
+        scene.errors[0] = ConnectionError
+        await scene.start()
+        request = await plan_skip(scene.readers, scene.name, PARTITION, 0)
+        scene.errors.clear()
+        await asyncio.sleep(6)
+        skipped = await skip(scene.readers, request, 30)
+        assert (skipped.letter, await scene.open_letters()) == (None, 0)
+        assert "had finished the message already" in str(skipped.text)
 
     play(script)
 
@@ -197,7 +212,7 @@ def test_a_reader_does_not_get_a_cancelled_range() -> None:
         await scene.start()
         await scene.stop()
         assert (await scene.send(0, 2, timeout_s=1)).state == "requested"
-        assert await cancel_resends(scene.readers, scene.name) == 1
+        assert await cancel_requests(scene.readers, scene.name) == 1
         await scene.start()
         assert scene.handled == [0, 1, 2]
 
@@ -235,7 +250,7 @@ def test_an_impossible_request_is_refused_before_it_is_written() -> None:
         ]:
             with pytest.raises(NotFound, match=reason):
                 await plan_resend(scene.readers, reader, topic, [OffsetSelection(*selection)])
-        with pytest.raises(NotFound, match="does not report that it waits at t-0@1"):
-            await find_wait(scene.readers, scene.name, PARTITION, 1)
+        with pytest.raises(NotFound, match="has finished the message at t-0@1"):
+            await plan_skip(scene.readers, scene.name, PARTITION, 1)
 
     play(script)

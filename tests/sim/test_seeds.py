@@ -16,6 +16,7 @@ from ottla.sim.worlds import (
     NODE,
     PIPELINE,
     PROGRAM,
+    REQUESTS,
     SECURITY,
     SERVICE,
     SHARES,
@@ -42,12 +43,14 @@ _SHORT_FORM = [
     (BACKUP, 2),
     (TIERS, 1),
     (TIERED_DISKS, 2),
+    *((REQUESTS, seed) for seed in range(1, 1 + len(KINDS))),
     *((PROGRAM, seed) for seed in (16, 47, 13, 4, 25)),  # one of each kind
     *((SERVICE, seed) for seed in range(1, 1 + 2 * len(KINDS))),  # two of each kind
     *((PIPELINE, seed) for seed in (3, 6, 12, 14, 17, 18)),  # a share group, Streams, a sink, and `latest`
 ]
 _SEED_COUNTS = dict.fromkeys(WORLDS, 3) | {NODE: 30, CLUSTER: 12, PROGRAM: 10, SERVICE: 8 * len(KINDS)}
 _SEED_COUNTS[PIPELINE] = 2 * len(KINDS)
+_SEED_COUNTS[REQUESTS] = 4 * len(KINDS)
 _LONG_FORM = [
     pytest.param(world, seed, marks=pytest.mark.slow)
     for world, count in _SEED_COUNTS.items()

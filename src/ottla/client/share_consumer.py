@@ -272,7 +272,7 @@ class ShareConsumer(Generic[Key, Value]):
             async with dead_letters_to(
                 dead_letter_topic, self._settings, self._replays.reader
             ) as dead_letters:
-                self._replays.follow(dead_letter_topic)
+                self._replays.use_topic(dead_letter_topic)
                 self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
                 processor = RecordProcessor(
                     self._deliveries,
@@ -282,12 +282,11 @@ class ShareConsumer(Generic[Key, Value]):
                     ordering_key=by_key_unless_null,
                     policy=policy,
                     dead_letters=dead_letters,
+                    replays=self._replays,
                 )
-                self._replays.processor = processor
                 acknowledging = Background(self._deliveries.fail)
                 acknowledging.start(self._deliveries.acknowledge_regularly(processor.pending_records))
-                is_last = self._replays.is_last_delivery
-                saving = dead_letters and LastDeliveries(self._deliveries, dead_letters, is_last)
+                saving = dead_letters and LastDeliveries(self._deliveries, dead_letters, self._replays)
                 try:
                     async with saving or nullcontext():
                         await processor.run()
@@ -295,7 +294,6 @@ class ShareConsumer(Generic[Key, Value]):
                     self._deliveries.acknowledge_all(Acknowledgement.RELEASE)
                     raise
                 finally:
-                    self._replays.processor = None
                     # A release would end the request for a replay. After a stop, the next member gets it.
                     pending = filter(self._deliveries.owns, processor.pending_records())
                     self._deliveries.put_back([record for record in pending if record.is_replay])

@@ -30,6 +30,9 @@ WAITING_HINT: Final = Text(
     "A replay waits until its reader runs with Ottla, reads the original topic, and may use the dead-letter "
     "topic and its state topic. If it keeps waiting, see the reader's log."
 )
+DISCARD_WARNING: Final = Text(
+    "A replay was requested. The reader makes no further attempt, but a call that has begun may succeed."
+)
 OBSTACLES: Final = {
     ReplayObstacle.NO_READER: Text(
         "It names no reader that takes replays. It is from a consumer without a group, a connector without "
@@ -199,7 +202,7 @@ class DeadLetterTopic:
         sets = [ids for name, ids in self._by_reader.items() if reader in (None, name)]
         found = set()
         for text in texts:
-            id_ = parse_id(text)
+            id_ = LetterId.parse(text)
             if id_ is None or id_ in self._states.closed or not any(id_ in ids for ids in sets):
                 raise NotFound(
                     Text(
@@ -235,9 +238,21 @@ class DeadLetterTopic:
             await self._write(requests)
         return Requested(len(requests), refused)
 
-    async def discard(self, ids: Iterable[LetterId]) -> None:
-        """Close dead letters without a replay. Their records stay in the topic until its retention ends."""
-        await self._write(self._states.record(id_, DeadLetterStatus(State.DISCARDED)) for id_ in ids)
+    async def discard(self, ids: Iterable[LetterId]) -> bool:
+        """Close dead letters without a replay. Their records stay in the topic until its retention ends.
+
+        Returns whether a replay of one of them was requested, so that DISCARD_WARNING applies.
+        """
+        requested = {id_ for id_, status in self._states.unclosed.items() if status.is_waiting}
+        was_requested = False
+
+        def discarded(id_: LetterId) -> StateRecord:
+            nonlocal was_requested
+            was_requested |= id_ in requested
+            return self._states.record(id_, DeadLetterStatus(State.DISCARDED))
+
+        await self._write(map(discarded, ids))
+        return was_requested
 
     async def _write(self, records: Iterable[StateRecord]) -> None:
         """Write states, and remove the states of the dead letters that retention has deleted."""
@@ -314,12 +329,6 @@ class DeadLetterTopics:
             if records := (await fetch(self._cluster, TopicPartition(name, partition), 0)).records:
                 self._has_letters[topic_id] = bool(DeadLetter(records[0]).context)
         return self._has_letters.get(topic_id, False)
-
-
-def parse_id(text: str) -> LetterId | None:
-    """Parse `PARTITION@OFFSET`. Returns None for any other text."""
-    match = re.fullmatch(r"(\d{1,9})@(\d{1,18})", text)
-    return LetterId(int(match[1]), int(match[2])) if match else None
 
 
 def _described(letter: DeadLetter, status: DeadLetterStatus) -> OpenLetter:

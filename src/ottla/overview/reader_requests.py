@@ -1,4 +1,4 @@
-"""An operator's requests to one reader: skip the record that it waits at, or get records again.
+"""An operator's requests to one reader: skip a record, or get records again.
 
 Each function checks its preconditions before it writes, and raises NotFound or KafkaError.
 """
@@ -7,20 +7,21 @@ import asyncio
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Final, NamedTuple
 
 from ottla.client.administering.offsets import find_offsets
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
-from ottla.client.core.dead_letter import LetterId
-from ottla.client.dead_letters.reader_entries import Resend, ResendEnd, SkipRequest, WaitReport
+from ottla.client.core.dead_letter import LetterId, group_of
+from ottla.client.dead_letters.reader_entries import Resend, ResendEnd, SkipRequest
 from ottla.client.dead_letters.states import StateRecord, States
 from ottla.client.runtime.ports import current_ports, wall_ms
 from ottla.overview.dead_letters import DeadLetterTopic
 from ottla.overview.findings import NotFound
 from ottla.overview.groups import fetch_groups
 from ottla.overview.phrases import joined, listed
-from ottla.overview.readers import Readers, ResendStatus, group_of, wait_text
+from ottla.overview.readers import Readers, ResendStatus, wait_text
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
@@ -77,55 +78,85 @@ def parse_offsets(partition: int, text: str) -> OffsetSelection:
     return OffsetSelection(partition, int(parts[1]), int(parts[2] or parts[1]))
 
 
-async def find_wait(readers: Readers, reader: str, partition: TopicPartition, offset: int) -> WaitReport:
-    """Return the report of a record that can be skipped."""
+async def plan_skip(readers: Readers, reader: str, partition: TopicPartition, offset: int) -> SkipRequest:
+    """Check that a reader has not finished a record, and return the request. This changes nothing.
+
+    The record needs no report: a process that it crashes writes none.
+    """
     await readers.refresh()
-    readers.states_of(reader)
+    states = readers.states_of(reader)
+    letters = await _letters_of(
+        DeadLetterTopic(readers.cluster, states.dead_letter_topic), reader, partition, offset
+    )
+    resends = [resend.id for resend in states.entries.open_resends(reader) if resend.partition == partition]
+    replays = tuple(id_ for id_ in (*map(str, letters), *resends) if states.is_requested(id_, offset))
     waits = readers.waits(reader)
     for report in waits:
         if (report.record.partition, report.record.offset) == (partition, offset):
-            return report
-    text = Text(
-        "{reader} does not report that it waits at {position}. Nothing was changed.",
-        reader=reader,
-        position=f"{partition}@{offset}",
-    )
-    hint = Text("A running reader reports a message that has waited for its stall timeout.")
-    raise NotFound(joined(text, *(list(map(wait_text, waits)) or [hint])))
+            return SkipRequest(reader, partition, offset, report.at_ms, replays)
+    if not replays and not (offset >= 0 and await _is_unread(readers.cluster, reader, partition, offset)):
+        text = Text(
+            "{reader} has finished the message at {position}, or does not read it. Nothing was changed.",
+            reader=reader,
+            position=f"{partition}@{offset}",
+        )
+        raise NotFound(joined(text, *map(wait_text, waits)))
+    return SkipRequest(reader, partition, offset, wall_ms(), replays)
 
 
-async def skip(readers: Readers, report: WaitReport, timeout_s: float) -> Skipped:
+async def _is_unread(cluster: Cluster, reader: str, partition: TopicPartition, offset: int) -> bool:
+    """Return whether a record exists, and the reader's group has not committed it."""
+    if partition.partition not in (await cluster.refresh([partition.topic])).partitions_of(partition.topic):
+        return False
+    start = (await _offsets_at(cluster, [partition], EARLIEST))[partition]
+    end = (await _offsets_at(cluster, [partition], LATEST))[partition]
+    with suppress(NotFound):  # a group that crashes before its first commit may have no topics, or not exist
+        (group,) = (await fetch_groups(cluster, group_of(reader))).groups
+        if group.topics and partition.topic not in group.topics:
+            return False
+        if progress := group.partitions.get(partition):
+            start = max(start, progress.committed or 0)
+    return start <= offset < end
+
+
+async def _letters_of(
+    topic: DeadLetterTopic, reader: str, partition: TopicPartition, offset: int
+) -> set[LetterId]:
+    with suppress(NotFound):  # the reader creates the topic for its first dead letter
+        await topic.refresh()
+    return {id_ for id_, author in topic.letters_of(partition, offset).items() if author == reader}
+
+
+async def skip(readers: Readers, request: SkipRequest, timeout_s: float) -> Skipped:
     """Ask a reader to give up a record, and wait up to `timeout_s` for its dead letter."""
-    states = readers.states_of(report.reader)
+    reader = request.reader
+    states = readers.states_of(reader)
     topic = DeadLetterTopic(readers.cluster, states.dead_letter_topic)
-
-    async def letters() -> set[LetterId]:
-        with suppress(NotFound):  # the reader creates the topic for its first dead letter
-            await topic.refresh()
-        found = topic.letters_of(report.record.partition, report.record.offset)
-        return {id_ for id_, reader in found.items() if reader == report.reader}
-
+    letters = partial(_letters_of, topic, reader, request.partition, request.offset)
     earlier = await letters()
-    await states.write([states.entry(SkipRequest(report))])
+    await states.write([states.entry(request)])
     deadline_s = _now_s() + timeout_s
-    new: set[LetterId] = set()
-    while not new and _now_s() < deadline_s:
+    while _now_s() < deadline_s:
         await asyncio.sleep(_POLL_S)
-        new = await letters() - earlier
-    if new:
-        text = Text(
-            "{reader} has skipped the message. It is the dead letter {id} in {topic}.",
-            reader=report.reader,
-            id=str(max(new)),
-            topic=topic.name,
-        )
-    else:
-        text = Text(
-            "The skip is requested, but {reader} has written no dead letter yet. The request holds until the "
-            "message is finished or the reader restarts. If the message keeps waiting, see the reader's log.",
-            reader=report.reader,
-        )
-    return Skipped(topic.name, max(new, default=None), text)
+        await states.read_to_end()
+        has_ended = request.key not in states.entries.of(SkipRequest)
+        if new := await letters() - earlier:
+            text = Text(
+                "{reader} has skipped the message. It is the dead letter {id} in {topic}.",
+                reader=reader,
+                id=str(max(new)),
+                topic=topic.name,
+            )
+            return Skipped(topic.name, max(new), text)
+        if has_ended and request.offset >= 0:
+            text = Text("{reader} had finished the message already, and has not skipped it.", reader=reader)
+            return Skipped(topic.name, None, text)
+    text = Text(
+        "The skip is requested, but {reader} has written no dead letter yet. The request holds until the "
+        "message is finished, also after a restart. If the message keeps waiting, see the reader's log.",
+        reader=reader,
+    )
+    return Skipped(topic.name, None, text)
 
 
 async def plan_resend(
@@ -202,13 +233,14 @@ async def send_again(readers: Readers, plan: ResendPlan, timeout_s: float) -> li
         await asyncio.sleep(_POLL_S)
 
 
-async def cancel_resends(readers: Readers, reader: str) -> int:
-    """Close all open requests to send records again to a reader, and return their number."""
+async def cancel_requests(readers: Readers, reader: str) -> int:
+    """Withdraw a reader's open skips and requests to send records again, and return their number."""
     await readers.refresh()
     states = readers.states_of(reader)
-    if resends := states.entries.open_resends(reader):
-        await states.write(states.entry(ResendEnd(resend.id, is_cancelled=True)) for resend in resends)
-    return len(resends)
+    ends = [ResendEnd(resend.id, is_cancelled=True) for resend in states.entries.open_resends(reader)]
+    if records := [*map(states.entry, ends), *map(states.removal, readers.skips(reader))]:
+        await states.write(records)
+    return len(records)
 
 
 def resend_outcome(statuses: Sequence[ResendStatus]) -> Text:

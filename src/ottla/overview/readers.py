@@ -7,8 +7,8 @@ from typing import Final, Literal, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupListing, GroupType
-from ottla.client.core.dead_letter import ReplayObstacle, reader_name
-from ottla.client.dead_letters.reader_entries import Registration, Resend, ResendEnd, WaitReport
+from ottla.client.core.dead_letter import SINK_GROUP_PREFIX, ReplayObstacle, group_of, reader_name
+from ottla.client.dead_letters.reader_entries import Registration, Resend, ResendEnd, SkipRequest, WaitReport
 from ottla.client.dead_letters.states import SUFFIX, States
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.dead_letters import OBSTACLES
@@ -25,7 +25,6 @@ NEEDS_DEAD_LETTERS: Final = Text(
 _RESEND_OBSTACLES: Final = OBSTACLES | {
     ReplayObstacle.ORIGINAL_GONE: Text("The remaining messages were deleted before the reader got them.")
 }
-_SINK_GROUP_PREFIX: Final = "connect-"
 READING_S: Final = 2
 """How long a status may wait for the state topics. The next call continues to read them."""
 
@@ -120,6 +119,10 @@ class Readers:
         }
         return sorted(reports.values(), key=lambda report: (report.reader, report.record))
 
+    def skips(self, reader: str) -> list[SkipRequest]:
+        """Return the skips that a reader still follows."""
+        return self.states_of(reader).entries.skips(reader)
+
     def resends(self, reader: str | None = None) -> list[ResendStatus]:
         """Return the open and the recent requests to one reader or to all, newest first."""
         found = [
@@ -149,15 +152,9 @@ def reader_of(group: GroupListing) -> str:
         return reader_name("streams", group.id)
     if group.type is GroupType.SHARE:
         return reader_name("share-group", group.id)
-    if group.id.startswith(_SINK_GROUP_PREFIX):
-        return reader_name("sink", group.id.removeprefix(_SINK_GROUP_PREFIX))
+    if group.id.startswith(SINK_GROUP_PREFIX):
+        return reader_name("sink", group.id.removeprefix(SINK_GROUP_PREFIX))
     return reader_name("group", group.id)
-
-
-def group_of(reader: str) -> str:
-    """Return the id of a reader's group."""
-    kind, _, name = reader.partition(":")
-    return _SINK_GROUP_PREFIX + name if kind == "sink" else name
 
 
 def unread_text(topic: str, reason: str) -> Text:

@@ -82,6 +82,7 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument(
         "--program", type=int, metavar="SEED", help="one program of a client, interrupted at each await"
     )
+    parser.add_argument("--requests", type=int, metavar="SEED", help="one reader, and a busy operator")
     parser.add_argument("--service", type=int, metavar="SEED", help="one reader, whose dependency fails")
     parser.add_argument("--pipeline", type=int, metavar="SEED", help="two services in a row, which grow")
     parser.add_argument("--without", type=_numbers, default="", help="lines of its plan to leave out: 2,5")

@@ -20,6 +20,7 @@ from ottla.sim.outcome import Outcome
 from ottla.sim.programs.scenario import ProgramRun
 from ottla.sim.scenario import NodeRun, Options
 from ottla.sim.services.pipeline import PipelineRun
+from ottla.sim.services.requests import RequestsRun
 from ottla.sim.services.scenario import ServiceRun
 from ottla.sim.streams.scenario import StreamsRun
 from ottla.sim.streams.surroundings import SurroundingsRun
@@ -59,6 +60,8 @@ BACKUP: Final = "backup"
 """CLUSTER_CHAIN with a backup. The chain then continues from each restore point."""
 PROGRAM: Final = "program"
 """One node, and a random program of a client that is interrupted at each `await`."""
+REQUESTS: Final = "requests"
+"""One node, a reader that waits or crashes, and an operator who sends each request at any moment."""
 SERVICE: Final = "service"
 """One node, and a consumer, a Streams application or a sink whose dependency fails, wholly or in part."""
 PIPELINE: Final = "pipeline"
@@ -78,6 +81,7 @@ WORLDS: Final = (
     NODE_CHAIN,
     CLUSTER_CHAIN,
     BACKUP,
+    REQUESTS,
     PROGRAM,
     SERVICE,
     PIPELINE,
@@ -88,6 +92,7 @@ _SECONDS: Final = dict.fromkeys(WORLDS, 25.0) | {
     NODE: 15.0,
     SURROUNDINGS: 15.0,
     TIERS: 15.0,
+    REQUESTS: 900.0,
     PROGRAM: 600.0,
     SERVICE: 900.0,
     PIPELINE: 400.0,
@@ -95,6 +100,7 @@ _SECONDS: Final = dict.fromkeys(WORLDS, 25.0) | {
 _NODES: Final[dict[str, type[NodeRun | ProgramRun | ServiceRun | PipelineRun | SurroundingsRun]]] = {
     NODE: NodeRun,
     NODE_CHAIN: NodeChainRun,
+    REQUESTS: RequestsRun,
     PROGRAM: ProgramRun,
     SERVICE: ServiceRun,
     PIPELINE: PipelineRun,

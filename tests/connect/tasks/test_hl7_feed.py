@@ -127,7 +127,9 @@ async def test_an_operator_skips_a_message_and_sends_another_one_again(
             while not (name in readers.names() and readers.waits(name)):
                 await readers.refresh()
             [report] = readers.waits(name)
-            await reader_requests.skip(readers, report, 10)
+            await reader_requests.skip(
+                readers, await reader_requests.plan_skip(readers, name, *report.record[:2]), 10
+            )
             await until(lambda: "4" in lab.attempts)
             selection = [reader_requests.OffsetSelection(0, 1, 1)]
             plan = await reader_requests.plan_resend(readers, name, kafka_topic, selection)

@@ -275,7 +275,7 @@ def test_an_operator_can_skip_one_held_back_result(cause: str) -> None:
         assert process.runner.health.status == "stalled"
         async with Admin(bootstrap_servers=SERVERS) as admin:
             readers = Readers(cluster_of(admin))
-            report = await reader_requests.find_wait(readers, "streams:ward", TopicPartition("sums", 0), -1)
+            report = await reader_requests.plan_skip(readers, "streams:ward", TopicPartition("sums", 0), -1)
             assert (await reader_requests.skip(readers, report, timeout_s=30)).letter is not None
         assert await results(node) == [1, 3]
         assert await dead_letters(node) == [-2]
@@ -299,7 +299,7 @@ def test_one_skip_gives_up_only_one_of_the_results_that_are_released_together(ca
         async with Admin(bootstrap_servers=SERVERS) as admin:
             readers = Readers(cluster_of(admin))
             for expected in ([], [-2, -3]):
-                report = await reader_requests.find_wait(
+                report = await reader_requests.plan_skip(
                     readers, "streams:ward", TopicPartition("sums", 0), -1
                 )
                 await reader_requests.skip(readers, report, timeout_s=15)

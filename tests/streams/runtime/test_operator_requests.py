@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from ottla.client.connecting.cluster import cluster_of
-from ottla.overview.reader_requests import OffsetSelection, find_wait, plan_resend, send_again, skip
+from ottla.overview.reader_requests import OffsetSelection, plan_resend, plan_skip, send_again, skip
 from ottla.overview.readers import Readers
 from tests.streams.runtime.test_outages import DEAD_LETTERS, FAILED, OUT, PULSES
 from tests.streams.runtime.test_partial_failures import (
@@ -35,7 +35,7 @@ def test_a_record_that_is_sent_again_can_wait_and_be_skipped_like_any_other(guar
         async def skip_second_record() -> None:
             await asyncio.sleep(12)
             await readers.refresh()
-            assert (await skip(readers, await find_wait(readers, READER, FIRST, 1), 10)).letter is not None
+            assert (await skip(readers, await plan_skip(readers, READER, FIRST, 1), 10)).letter is not None
 
         await prepare(node, [1, -2, 3])
         process = await node.start(app)

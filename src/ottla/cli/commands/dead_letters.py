@@ -1,5 +1,6 @@
 """`ottla dead-letters`: list the records that have failed, and replay or discard them."""
 
+import sys
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 from functools import partial
@@ -19,6 +20,7 @@ from ottla.client.core.dead_letter import LetterId
 from ottla.client.dead_letters.states import State
 from ottla.ottla_command import ottla_command
 from ottla.overview.dead_letters import (
+    DISCARD_WARNING,
     ORDER_WARNING,
     WAITING_HINT,
     DeadLetterTopic,
@@ -104,7 +106,8 @@ def discard(target: TargetCluster, topic: str, *, yes: bool, **selection: Any) -
         if count:
             if not yes:
                 confirm(f"Discard {count} of the dead letters in {topic}? They can't be replayed afterwards.")
-            await found.discard(ids)
+            if await found.discard(ids):
+                print(DISCARD_WARNING, file=sys.stderr)
         print(f"Discarded: {count}." if count else _NONE_OPEN)
         return 0
 

@@ -16,7 +16,7 @@ from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, printable, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.cli.toolkit.waits import wait_json, wait_lines
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.dead_letters.reader_entries import WaitReport
+from ottla.client.dead_letters.reader_entries import SkipRequest, WaitReport
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview import reader_requests
 from ottla.overview.reader_requests import OffsetSelection, TimeSelection, parse_offsets, resend_outcome
@@ -44,6 +44,7 @@ class _Listing(NamedTuple):
     topics: dict[str, str]
     """The dead-letter topic of each reader."""
     waits: list[WaitReport]
+    skips: list[SkipRequest]
     resends: list[ResendStatus]
     unread: dict[str, str]
 
@@ -61,7 +62,8 @@ def show(target: TargetCluster, reader: str | None = None, **view: Any) -> int:
             await readers.refresh()
             names = readers.names() if reader is None else [reader]
             topics = {name: readers.states_of(name).dead_letter_topic for name in names}
-            return _Listing(topics, readers.waits(reader), readers.resends(reader), readers.unread)
+            skips = [request for name in names for request in readers.skips(name)]
+            return _Listing(topics, readers.waits(reader), skips, readers.resends(reader), readers.unread)
 
         overview = Overview[_Listing](
             lambda listing: _screen(listing, target),
@@ -75,7 +77,7 @@ def show(target: TargetCluster, reader: str | None = None, **view: Any) -> int:
 
 @click.command()
 @cluster_options("READER")
-@click.option("--at", required=True, metavar="POSITION", help="The waiting record, such as orders-0@17.")
+@click.option("--at", required=True, metavar="POSITION", help="The record, such as orders-0@17.")
 @_request_options
 def skip(
     target: TargetCluster,
@@ -87,17 +89,17 @@ def skip(
     yes: bool,
     as_json: bool,
 ) -> int:
-    """Make the record that READER waits at a dead letter, so that READER goes on."""
+    """Make a record that holds up or crashes READER a dead letter, so that READER goes on."""
     if (parts := re.fullmatch(r"(.+)-(\d{1,9})@(-1|\d{1,18})", at)) is None:
         raise click.UsageError("--at must be TOPIC-PARTITION@OFFSET, such as orders-0@17.")
     partition = TopicPartition(parts[1], int(parts[2]))
 
     async def work(cluster: Cluster) -> int:
         readers = Readers(cluster)
-        report = await reader_requests.find_wait(readers, reader, partition, int(parts[3]))
+        request = await reader_requests.plan_skip(readers, reader, partition, int(parts[3]))
         _ask(f"Skip {at} for {reader}?", reader_requests.SKIP_WARNING, is_agreed=yes)
         await audit_request(readers, reader, audit_topic, "reader.skip", {"origin": at})
-        topic, letter, text = await reader_requests.skip(readers, report, timeout_s)
+        topic, letter, text = await reader_requests.skip(readers, request, timeout_s)
         result = {"skipped": letter is not None, "deadLetterTopic": topic, "id": letter and str(letter)}
         print(json.dumps(result, indent=2) if as_json else printable(text))
         return 0 if letter else EXIT_PROBLEMS
@@ -151,13 +153,13 @@ def send_again(
 @audit_option
 @json_option
 def cancel(target: TargetCluster, reader: str, *, audit_topic: str | None, as_json: bool) -> int:
-    """Stop sending records again to READER. It still finishes up to 100 that it has fetched."""
+    """Withdraw the open skips of READER, and stop sending records again. A call under way still ends."""
 
     async def work(cluster: Cluster) -> int:
         readers = Readers(cluster)
         await readers.refresh()
         await audit_request(readers, reader, audit_topic, "reader.cancel", {})
-        return await reader_requests.cancel_resends(readers, reader)
+        return await reader_requests.cancel_requests(readers, reader)
 
     count = run_connected(target, work)
     print(json.dumps({"cancelled": count}) if as_json else f"Requests cancelled: {count}.")
@@ -191,6 +193,8 @@ def _screen(listing: _Listing, target: TargetCluster) -> Screen:
     if not rows:
         screen = [f"No reader takes requests. {NEEDS_DEAD_LETTERS}"]
     screen += wait_lines(listing.waits, target)
+    if skips := [(request.reader, f"{request.partition}@{request.offset}") for request in listing.skips]:
+        screen += ["", table(("READER", "SKIPS UNTIL IT IS COMMITTED"), skips)]
     if listing.resends:
         resends = [
             (request.reader, f"{request.partition}@{request.offsets}", state, finished, obstacle or "")
@@ -205,6 +209,15 @@ def _as_json(listing: _Listing) -> Any:
         name: {
             "deadLetterTopic": topic,
             "waits": [wait_json(report) for report in listing.waits if report.reader == name],
+            "skips": [
+                {
+                    "topic": request.partition.topic,
+                    "partition": request.partition.partition,
+                    "offset": request.offset,
+                }
+                for request in listing.skips
+                if request.reader == name
+            ],
             "sentAgain": [
                 _resend_json(status) for status in listing.resends if status.request.reader == name
             ],

@@ -1,15 +1,17 @@
 """Passes replayed dead letters to the processor of a consumer in a group."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Protocol
 
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consuming.assigned_partitions import AssignedPartitions
 from ottla.client.consuming.dead_letters import DeadLetters
+from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.core.health import WaitingRecord
-from ottla.client.dead_letters.replays import Replay, ReplayTarget, follow_replays
+from ottla.client.dead_letters.replays import ReplayTarget, follow_requests
+from ottla.client.dead_letters.requests import Replay, Requests
 from ottla.protocol.ids import TopicPartition
 
 
@@ -22,6 +24,8 @@ class Processor(Protocol):
 
     async def replay(self, replays: Sequence[Replay]) -> None: ...
 
+    def waiting_replays(self) -> Iterable[RawRecord]: ...
+
 
 class GroupReplays(ReplayTarget):
     """The replays for the partitions that are assigned to one consumer."""
@@ -33,7 +37,7 @@ class GroupReplays(ReplayTarget):
         self._consumer = consumer
         self._letters = letters
         self._are_refused = are_refused
-        self._kept: set[TopicPartition] = set()
+        self.requests = Requests()
 
     async def follow(self, processor: Processor) -> None:
         """Pass the operator's requests on, until cancelled. They need a group and a dead-letter topic."""
@@ -41,18 +45,25 @@ class GroupReplays(ReplayTarget):
         if self._letters is None or self._letters.reader is None:
             await asyncio.Event().wait()
         else:
-            await follow_replays(
+            await follow_requests(
                 cluster_of(self._consumer).settings, self._letters.topic, self._letters.reader, self
             )
 
-    def owns(self, replay: Replay) -> bool:
-        """Return whether the consumer has kept the partition. Another owner may have taken the replay."""
-        self._kept.intersection_update(self._consumer.assignment)
-        return replay.letter.origin in self._kept
+    async def until_read(self) -> None:
+        """Wait until the consumer knows which records it must skip."""
+        if self._letters is not None and self._letters.reader is not None:
+            await self.requests.first_reads[self._letters.topic].wait()
+
+    async def confirm(self, record: RawRecord) -> bool:
+        """Called before each attempt of a replay. Returns False if its state can't be read now."""
+        return await self.requests.replays[record[:3]].read_state()
+
+    def owns(self, record: RawRecord) -> bool:
+        """Return whether a replay is still open, and its partition is still assigned to this consumer."""
+        return self.requests.replays[record[:3]].is_open and record[:2] in self._consumer.assignment
 
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
-        self._kept = origins.intersection(self._consumer.assignment)
-        return self._kept
+        return origins.intersection(self._consumer.assignment)
 
     def obstacle(self, letter: DeadLetter) -> ReplayObstacle | None:
         return ReplayObstacle.STORES_OFFSETS if self._are_refused else None
@@ -65,3 +76,6 @@ class GroupReplays(ReplayTarget):
 
     async def replay(self, replays: Sequence[Replay]) -> None:
         await self._processor.replay(replays)
+
+    def waiting_replays(self) -> Iterable[RawRecord]:
+        return self._processor.waiting_replays()

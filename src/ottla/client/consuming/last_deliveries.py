@@ -5,15 +5,15 @@ such a record becomes a dead letter before anything can make it wait, and return
 """
 
 import asyncio
-from collections.abc import Callable
 from contextlib import suppress
 from typing import Final, Self
 
 from ottla.client.consuming.dead_letters import DeadLetters
 from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.share_deliveries import ShareDeliveries
+from ottla.client.consuming.share_replays import ShareReplays
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.failure_policy import OUTAGE_BACKOFF, LastDelivery
+from ottla.client.core.failure_policy import OUTAGE_BACKOFF, LastDelivery, SkippedByOperator
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.runtime.background import Background
 from ottla.protocol.errors import KafkaError
@@ -24,12 +24,10 @@ _CLOSING_S: Final = 5
 class LastDeliveries:
     """Takes the last deliveries as they arrive, during an `async with` block."""
 
-    def __init__(
-        self, deliveries: ShareDeliveries, letters: DeadLetters, is_last: Callable[[RawRecord], bool]
-    ) -> None:
+    def __init__(self, deliveries: ShareDeliveries, letters: DeadLetters, replays: ShareReplays) -> None:
         self._deliveries = deliveries
         self._letters = letters
-        self._is_last = is_last
+        self._replays = replays
         self._records = asyncio.Queue[RawRecord]()
         self._background = Background(deliveries.fail)
 
@@ -44,11 +42,13 @@ class LastDeliveries:
                 await asyncio.wait_for(self._records.join(), _CLOSING_S)
         finally:
             self._deliveries.intercept = None
+            self._deliveries.intercepted_count = 0
             await self._background.stop()
 
     def _take(self, record: RawRecord) -> bool:
-        if is_last := self._is_last(record):
+        if is_last := self._replays.is_last_delivery(record):
             self._records.put_nowait(record)
+            self._deliveries.intercepted_count += 1
         return is_last
 
     async def _save_all(self) -> None:
@@ -56,13 +56,17 @@ class LastDeliveries:
             record = await self._records.get()
             await self._save(record)
             self._records.task_done()
+            self._deliveries.intercepted_count -= 1
 
     async def _save(self, record: RawRecord) -> None:
         reason = LastDelivery("Restarts have used up its deliveries. It returns as a replay.")
         while True:
             try:
-                letter = await self._letters.send(record, reason, 0)
-                await self._letters.request_replay(letter, partition_of(record))
+                if self._replays.requests.is_skipped(record):
+                    await self._letters.send(record, SkippedByOperator(), 0)
+                else:
+                    letter = await self._letters.send(record, reason, 0)
+                    await self._letters.request_replay(letter, partition_of(record))
             except KafkaError as error:
                 if not is_kafka_outage(error):
                     raise

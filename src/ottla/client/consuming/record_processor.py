@@ -1,8 +1,8 @@
 """Calls a handler for each record, with retries, for several records at the same time."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Hashable, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Awaitable, Callable, Hashable, Iterable, Sequence
+from contextlib import AbstractContextManager, suppress
 from enum import Enum, auto
 from functools import partial
 from typing import Any, Final, Generic, Protocol, TypeVar
@@ -10,10 +10,9 @@ from typing import Any, Final, Generic, Protocol, TypeVar
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consuming.dead_letters import DeadLetters
 from ottla.client.consuming.earlier_letters import EarlierLetters
-from ottla.client.consuming.group_replays import GroupReplays
+from ottla.client.consuming.group_replays import Processor
 from ottla.client.consuming.loop_yielder import LoopYielder
 from ottla.client.consuming.processing_state import HandlerCall, ProcessingState
-from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.user_code import call_in_loop, check_handler
 from ottla.client.core.backlog import Backlog, PendingRecord
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
@@ -26,7 +25,7 @@ from ottla.client.core.failure_policy import (
 )
 from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
-from ottla.client.dead_letters.replays import Replay
+from ottla.client.dead_letters.requests import Replay, Requests
 from ottla.client.producing.enqueued_writes import EnqueuedWrites
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
@@ -69,6 +68,24 @@ class RecordSource(Protocol):
         """Called when a record was handled, or became a dead letter because of `error`."""
 
 
+class Replays(Protocol):
+    """The requests of operators to a consumer or to a share consumer."""
+
+    requests: Requests
+
+    async def follow(self, processor: Processor) -> None:
+        """Pass the requests on, until cancelled."""
+
+    async def until_read(self) -> None:
+        """Wait until the consumer knows which records it must skip."""
+
+    async def confirm(self, record: RawRecord) -> bool:
+        """Called before each attempt of a replay. Returns False if its state can't be read now."""
+
+    def owns(self, record: RawRecord) -> bool:
+        """Return whether this consumer must still handle a replay."""
+
+
 class RecordProcessor(Generic[Key, Value]):
     """Reads records into a `Backlog`, and runs a task for each attempt that the backlog allows."""
 
@@ -82,7 +99,7 @@ class RecordProcessor(Generic[Key, Value]):
         ordering_key: Callable[[RawRecord], Hashable],
         policy: FailurePolicy,
         dead_letters: DeadLetters | None,
-        replays: GroupReplays | None = None,
+        replays: Replays,
         earlier_letters: EarlierLetters | None = None,
     ) -> None:
         """Without `dead_letters`, a record that can't be processed ends the processing."""
@@ -95,10 +112,11 @@ class RecordProcessor(Generic[Key, Value]):
         self._policy = policy
         self._dead_letters = dead_letters
         self._replays = replays
+        self._requests = replays.requests
         self._earlier_letters = earlier_letters
         self._replayed: dict[int, Replay] = {}
         """The replays in the backlog, by the `id()` of their records. The source does not know them."""
-        self._replay_has_ended = asyncio.Event()
+        self._has_no_replays = asyncio.Event()
         self._loop = asyncio.get_running_loop()
         self._yielder = LoopYielder()
         self._attempts: dict[PendingRecord, asyncio.Task[_Outcome]] = {}
@@ -113,11 +131,8 @@ class RecordProcessor(Generic[Key, Value]):
         Raises the error of a record that can't be processed, and errors of the consumer.
         """
         stopped = self._state.stopped
-        tasks: list[asyncio.Future[Any]] = [
-            asyncio.create_task(work) for work in (self._read(), self._watch_source(), stopped.wait())
-        ]
-        if self._replays is not None:
-            tasks.append(asyncio.create_task(self._replays.follow(self)))
+        works = (self._read(), self._watch_source(), stopped.wait(), self._replays.follow(self))
+        tasks: list[asyncio.Future[Any]] = list(map(asyncio.create_task, works))
         try:
             await asyncio.wait((*tasks, self._failure), return_when=asyncio.FIRST_COMPLETED)
         finally:
@@ -139,11 +154,12 @@ class RecordProcessor(Generic[Key, Value]):
         return self._state.waiting_records()
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
-        """Make a waiting record a dead letter, also if its call hangs."""
-        error = SkippedByOperator("An operator has skipped the record.")
+        """Make a record that has begun a dead letter, also if its call hangs."""
+        if not self._state.progress.is_unfinished(partition, offset):
+            return
+        error = SkippedByOperator()
         for pending in self._backlog:
-            is_open = not pending.is_handled and pending.final_error is None
-            if is_open and (partition_of(pending.record), pending.record.offset) == (partition, offset):
+            if pending.is_open and pending.record[:3] == (*partition, offset):
                 pending.final_error = error
                 self._state.give_up_call(partition, offset, error)
                 self._backlog.end_delays(lambda delayed: delayed.final_error is error)
@@ -151,6 +167,7 @@ class RecordProcessor(Generic[Key, Value]):
                 return
 
     async def _read(self) -> None:
+        await self._replays.until_read()
         while not self._state.stopped.is_set():
             if self._backlog.wants_record:
                 record = await call_in_loop(self._source.next_unfinished)  # raises the errors of listeners
@@ -161,19 +178,21 @@ class RecordProcessor(Generic[Key, Value]):
                 await self._wants_record.wait()
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Add replayed dead letters to the backlog, and wait until they have left it."""
+        """Add replays to the backlog, and wait a moment for them. Each holds only its key."""
         for replay in replays:
             self._replayed[id(replay.record)] = replay
             self._backlog.add(replay.record, self._ordering_key(replay.record))
-        self._dispatch()
-        while self._replayed:
-            self._replay_has_ended.clear()
-            await self._replay_has_ended.wait()
+        if replays:
+            self._has_no_replays.clear()
+            self._dispatch()
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self._has_no_replays.wait(), _CHECK_INTERVAL_S)
+
+    def waiting_replays(self) -> Iterable[RawRecord]:
+        return [replay.record for replay in self._replayed.values()]
 
     def _owns(self, record: RawRecord) -> bool:
-        if self._replays and (replay := self._replayed.get(id(record))):
-            return self._replays.owns(replay)
-        return self._source.owns(record)
+        return self._replays.owns(record) if record.is_replay else self._source.owns(record)
 
     async def _watch_source(self) -> None:
         while (failure := self._source.failure) is None:
@@ -208,23 +227,23 @@ class RecordProcessor(Generic[Key, Value]):
                 self._failure.set_exception(error)
         elif task.result() is _Outcome.FINISHED:
             self._backlog.remove(pending)
-            if self._replayed.pop(id(pending.record), None):
-                self._replay_has_ended.set()
+            if self._replayed.pop(id(pending.record), None) and not self._replayed:
+                self._has_no_replays.set()
             self._state.finish(pending.record)
             self._state.end_outage(pending)
         elif task.result() is _Outcome.PAUSED:
             self._state.finish(pending.record)  # a pause is no stall
             self._backlog.delay(pending, now_s + _CHECK_INTERVAL_S)
-        elif pending.decision.action is Action.WAIT:
-            self._backlog.delay_for_outage(pending, now_s)
         else:
-            self._backlog.delay(pending, now_s + pending.decision.delay_ms / 1000)
+            self._backlog.delay_after_failure(pending, now_s)
         self._dispatch()
 
     async def _attempt(self, pending: PendingRecord) -> _Outcome:
         """Try to finish a record. The attempt lasts as long as its call, so no call of its key overlaps."""
         await self._yielder.yield_if_due()
         record = pending.record
+        if record.is_replay and not await self._replays.confirm(record):
+            return _Outcome.PAUSED
         if not self._owns(record):
             return _Outcome.FINISHED
         if not self._source.may_start(record):
@@ -259,17 +278,19 @@ class RecordProcessor(Generic[Key, Value]):
 
     async def _needs_call(self, pending: PendingRecord) -> bool:
         record = pending.record
+        if pending.is_open and await self._has_earlier_letter(record):
+            pending.is_handled = True
+            pending.final_error = None
+        if pending.is_open and self._requests.is_skipped(record):
+            pending.final_error = SkippedByOperator()
+        return pending.is_open
+
+    async def _has_earlier_letter(self, record: RawRecord) -> bool:
         letters = self._dead_letters
-        if pending.is_handled or pending.final_error is not None:
+        if self._earlier_letters is None or letters is None or letters.reader is None or record.is_replay:
             return False
-        if letters is None or letters.reader is None or record.is_replay:
-            return True
-        if self._earlier_letters is not None:
-            cluster = cluster_of(letters.producer)
-            pending.is_handled = await self._earlier_letters.cover(
-                record, cluster, letters.topic, letters.reader
-            )
-        return not pending.is_handled and pending.final_error is None
+        cluster = cluster_of(letters.producer)
+        return await self._earlier_letters.cover(record, cluster, letters.topic, letters.reader)
 
     def _on_failure(self, pending: PendingRecord, error: Exception) -> None:
         has_letters = self._dead_letters is not None

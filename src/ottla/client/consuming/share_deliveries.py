@@ -81,6 +81,8 @@ class ShareDeliveries:
         """Called after a broker has accepted or refused acknowledgements."""
         self.intercept: Callable[[RawRecord], bool] | None = None
         """Called with each record that arrives. If it returns True, the record is delivered to it alone."""
+        self.intercepted_count = 0
+        """The number of records that `intercept` has taken, and not finished."""
         self._pending: Exception | None = None
         cluster.on_refused_credentials = self.raise_once
         self.failure: Exception | None = RuntimeError(
@@ -183,8 +185,8 @@ class ShareDeliveries:
         return {partition_of(record): record.offset for record in reversed(records)}
 
     def may_start(self, record: RawRecord) -> bool:
-        """Return True: a share consumer is never paused."""
-        return True
+        """Return False while last deliveries are saved: a handler that crashes would lose them."""
+        return not self.intercepted_count
 
     def working(self, record: RawRecord | None = None) -> AbstractContextManager[None]:
         """Do nothing: the rebalances of a share group wait for no handler."""

@@ -1,7 +1,8 @@
 """Delivers replayed dead letters to a share consumer, like the records that brokers deliver."""
 
 import asyncio
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -17,8 +18,9 @@ from ottla.client.core.dead_letter import reader_name
 from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.settings import ClientSettings
-from ottla.client.dead_letters.replays import Replay, ReplayTarget, follow_replays
-from ottla.client.dead_letters.states import write_states
+from ottla.client.dead_letters.replays import ReplayTarget, follow_requests
+from ottla.client.dead_letters.requests import Place, Replay, Requests
+from ottla.client.dead_letters.states import StateRecord, write_states
 from ottla.client.runtime.background import Background
 from ottla.client.runtime.closing import closing
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -29,6 +31,7 @@ _QUEUE_SETTING: Final = "errors.deadletterqueue.topic.name"
 _LIMIT_SETTING: Final = "share.delivery.count.limit"
 _DEFAULT_LIMIT: Final = 5
 _CLOSING_S: Final = 5
+_WAITING_S: Final = 0.5
 
 
 class ShareReplays(ReplayTarget):
@@ -48,12 +51,16 @@ class ShareReplays(ReplayTarget):
         self._deliveries = deliveries
         self.reader = reader_name("share-group", group_id)
         self._background = Background(deliveries.fail)
-        self.processor: Processor | None = None
+        self.requests = Requests()
+        self._processor: Processor | None = None
         """Set during `process`."""
         self._delivery_count_limit = _DEFAULT_LIMIT
         self._topics: set[str] = set()
-        self._delivering = asyncio.Lock()
-        """Allows one replay at a time, because two dead letters can have the same origin."""
+        self._own_topic: str | None = None
+        self._delivered: dict[Place, Replay] = {}
+        """The replays whose outcomes are not written yet."""
+        self._outcomes = defaultdict[str, list[StateRecord]](list)
+        self._writing = asyncio.Lock()
 
     def start(self) -> None:
         self._background.start(self._follow_group_settings())
@@ -62,11 +69,26 @@ class ShareReplays(ReplayTarget):
         async with closing(self._cluster.close):
             await self._background.stop()
 
-    def follow(self, topic: str | None) -> None:
-        """Take the replays of a dead-letter topic from now on."""
+    def use_topic(self, topic: str | None) -> None:
+        """Called with the dead-letter topic of `process`."""
+        self._own_topic = topic
+        self._follow(topic)
+
+    async def until_read(self) -> None:
+        if self._own_topic is not None:
+            await self.requests.first_reads[self._own_topic].wait()
+
+    async def follow(self, processor: Processor) -> None:
+        self._processor = processor
+        try:
+            await asyncio.Event().wait()
+        finally:
+            self._processor = None
+
+    def _follow(self, topic: str | None) -> None:
         if topic and topic not in self._topics and not self._cluster.is_closed:
             self._topics.add(topic)
-            self._background.start(follow_replays(self._cluster.settings, topic, self.reader, self))
+            self._background.start(follow_requests(self._cluster.settings, topic, self.reader, self))
 
     async def _follow_group_settings(self) -> None:
         group = ConfigResource(ConfigResourceType.GROUP, self._group_id)
@@ -75,7 +97,7 @@ class ShareReplays(ReplayTarget):
                 entries = (await describe_configs(self._cluster, [group]))[group]
                 values = {entry.name: entry.value for entry in entries}
                 self._delivery_count_limit = int(values.get(_LIMIT_SETTING) or _DEFAULT_LIMIT)
-                self.follow(values.get(_QUEUE_SETTING))
+                self._follow(values.get(_QUEUE_SETTING))
             await asyncio.sleep(self._cluster.settings.metadata_max_age_ms / 1000)
 
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
@@ -91,40 +113,77 @@ class ShareReplays(ReplayTarget):
         return (record.delivery_count or 0) >= self._delivery_count_limit
 
     def waiting_records(self) -> Sequence[WaitingRecord]:
-        return () if self.processor is None else self.processor.waiting_records()
+        return () if self._processor is None else self._processor.waiting_records()
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
-        if self.processor is not None:
-            self.processor.skip(partition, offset)
+        if self._processor is not None:
+            self._processor.skip(partition, offset)
 
     async def replay(self, replays: Sequence[Replay]) -> None:
+        """Deliver replays. A processor gets all at once, and confirms each before its attempts."""
+        deliveries = []
         for replay in replays:
-            try:
-                if not await self.owned({replay.letter.origin}):  # a new member can take over at any time
-                    return
-            except KafkaError:
-                return  # the follower asks again, and reports the error
-            await self._deliver(replay)
+            if self._processor is not None:
+                deliveries.append(self._deliver(replay))
+            elif await self._is_own(replay):
+                await asyncio.wait([self._deliver(replay)])
+            else:
+                return
+        if deliveries:
+            await asyncio.wait(deliveries, timeout=_WAITING_S)
 
-    async def _deliver(self, replay: Replay) -> None:
-        async with self._delivering:
-            acknowledged = self._deliveries.add_replay(
-                replay.record._replace(delivery_count=replay.record.attempt)
-            )
-            try:
-                await self._write_outcome(replay, await asyncio.shield(acknowledged))
-            except asyncio.CancelledError:
-                if acknowledged.done():  # without its receipt, the next member would repeat the replay
-                    with suppress(TimeoutError):
-                        await asyncio.wait_for(self._write_outcome(replay, acknowledged.result()), _CLOSING_S)
-                raise
+    def waiting_replays(self) -> Iterable[RawRecord]:
+        return [replay.record for replay in self._delivered.values()]
+
+    def owns(self, record: RawRecord) -> bool:
+        return self._deliveries.owns(record)
+
+    async def confirm(self, record: RawRecord) -> bool:
+        if (replay := self._delivered.get(record[:3])) is None or not self.owns(record):
+            return True
+        is_own = await self._is_own(replay)
+        if is_own is False:
+            self._delivered.pop(record[:3], None)  # so it gets no receipt
+            self._deliveries.finish(record)
+        return is_own is not None
+
+    async def _is_own(self, replay: Replay) -> bool | None:
+        """Return whether this member must handle a replay, or None if that is unknown now."""
+        with suppress(KafkaError):  # the follower reports the error
+            if await replay.read_state():  # a new member can take over at any time
+                return replay.is_open and bool(await self.owned({replay.letter.origin}))
+        return None
+
+    def _deliver(self, replay: Replay) -> "asyncio.Task[None]":
+        self._delivered[replay.record[:3]] = replay
+        return self._background.start(self._settle(replay))
+
+    async def _settle(self, replay: Replay) -> None:
+        acknowledged = self._deliveries.add_replay(
+            replay.record._replace(delivery_count=replay.record.attempt)
+        )
+        try:
+            await self._write_outcome(replay, await asyncio.shield(acknowledged))
+        except asyncio.CancelledError:
+            if acknowledged.done():  # without its receipt, the next member would repeat the replay
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(self._write_outcome(replay, acknowledged.result()), _CLOSING_S)
+            raise
 
     async def _write_outcome(self, replay: Replay, kind: Acknowledgement) -> None:
+        """Write the outcome of a replay, together with the others that have ended meanwhile."""
+        if self._delivered.get(replay.record[:3]) is not replay:
+            return
         outcome = replay.receipt if kind is Acknowledgement.ACCEPT else replay.rejection
-        while True:
-            try:
-                return await write_states(self._cluster, outcome.topic, [outcome])
-            except KafkaError as error:
-                if not is_kafka_outage(error):
-                    raise
-                await self._cluster.back_off(1)
+        outcomes = self._outcomes[outcome.topic]
+        outcomes.append(outcome)
+        async with self._writing:
+            while outcome in (written := outcomes.copy()):
+                try:
+                    await write_states(self._cluster, outcome.topic, written)
+                    del outcomes[: len(written)]
+                except KafkaError as error:
+                    if not is_kafka_outage(error):
+                        raise
+                    await self._cluster.back_off(1)
+        del self._delivered[replay.record[:3]]

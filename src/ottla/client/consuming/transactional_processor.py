@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from functools import partial
 from typing import Generic
 
@@ -11,12 +11,13 @@ from ottla.client.consuming.dead_letters import DeadLetters, is_refused_content
 from ottla.client.consuming.group_replays import GroupReplays
 from ottla.client.consuming.membership import Membership
 from ottla.client.consuming.processing_state import ProcessingState
-from ottla.client.consuming.record_processor import Handler, decide
+from ottla.client.consuming.record_processor import Handler, by_partition, decide
 from ottla.client.consuming.record_queue import first_positions, partition_of
 from ottla.client.consuming.record_reader import RecordReader
 from ottla.client.consuming.record_stream import RecordStream
 from ottla.client.consuming.user_code import call_in_loop, check_handler
 from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.backlog import Backlog, PendingRecord
 from ottla.client.core.batch_sizes import BatchSizes
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import (
@@ -33,7 +34,7 @@ from ottla.client.core.outages import causes, is_kafka_outage
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import TransactionState
 from ottla.client.core.shared_backoff import SharedBackoff
-from ottla.client.dead_letters.replays import Replay
+from ottla.client.dead_letters.requests import Replay
 from ottla.client.producer import Producer
 from ottla.client.producing.enqueued_writes import EnqueuedWrites
 from ottla.client.serdes.serde import RegistryError
@@ -73,7 +74,6 @@ _INTERRUPTED = frozenset(
 If a newer producer has fenced this producer instead, the abort fails too, which ends the processing.
 """
 _CHECK_INTERVAL_S = 0.1
-_SKIPPED = "An operator has skipped the record."
 _TOO_SLOW = "The handler takes longer than the transaction_timeout_ms of the producer."
 _UNUSABLE = (TransactionState.UNINITIALIZED, TransactionState.OPEN, TransactionState.FAILED)
 """States after a failure in which the producer can't begin a transaction, however long it waits."""
@@ -138,9 +138,9 @@ class TransactionalProcessor(Generic[Key, Value]):
         """Number of records that the last transaction committed. A cancelled transaction may still commit."""
         self._failures: dict[TopicPartition, tuple[int, Decision]] = {}
         """The offset and the history of the record that waits in each partition."""
-        self._skipped: set[tuple[TopicPartition, int]] = set()
-        """The waiting records that an operator has skipped, by partition and offset."""
-        self._replayed: RawRecord | None = None
+        self._is_skipped = replays.requests.is_skipped
+        self._replayed = Backlog(concurrency=1, records_max=1)
+        """The replays. One that waits holds the other replays of its partition."""
         self._backoff = SharedBackoff()
         self._backoff_round = 0
         self._longest_call_s = 0.0
@@ -176,13 +176,13 @@ class TransactionalProcessor(Generic[Key, Value]):
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
         """Make a waiting record a dead letter, also if its call hangs."""
-        if self._state.progress.is_unfinished(partition, offset) and (partition, offset) not in self._skipped:
-            self._skipped.add((partition, offset))
-            self._state.give_up_call(partition, offset, SkippedByOperator(_SKIPPED))
-            self._stream.end_postponement(partition, offset)
+        self._state.give_up_call(partition, offset, SkippedByOperator())
+        self._stream.end_postponement(partition, offset)
+        self._replayed.end_delays(lambda pending: self._is_skipped(pending.record))
 
     async def _poll(self) -> list[RawRecord]:
         """Settle the last transaction, and return the next records. Returns [] after a second without any."""
+        await self._replays.until_read()
         await asyncio.sleep(self._aborts.delay_ms / 1000)
         try:
             async with self._using_producer:
@@ -249,9 +249,6 @@ class TransactionalProcessor(Generic[Key, Value]):
             await asyncio.sleep(_CHECK_INTERVAL_S)
         return False
 
-    def _is_skipped(self, record: RawRecord) -> bool:
-        return (partition_of(record), record.offset) in self._skipped
-
     def _owns(self, partition: TopicPartition) -> bool:
         """Return whether the polled records of `partition` are still for this consumer to process."""
         return self._stream.queue.holds(partition) and not self._membership.has_left
@@ -276,17 +273,14 @@ class TransactionalProcessor(Generic[Key, Value]):
     def _forget_moved(self) -> None:
         """Forget the failed records that are committed, paused, or belong to another consumer now."""
         positions = self._stream.queue.handled()
-        replayed = self._replayed and (partition_of(self._replayed), self._replayed.offset)
+        replayed = {(partition_of(record), record.offset) for record in self.waiting_replays()}
 
         def is_waiting(partition: TopicPartition, offset: int) -> bool:
             is_unhandled = partition in positions and positions[partition].offset <= offset
-            return (is_unhandled and not self._stream.is_partition_paused(partition)) or (
-                partition,
-                offset,
-            ) == replayed
+            is_paused = self._stream.is_partition_paused(partition)
+            return (is_unhandled and not is_paused) or (partition, offset) in replayed
 
         self._state.progress.keep_only(is_waiting)
-        self._skipped = {place for place in self._skipped if is_waiting(*place)}
         for partition, (offset, _) in list(self._failures.items()):
             if not is_waiting(partition, offset):
                 del self._failures[partition]
@@ -296,7 +290,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         """Process the first records in one transaction. Returns whether the first must wait for a retry."""
         first = records[0]
         if self._is_skipped(first):
-            return await self._on_failure(first, SkippedByOperator(_SKIPPED))
+            return await self._on_failure(first, SkippedByOperator())
         self._backoff_round = self._backoff.start(self._now_s())
         try:
             await self._transact(self._sizes.take(records), self._handle)
@@ -353,7 +347,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         count = 0
         try:
             async with self._producer.transaction():
-                while count < len(records) and (not count or self._now_s() < ends_s):
+                while count < len(records) and (not count or self._may_add(records[count], ends_s)):
                     record = records[count]
                     partition = partition_of(record)
                     if count:  # only the last record waits for the commit
@@ -381,6 +375,9 @@ class TransactionalProcessor(Generic[Key, Value]):
             if state not in _OUTCOME_UNKNOWN:
                 self._membership.offsets_in_doubt = {}
 
+    def _may_add(self, record: RawRecord, ends_s: float) -> bool:
+        return self._now_s() < ends_s and not self._is_skipped(record)
+
     def _was_too_slow(self) -> bool:
         """Return whether one call has outlasted the transaction. Otherwise an outage explains a timeout."""
         settings = cluster_of(self._producer).settings
@@ -404,49 +401,54 @@ class TransactionalProcessor(Generic[Key, Value]):
                 self._longest_call_s = max(self._longest_call_s, self._now_s() - began_s)
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Process replayed dead letters. After an abort, those without a committed receipt come again."""
-        member = self._membership.identity
+        """Process the replays that are due, each in a transaction, until one of them must wait."""
+        for replay in replays:
+            self._replayed.add(replay.record, by_partition(replay.record))
+        while pending := self._replayed.start_next(self._now_s()):
+            try:
+                async with self._using_producer:
+                    is_finished = await self._try_replay(pending)
+            except _RecordFailed as failed:
+                raise failed.error from None
+            except Exception as error:  # noqa: BLE001  # the policy decides
+                self._on_abort(error)
+                is_finished = False
+            if not is_finished:
+                return self._replayed.delay_after_failure(pending, self._now_s())
+            self._replayed.remove(pending)
+            self._state.finish(pending.record)
+            self._state.end_outage(pending)
+        return None
+
+    def waiting_replays(self) -> Iterable[RawRecord]:
+        return [pending.record for pending in self._replayed]
+
+    async def _try_replay(self, pending: PendingRecord) -> bool:
+        """Make one attempt for a replay, unless it is withdrawn. Returns whether the replay is finished."""
+        record = pending.record
+        if not await self._wait_for_turn(record):
+            return False
+        await self._settle()  # an interrupted transaction may have the receipt
+        if not await self._replays.confirm(record):
+            return False
+        if not self._replays.owns(record):
+            return True
+        if not self._stream.may_start(record):
+            return False
+        transact = partial(self._transact_replay, self._replays.requests.replays[record[:3]])
         try:
-            for replay in replays:
-                if not await self._replay_one(replay, member):
-                    break
+            if self._is_skipped(record):
+                raise _RecordFailed(1, SkippedByOperator())
+            await transact(self._handle)
         except _RecordFailed as failed:
-            raise failed.error from None
-        except Exception as error:  # noqa: BLE001  # the policy decides
-            self._on_abort(error)
-        finally:
-            self._replayed = None
-            self._state.end_outage(self._replays)
-
-    async def _replay_one(self, replay: Replay, member: object) -> bool:
-        """Returns False after a stop, a pause or a rebalance, in which another member may take the replay."""
-
-        def may_start() -> bool:
-            is_owner = self._membership.identity == member and self._replays.owns(replay)
-            return is_owner and self._stream.may_start(replay.record)
-
-        transact = partial(self._transact_replay, replay)
-        decision = NOT_FAILED
-        self._replayed = record = replay.record
-        while True:
-            async with self._using_producer:
-                if not (await self._wait_for_turn(record) and may_start()):
-                    return False
-                await self._settle()
-                try:
-                    if self._is_skipped(record):
-                        raise _RecordFailed(1, SkippedByOperator(_SKIPPED))
-                    await transact(self._handle)
-                except _RecordFailed as failed:
-                    error = failed.error
-                else:
-                    return True
-                decision = decide(self._policy, error, decision, has_letters=True, is_permanent=True)
-                self._state.fail(self._replays, record, error, decision)
-                if decision.action is Action.GIVE_UP:
-                    await self._transact_dead_letter(transact, error, decision)
-                    return True
-            await asyncio.sleep(decision.delay_ms / 1000)
+            error = failed.error
+        else:
+            return True
+        pending.decision = decide(self._policy, error, pending.decision, has_letters=True, is_permanent=True)
+        self._state.fail(pending, record, error, pending.decision)
+        if is_given_up := pending.decision.action is Action.GIVE_UP:
+            await self._transact_dead_letter(transact, error, pending.decision)
+        return is_given_up
 
     async def _transact_replay(self, replay: Replay, process: _Process) -> None:
         """Process a replay in one transaction with its receipt. Raises _RecordFailed."""
@@ -464,8 +466,6 @@ class TransactionalProcessor(Generic[Key, Value]):
             if error.code not in _REFUSED_RESULT:
                 raise
             raise _RecordFailed(1, error) from error
-        self._state.finish(replay.record)
-        self._skipped.discard((partition_of(replay.record), replay.record.offset))
 
     async def _handle(self, record: RawRecord) -> None:
         writes = EnqueuedWrites()

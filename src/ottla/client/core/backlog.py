@@ -8,7 +8,7 @@ from itertools import chain, count
 from typing import Final
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.failure_policy import NOT_FAILED, Decision
+from ottla.client.core.failure_policy import NOT_FAILED, Action, Decision
 from ottla.client.core.producer.batch import record_size
 from ottla.client.core.shared_backoff import SharedBackoff
 
@@ -33,6 +33,11 @@ class PendingRecord:
     """The result of `SharedBackoff.start` for the last attempt."""
     outcomes_at_outage: int | None = None
     """How many attempts of other records had ended without an outage, at this record's last outage."""
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the record still needs a call of the handler."""
+        return not self.is_handled and self.final_error is None
 
 
 class Backlog:
@@ -95,7 +100,7 @@ class Backlog:
         self._by_key[key].append(pending)
 
     def start_next(self, now_s: float) -> PendingRecord | None:
-        """Return a record that may run now. Pass it to `delay`, `delay_for_outage` or `remove` later."""
+        """Return a record that may run now. Pass it to `delay`, `delay_after_failure` or `remove` later."""
         while self._delayed and self._delayed[0][0] <= now_s:
             _, number, pending = heappop(self._delayed)
             if pending.outcomes_at_outage is None:
@@ -135,11 +140,14 @@ class Backlog:
         pending.outcomes_at_outage = None
         heappush(self._delayed, (until_s, pending.number, pending))
 
-    def delay_for_outage(self, pending: PendingRecord, now_s: float) -> None:
-        """Like `delay`, but also slow down all other records.
+    def delay_after_failure(self, pending: PendingRecord, now_s: float) -> None:
+        """Let a running record wait as its `decision` says. An outage also slows down all other records.
 
         If other records have succeeded since this record's last outage, only this record is slowed down.
         """
+        if pending.decision.action is not Action.WAIT:
+            self.delay(pending, now_s + pending.decision.delay_ms / 1000)
+            return
         self._free_slot(pending)
         if pending.outcomes_at_outage in (None, self._outcomes):
             self._backoff.fail(pending.backoff_round, now_s)

@@ -16,6 +16,7 @@ from ottla.protocol.records.records import Header
 CONNECT: Final = "__connect.errors."
 STREAMS: Final = "__streams.errors."
 BROKER: Final = "__dlq.errors."
+SINK_GROUP_PREFIX: Final = "connect-"
 _OWN: Final = "__ottla.errors."
 _COUNT: Final = f"{_OWN}headers"
 """The last header. It counts the record's own headers, which may imitate the headers of a dead letter."""
@@ -49,10 +50,22 @@ class LetterId(NamedTuple):
     def __str__(self) -> str:
         return f"{self.partition}@{self.offset}"
 
+    @classmethod
+    def parse(cls, text: str) -> "LetterId | None":
+        """Parse `PARTITION@OFFSET`. Returns None for any other text."""
+        match = re.fullmatch(r"(\d{1,9})@(\d{1,18})", text)
+        return cls(int(match[1]), int(match[2])) if match else None
+
 
 def reader_name(kind: Literal["group", "share-group", "streams", "sink", "source"], name: str) -> str:
     """Return the name to which replays are addressed, such as `group:billing`."""
     return f"{kind}:{name}"
+
+
+def group_of(reader: str) -> str:
+    """Return the id of a reader's group."""
+    kind, _, name = reader.partition(":")
+    return SINK_GROUP_PREFIX + name if kind == "sink" else name
 
 
 def letter_headers(

@@ -22,6 +22,9 @@ class CallOverdue(KafkaError):
 class SkippedByOperator(KafkaError):
     """The error in the dead letter of a record that an operator has skipped."""
 
+    def __init__(self, message: str = "An operator has skipped the record.") -> None:
+        super().__init__(message)
+
 
 class LastDelivery(KafkaError):
     """The error in the dead letter of a record that its share group would not deliver again."""

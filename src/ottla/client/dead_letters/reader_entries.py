@@ -47,17 +47,23 @@ class WaitReport:
 
 @dataclass(frozen=True, slots=True)
 class SkipRequest:
-    """An operator's request to give up the record of a report."""
+    """An operator's request to give up a record. It holds in all processes, also after a restart."""
 
-    report: WaitReport
+    reader: str
+    partition: TopicPartition
+    offset: int
+    at_ms: int
+    """The time of the report that the operator saw, or else of the request."""
+    replays: tuple[str, ...] = ()
+    """The ids of the record's open replays. The skip does not apply to a later replay."""
 
     @property
     def key(self) -> str:
-        return self.report.key
+        return f"{self.partition}@{self.offset} {self.reader}"
 
-    def applies_to(self, current: WaitReport) -> bool:
-        """Return whether this is the wait that the operator saw, and not a later wait at the same record."""
-        return current.record.since_ms <= self.report.at_ms
+    @property
+    def place(self) -> tuple[str, int, int]:
+        return (*self.partition, self.offset)
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,6 +145,17 @@ class ReaderEntries:
         ended = self.of(ResendEnd)
         found = [entry for entry in self.of(Resend).values() if entry.reader == reader]
         return [resend for resend in found if resend.id not in ended]
+
+    def skips(self, reader: str) -> list[SkipRequest]:
+        return [request for request in self.of(SkipRequest).values() if request.reader == reader]
+
+    def is_resending(self, id_: str, offset: int) -> bool:
+        """Return whether an open `Resend` has this offset, and no receipt for it."""
+        resend = self.of(Resend).get(id_)
+        if resend is None or id_ in self.of(ResendEnd) or not resend.start <= offset < resend.end:
+            return False
+        receipt = self.of(ResendReceipt).get(ResendReceipt(id_, offset).key)
+        return receipt is None or receipt.offset < offset
 
     def receipts(self, resend: Resend) -> Iterator[ResendReceipt]:
         """Iterate over the receipts of the latest records of a request."""

@@ -2,8 +2,10 @@
 
 import asyncio
 import logging
-from collections.abc import Container, Sequence
-from typing import Final, NamedTuple, Protocol
+from collections.abc import Awaitable, Callable, Container, Iterable, Sequence
+from contextlib import suppress
+from itertools import islice
+from typing import Final, Protocol, TypeVar
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.consumer.record import RawRecord
@@ -13,8 +15,10 @@ from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import fetch, fetch_letters, find_topic, size_of
 from ottla.client.dead_letters.reader_entries import Registration, Resend, ResendEnd, ResendReceipt
+from ottla.client.dead_letters.requests import Place, Replay, Requests
 from ottla.client.dead_letters.resends import next_records, reference_to
-from ottla.client.dead_letters.states import DeadLetterStatus, State, StateRecord, States
+from ottla.client.dead_letters.skips import Skips
+from ottla.client.dead_letters.states import DeadLetterStatus, State, States
 from ottla.client.dead_letters.waits import WaitReporter
 from ottla.client.runtime.background import Background
 from ottla.client.runtime.closing import closing
@@ -24,29 +28,27 @@ from ottla.protocol.ids import TopicPartition
 
 _BATCH_MAX: Final = 100
 _BATCH_BYTES_MAX: Final = 2**22
+_UNFINISHED_MAX: Final = 2_000
+_UNFINISHED_BYTES_MAX: Final = 2**25
+"""With so many replays that wait in a process, or with so many bytes, further requests wait too."""
+_SKIPS_CHECK_S: Final = 2
 _IDLE_MS: Final = 10_000
 _RECHECK_MS: Final = 500
 """How often to check whether this process has become the owner of a requested replay."""
 _REFUSED_PAUSE_S: Final = 30
 _CLOCK_SKEW_MS: Final = 60_000
+_REFUSED: Final = (
+    "Dead letters in %s can't be replayed, and no record can be skipped: %s %s needs Read on this topic, and "
+    "Create, Read and Write on the topic %s."
+)
+_Result = TypeVar("_Result")
 _log = logging.getLogger("ottla.client")
-
-
-class Replay(NamedTuple):
-    """A record that its reader gets again."""
-
-    letter: DeadLetter
-    """Its dead letter. For a record that is sent again, it exists only in memory."""
-    record: RawRecord
-    """The record with its original topic, partition and offset."""
-    receipt: StateRecord
-    """Closes the dead letter. The reader writes it when the record is handled or is a new dead letter."""
-    rejection: StateRecord
-    """Opens the dead letter again. For a reader that has failed, and writes no dead letters itself."""
 
 
 class ReplayTarget(Protocol):
     """One process of a reader."""
+
+    requests: Requests
 
     async def owned(self, origins: set[TopicPartition]) -> Container[TopicPartition]:
         """Return the partitions whose replays this process handles. Each has one owner at a time."""
@@ -61,94 +63,160 @@ class ReplayTarget(Protocol):
         return ()
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
-        """Give up a record of `waiting_records` with SkippedByOperator, also if a call for it hangs.
+        """Cancel the call or end the delay of a skipped record, so that it becomes a dead letter soon.
 
-        The reader writes the dead letter soon, and goes on. Repeated calls and other records have no effect.
+        Repeated calls, and calls for records that the reader has not begun, have no effect.
         """
         return
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Handle records in order, and write their receipts. Replays without a receipt are passed again."""
+        """Handle records in order, and write their receipts. Return when each is finished or waits.
+
+        A replay without a receipt is passed again, unless it is among `waiting_replays`. While there are
+        any, this method is called regularly, also without new replays.
+        """
         ...
 
+    def waiting_replays(self) -> Iterable[RawRecord]:
+        """Return the records of the replays that this process will try again."""
+        return ()
 
-async def follow_replays(settings: ClientSettings, topic: str, reader: str, target: ReplayTarget) -> None:
+
+async def follow_requests(settings: ClientSettings, topic: str, reader: str, target: ReplayTarget) -> None:
     """Pass the requests in the state topic of `topic` to `target`, and report its waits, until cancelled.
 
     Raises only the errors of `target`. Trouble with the requests must not stop the reader's other work.
     """
-    # Skips need their own task and connections: a replay can block, and so does the wait for requests.
-    for_replays, for_waits = (Cluster(settings.addresses, settings, lambda _: None) for _ in range(2))
-    follower = _Follower(for_replays, topic, reader, target)
-    reporter = WaitReporter(States(for_waits, topic), reader, target.skip)
-    has_warned = False
-
-    async def pause_after(error: KafkaError) -> None:
-        nonlocal has_warned
-        is_outage = is_kafka_outage(error)
-        if not (is_outage or has_warned):
-            has_warned = True
-            _log.warning(
-                "Dead letters in %s can't be replayed, and no record can be skipped: %s %s needs Read on "
-                "this topic, and Create, Read and Write on the topic %s.",
-                topic,
-                error,
-                reader,
-                follower.states.topic,
-            )
-        await asyncio.sleep(_RECHECK_MS / 1000 if is_outage else _REFUSED_PAUSE_S)
-
-    async def pass_replays() -> None:
-        while True:
-            try:
-                replays = await follower.next_replays()
-            except KafkaError as error:
-                await pause_after(error)
-            else:
-                await target.replay(replays)
-                await for_replays.back_off(1)  # the target may have postponed them all
-
-    async def report_waits() -> None:
-        while True:
-            try:
-                await reporter.update(target.waiting_records())
-            except KafkaError as error:
-                await pause_after(error)
-            await asyncio.sleep(_RECHECK_MS / 1000)
-
+    cluster, for_changes = (Cluster(settings.addresses, settings, lambda _: None) for _ in range(2))
     failure: asyncio.Future[None] = asyncio.get_running_loop().create_future()
     background = Background(lambda error: None if failure.done() else failure.set_exception(error))
-    async with closing(background.stop, for_replays.close, for_waits.close):
-        background.start(pass_replays())
-        background.start(report_waits())
+    async with closing(background.stop, cluster.close, for_changes.close):
+        _Loops(cluster, for_changes, topic, reader, target).start(background)
         await failure
+
+
+class _Loops:
+    """The tasks of `follow_requests`. They are separate, because each can block: a replay even hangs."""
+
+    def __init__(
+        self, cluster: Cluster, for_changes: Cluster, topic: str, reader: str, target: ReplayTarget
+    ) -> None:
+        self._cluster = cluster
+        self._for_changes = for_changes
+        self._reader = reader
+        self._target = target
+        self._states = states = States(cluster, topic)
+        self._follower = _Follower(cluster, states, reader, target)
+        self._reporter = WaitReporter(states, reader, target.skip)
+        self._skips = Skips(cluster, states, reader, target.requests)
+        self._has_warned = False
+
+    def start(self, background: Background) -> None:
+        for work in (self._read_changes, self._report_waits, self._deliver_skips, self._remove_skips):
+            background.start(self._repeat(work))
+        background.start(self._pass_replays())
+
+    async def _repeat(self, work: Callable[[], Awaitable[None]]) -> None:
+        while True:
+            await self._outlast_errors(work)
+
+    async def _outlast_errors(self, work: Callable[[], Awaitable[_Result]]) -> _Result:
+        while True:
+            try:
+                return await work()
+            except KafkaError as error:
+                is_outage = is_kafka_outage(error)
+                if not (is_outage or self._has_warned):
+                    self._has_warned = True
+                    _log.warning(
+                        _REFUSED, self._states.dead_letter_topic, error, self._reader, self._states.topic
+                    )
+                await asyncio.sleep(_RECHECK_MS / 1000 if is_outage else _REFUSED_PAUSE_S)
+
+    async def _read_changes(self) -> None:
+        states = self._states
+        try:
+            await states.read_to_end()
+            self._skips.update()
+        finally:
+            self._target.requests.first_reads[states.dead_letter_topic].set()
+        self._follower.has_news.set()
+        await self._cluster.back_off(1)  # receipts can change the topic all the time
+        if states.exists:
+            await states.wait_for_change(self._for_changes, _IDLE_MS)
+        else:
+            await asyncio.sleep(_RECHECK_MS / 1000)
+
+    async def _report_waits(self) -> None:
+        await self._reporter.update(self._target.waiting_records())
+        await asyncio.sleep(_RECHECK_MS / 1000)
+
+    async def _deliver_skips(self) -> None:
+        for request in filter(self._target.requests.applies_to_replay, self._skips.known.values()):
+            self._target.skip(request.partition, request.offset)
+        await asyncio.sleep(_RECHECK_MS / 1000)
+
+    async def _remove_skips(self) -> None:
+        await asyncio.sleep(_SKIPS_CHECK_S)
+        if self._skips.known:
+            await self._skips.remove_finished()
+
+    async def _pass_replays(self) -> None:
+        while True:
+            await self._target.replay(await self._outlast_errors(self._follower.next_replays))
+            await self._cluster.back_off(1)  # the target may have postponed them all
 
 
 class _Follower:
     """Finds the replays for one process."""
 
-    def __init__(self, cluster: Cluster, topic: str, reader: str, target: ReplayTarget) -> None:
+    def __init__(self, cluster: Cluster, states: States, reader: str, target: ReplayTarget) -> None:
         self._cluster = cluster
-        self._topic = topic
+        self._topic = states.dead_letter_topic
         self._reader = reader
         self._target = target
-        self.states = States(cluster, topic)
+        self.states = states
+        self.has_news = asyncio.Event()
         self._has_registered = False
+        self._passed: dict[Place, Replay] = {}
 
     async def next_replays(self) -> list[Replay]:
-        """Wait for requests, and return at least one replay."""
+        """Wait for requests, and return the next replays. While other replays wait, there may be none."""
+        self._forget_finished()
+        while not ((replays := await self._new_replays()) or self._passed):
+            await self._pause(_RECHECK_MS if self._origins() or not self._has_registered else _IDLE_MS)
+        for replay in replays:
+            self._passed[replay.record[:3]] = self._target.requests.replays[replay.record[:3]] = replay
+        if not replays:
+            await self._pause(_RECHECK_MS)
+        return replays
+
+    def _forget_finished(self) -> None:
+        waiting = {record[:3] for record in self._target.waiting_replays()} if self._passed else set()
+        for place in self._passed.keys() - waiting:
+            del self._passed[place], self._target.requests.replays[place]
+
+    async def _pause(self, timeout_ms: int) -> None:
+        with suppress(TimeoutError):
+            await asyncio.wait_for(self.has_news.wait(), timeout_ms / 1000)
+
+    async def _new_replays(self) -> list[Replay]:
         states = self.states
-        while True:
+        self.has_news.clear()
+        if not states.exists:
             await states.read_to_end()
-            if not states.exists:
-                await states.create()
-                await asyncio.sleep(_RECHECK_MS / 1000)
-            elif not (self._has_registered and self._reader in states.entries.of(Registration)):
-                await self._register()
-            elif not (origins := self._origins()):
-                await states.wait_for_change(_IDLE_MS)
-            elif replays := await self._own_replays(await self._target.owned(origins)):
-                return replays
+        size = sum(size_of(replay.record) for replay in self._passed.values())
+        if not states.exists:
+            await states.create()
+        elif not (self._has_registered and self._reader in states.entries.of(Registration)):
+            await self._register()
+        elif (
+            (origins := self._origins())
+            and len(self._passed) < _UNFINISHED_MAX
+            and size < _UNFINISHED_BYTES_MAX
+        ):
+            return await self._own_replays(await self._target.owned(origins))
+        return []
 
     async def _register(self) -> None:
         await self.states.write([self.states.entry(Registration(self._reader, wall_ms()))])
@@ -169,13 +237,25 @@ class _Follower:
     async def _own_replays(self, owned: Container[TopicPartition]) -> list[Replay]:
         """Return the next replays of these partitions, if any. Dead letters come first."""
         await self.states.read_to_end(awaits_transactions=True)  # for the receipts of the previous owner
-        if ids := sorted(id_ for id_, origin in self._requests().items() if origin in owned):
-            return await self._start(ids[:_BATCH_MAX])
+        passed = {replay.id for replay in self._passed.values()}
+        ids = sorted(id_ for id_, origin in self._requests().items() if origin in owned)
+        ids = list(islice((id_ for id_ in ids if str(id_) not in passed), _BATCH_MAX))
+        if replays := self._without_passed(await self._start(ids)):
+            return replays
         for resend in self.states.entries.open_resends(self._reader):
-            if resend.partition in owned:
-                return await self._continue(resend)
-        await asyncio.sleep(_RECHECK_MS / 1000)
+            if resend.partition in owned and (replays := self._without_passed(await self._continue(resend))):
+                return replays
         return []
+
+    def _without_passed(self, replays: list[Replay]) -> list[Replay]:
+        """Return one replay of each record that the reader does not have yet. A source's has no offset."""
+        places = set(self._target.requests.replays)
+        new = []
+        for replay in replays:
+            if replay.record.offset < 0 or replay.record[:3] not in places:
+                places.add(replay.record[:3])
+                new.append(replay)
+        return new
 
     async def _continue(self, resend: Resend) -> list[Replay]:
         """Return the next records that are sent again, or close the request."""
@@ -188,10 +268,12 @@ class _Follower:
         rejection = states.entry(ResendEnd(resend.id, obstacle=ReplayObstacle.NOT_ACCEPTED))
         replays = [
             Replay(
+                id=resend.id,
                 letter=reference_to(record, resend),
                 record=record._replace(is_replay=True),
                 receipt=states.entry(ResendReceipt(resend.id, record.offset)),
                 rejection=rejection,
+                states=states,
             )
             for record in records
         ]
@@ -212,13 +294,14 @@ class _Follower:
         replays = []
         changes = []
         size = 0
+        statuses = {id_: states.unclosed[id_] for id_ in ids}  # other tasks read the state topic meanwhile
         async for id_, letter in fetch_letters(self._cluster, self._topic, ids):
             if letter is None:
                 changes += states.tombstones(id_)
-            elif isinstance(record := await self._restore(letter), ReplayObstacle):
+            elif isinstance(record := await self._restore(letter, statuses[id_]), ReplayObstacle):
                 changes.append(states.record(id_, DeadLetterStatus(State.OPEN, obstacle=record)))
             else:
-                if states.unclosed[id_].state is not State.STARTED:
+                if statuses[id_].state is not State.STARTED:
                     changes.append(
                         states.record(id_, DeadLetterStatus(State.STARTED, letter.reader, letter.origin))
                     )
@@ -227,16 +310,16 @@ class _Follower:
                 rejection = states.record(
                     id_, DeadLetterStatus(State.OPEN, obstacle=ReplayObstacle.NOT_ACCEPTED)
                 )
-                replays.append(Replay(letter, record, receipt, rejection))
+                replays.append(Replay(str(id_), letter, record, receipt, rejection, states))
                 if (size := size + size_of(record)) > _BATCH_BYTES_MAX:
                     break
         if changes:
             await states.write(changes)
         return replays
 
-    async def _restore(self, letter: DeadLetter) -> RawRecord | ReplayObstacle:
+    async def _restore(self, letter: DeadLetter, status: DeadLetterStatus) -> RawRecord | ReplayObstacle:
         """Return the failed record. Brokers copy no headers, so the original is better than their copy."""
-        if (letter.reader, letter.origin) != (self._reader, self.states.unclosed[letter.id].origin):
+        if (letter.reader, letter.origin) != (self._reader, status.origin):
             return ReplayObstacle.NO_READER
         if obstacle := letter.obstacle or self._target.obstacle(letter):
             return obstacle

@@ -21,7 +21,7 @@ from ottla.client.core.admin.topics import CLUSTER_DEFAULT
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import LetterId, ReplayObstacle
 from ottla.client.core.settings import ClientSettings
-from ottla.client.dead_letters.fetching import fetch, find_topic
+from ottla.client.dead_letters.fetching import Fetched, fetch, find_topic
 from ottla.client.dead_letters.id_set import IdSet
 from ottla.client.dead_letters.reader_entries import KINDS, Entry, ReaderEntries
 from ottla.client.producer import Producer
@@ -124,19 +124,38 @@ class States:
         ids = (letters.id if letters else b"", own.id if own else b"")
         if ids != (self.letters_id, self._own_id):
             self._reset(*ids)
+        await self.read_records(awaits_transactions=awaits_transactions)
+
+    async def read_records(self, *, awaits_transactions: bool = False) -> None:
+        """Like `read_to_end`, but assume that no topic was deleted. Several tasks may read at a time."""
         end = None
-        while own and (end is None or self._offset < end):
-            wait_ms = 0 if end is None else _TRANSACTION_WAIT_MS
-            fetched = await fetch(self._cluster, TopicPartition(self.topic, 0), self._offset, wait_ms)
+        own_id = self._own_id
+        while own_id and (end is None or self._offset < end):
+            start = self._offset
+            fetched = await self._fetch(self._cluster, 0 if end is None else _TRANSACTION_WAIT_MS)
+            if own_id != self._own_id or start > self._offset:  # another task has begun anew
+                return
+            applied_end = self._offset if start < self._offset else 0
             for record in fetched.records:
                 with suppress(InvalidData):  # another program has written the record
-                    self._apply(record)
-            self._offset = fetched.next_offset
+                    if record.offset >= applied_end:
+                        self._apply(record)
+            self._offset = max(fetched.next_offset, applied_end)
             latest = fetched.high_watermark if awaits_transactions else fetched.last_stable_offset
             end = latest if end is None else min(end, latest)
 
-    async def wait_for_change(self, timeout_ms: int) -> None:
-        await fetch(self._cluster, TopicPartition(self.topic, 0), self._offset, timeout_ms)
+    async def wait_for_change(self, cluster: Cluster, timeout_ms: int) -> None:
+        """Wait for a new record. This blocks a connection, so `cluster` must be another one."""
+        await self._fetch(cluster, timeout_ms)
+
+    async def _fetch(self, cluster: Cluster, wait_ms: int) -> Fetched:
+        return await fetch(cluster, TopicPartition(self.topic, 0), self._offset, wait_ms)
+
+    def is_requested(self, replay_id: str, offset: int) -> bool:
+        """Return whether a `Replay` is open. `offset` is that of its original record."""
+        if (letter := LetterId.parse(replay_id)) is None:
+            return self.entries.is_resending(replay_id, offset)
+        return letter in self.unclosed and self.unclosed[letter].is_waiting
 
     async def write(self, records: Iterable[StateRecord]) -> None:
         """Write records durably, and create the state topic if it did not exist at the last read."""

@@ -1,10 +1,10 @@
-"""Publishes where a reader waits, and passes an operator's skip to it."""
+"""Publishes where a reader waits."""
 
 from collections.abc import Callable, Sequence
 from typing import Final
 
 from ottla.client.core.health import WaitingRecord
-from ottla.client.dead_letters.reader_entries import REPORT_LIFETIME_MS, SkipRequest, WaitReport
+from ottla.client.dead_letters.reader_entries import REPORT_LIFETIME_MS, Entry, SkipRequest, WaitReport
 from ottla.client.dead_letters.states import StateRecord, States
 from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.ids import TopicPartition
@@ -22,7 +22,7 @@ class WaitReporter:
         self._published: dict[str, WaitReport] = {}
 
     async def update(self, waiting: Sequence[WaitingRecord]) -> None:
-        """Deliver the skips of the waiting records, and publish what has changed. Raises KafkaError."""
+        """Publish what has changed, and deliver the skips that are bound to a report. Raises KafkaError."""
         if not (waiting or self._published):
             return
         states = self._states
@@ -31,7 +31,9 @@ class WaitReporter:
         reports = (WaitReport(self._reader, record, now_ms) for record in waiting)
         current = {report.key: report for report in reports}
         for key, report in current.items():
-            if (request := states.entries.of(SkipRequest).get(key)) and request.applies_to(report):
+            # Such a position has no record, so a skip is for the wait that the operator saw.
+            request = states.entries.of(SkipRequest).get(key) if report.record.offset < 0 else None
+            if request and report.record.since_ms <= request.at_ms:
                 self._skip(report.record.partition, report.record.offset)
         changes = [states.entry(report) for report in current.values() if self._is_news(report)]
         changes += self._withdrawals(current, now_ms)
@@ -55,9 +57,10 @@ class WaitReporter:
             for key, report in stored.items()
             if report.reader == self._reader and report.has_expired(now_ms)
         }
-        return [
-            self._states.removal(entry)
-            for key, report in (expired | self._published).items()
-            if key not in current
-            for entry in (report, SkipRequest(report))
+        ended = {key: report for key, report in (expired | self._published).items() if key not in current}
+        skips = [skip for skip in self._states.entries.skips(self._reader) if skip.offset < 0]
+        entries: list[Entry] = [
+            *ended.values(),
+            *(skip for skip in skips if skip.key not in stored or skip.key in ended),
         ]
+        return list(map(self._states.removal, entries))

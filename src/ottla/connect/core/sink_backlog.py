@@ -98,6 +98,9 @@ class SinkBacklog:
     def __len__(self) -> int:
         return sum(len(queue.records) for queue in self._queues.values())
 
+    def __contains__(self, record: RawRecord) -> bool:
+        return record.offset in self._queues.get(partition_of(record), _Queue()).records
+
     @property
     def is_backing_off(self) -> bool:
         return self._backoff.is_active
@@ -170,6 +173,10 @@ class SinkBacklog:
             queue = self._queues.setdefault(partition, _Queue())
             queue.records.update(zip(map(attrgetter("offset"), records), records, strict=True))
             queue.end = records[-1].offset + 1
+
+    def add_replay(self, record: RawRecord) -> None:
+        """Add a record after all others, whatever its offset is."""
+        self._queues.setdefault(partition_of(record), _Queue()).records[record.offset] = record
 
     def take(self, now_s: float) -> list[RawRecord]:
         """Return the next batch, if one is due. A record stays in the backlog until `finish`."""
@@ -326,12 +333,13 @@ class SinkBacklog:
     def _retries(self) -> Iterator[tuple[float, RawRecord]]:
         """Yield the failed records that no earlier record holds, each with the time of its next attempt."""
         for queue in filter(attrgetter("failures"), self._queues.values()):
-            last = max(queue.failures)
+            unseen = set(queue.failures)
             earlier_keys = set()
             for offset, record in queue.records.items():
                 if offset in queue.failures and record.key not in earlier_keys:
                     yield queue.failures[offset].due_s, record
-                if offset >= last or self._holds_partition(queue.failures.get(offset)):
+                unseen.discard(offset)
+                if not unseen or self._holds_partition(queue.failures.get(offset)):
                     break
                 earlier_keys.add(record.key)
 

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import Any, Final
 
 from ottla.client.connecting.cluster import cluster_of
-from ottla.client.dead_letters.replays import ReplayTarget, follow_replays
+from ottla.client.dead_letters.replays import ReplayTarget, follow_requests
 from ottla.client.producer import Producer
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import TaskStopped, explain
@@ -126,7 +126,7 @@ class BaseRunner(ABC):
     def _follow_replays(self, producer: Producer, target: ReplayTarget) -> None:
         """Take replays in the background, with the credentials that write the dead letters."""
         letters = self._dead_letters
-        self._spawn(follow_replays(cluster_of(producer).settings, letters.topic, letters.reader, target))
+        self._spawn(follow_requests(cluster_of(producer).settings, letters.topic, letters.reader, target))
 
     # --- the end ---------------------------------------------------------------------------------
 

@@ -1,31 +1,29 @@
 """A sink's side of the operator's requests: replay, send again, and skip."""
 
 import asyncio
-from collections.abc import Sequence
-from contextlib import suppress
-from typing import Final
+from collections.abc import Iterable, Sequence
 
+from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.core.health import WaitingRecord
-from ottla.client.dead_letters.replays import Replay, ReplayTarget
+from ottla.client.dead_letters.replays import ReplayTarget
+from ottla.client.dead_letters.requests import Place, Replay
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.core.sink_backlog import BacklogSettings, SinkBacklog
 from ottla.connect.tasks.sink_writer import SinkParts, SinkWriter
-from ottla.connect.tasks.steps import Interrupted
 from ottla.protocol.ids import TopicPartition
-
-_CHECK_S: Final = 0.5
-"""How often a replay that waits notices a skip, or the loss of its partition."""
 
 
 class SinkReplays(ReplayTarget):
-    """Gives a replay a backlog of its own, so that it holds no fetched record while it waits."""
+    """Gives the replays a backlog of their own, so that one that waits holds no fetched record."""
 
     def __init__(self, parts: SinkParts, fetched: SinkBacklog, settings: BacklogSettings) -> None:
         self._parts = parts
         self._partitions = parts.partitions
         self._fetched = fetched
-        self._replayed = SinkBacklog(settings)
+        self.requests = parts.requests
+        self._replays: dict[Place, Replay] = {}
+        self._replayed = SinkBacklog(settings._replace(first_batch_size=1, batch_size_max=1))
         self._writer = SinkWriter(parts, self._replayed)
 
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
@@ -45,24 +43,28 @@ class SinkReplays(ReplayTarget):
                 self._parts.task.skip(partition, offset)
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        with suppress(Interrupted):
-            for replay in replays:
-                self._replayed.add([replay.record])
-                try:
-                    await self._write(replay)
-                finally:
-                    self._replayed.forget(replay.letter.origin)
-
-    async def _write(self, replay: Replay) -> None:
-        """Write the record, and then its receipt. Raises Interrupted if the task has lost the partition."""
+        """Write the replays that are due, each with its receipt, until one of them must wait."""
+        for replay in replays:
+            self._replays[replay.record[:3]] = replay
+            self._replayed.add_replay(replay.record)
         producer = self._parts.failures.producer
         assert producer is not None, "the connector has dead letters"
-        while True:
+        has_written = True
+        while has_written and self._replays and await next(iter(self._replays.values())).read_state():
             async with self._partitions.lock:
-                if not self._partitions.can_write or replay.letter.origin not in self._partitions.open:
-                    raise Interrupted
-                await self._writer.write_next()
-                if not self._replayed:
+                self._drop_withdrawn()
+                has_written = await self._writer.write_next()
+                for replay in [
+                    replay for replay in self._replays.values() if replay.record not in self._replayed
+                ]:
                     await replay.receipt.send(producer)
-                    return
-            await asyncio.sleep(min(self._replayed.next_due_s - asyncio.get_running_loop().time(), _CHECK_S))
+                    del self._replays[replay.record[:3]]
+
+    def waiting_replays(self) -> Iterable[RawRecord]:
+        return [replay.record for replay in self._replays.values()]
+
+    def _drop_withdrawn(self) -> None:
+        for place, replay in list(self._replays.items()):
+            if not replay.is_open or replay.letter.origin not in self._partitions.open:
+                self._replayed.finish([replay.record], asyncio.get_running_loop().time())
+                del self._replays[place]

@@ -9,6 +9,7 @@ from typing import Any, Final
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import report_progress
+from ottla.client.dead_letters.requests import Requests
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.connect.api.connector import Sink, has_state
@@ -94,6 +95,7 @@ class SinkRunner(BaseRunner):
             partitions=self._partitions,
             failures=self._failures,
             reporter=self._reporter,
+            requests=Requests(),
         )
         self._writer = SinkWriter(parts, self._backlog)
         self.replays = SinkReplays(parts, self._backlog, limits)
@@ -139,6 +141,7 @@ class SinkRunner(BaseRunner):
         self._spawn(self._report_late_rejections())
         if self._failures.producer is not None:
             self._follow_replays(self._failures.producer, self.replays)
+            await self.replays.requests.first_reads[self._dead_letters.topic].wait()
 
     async def _watch(self) -> None:
         """Keep the consumer in its group while the sink is slow, and show the lag and the waiting records."""

@@ -3,10 +3,12 @@
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
+from itertools import takewhile
 from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import NOT_FAILED, Action, CallOverdue, Decision, SkippedByOperator
+from ottla.client.dead_letters.requests import Requests
 from ottla.connect.api.connector import Sink, has_state
 from ottla.connect.api.errors import (
     ConnectError,
@@ -46,13 +48,15 @@ class SinkParts(NamedTuple):
     partitions: SinkPartitions
     failures: SinkFailures
     reporter: Reporter | None
+    requests: Requests
 
 
 class SinkWriter:
     """Writes the records of one backlog: the fetched records, or a replay."""
 
     def __init__(self, parts: SinkParts, backlog: SinkBacklog) -> None:
-        self._sink, self._calls, self._task, self._pipeline, self._partitions, self._failures, _ = parts
+        self._sink, self._calls, self._task, self._pipeline, self._partitions, self._failures, *_ = parts
+        self._requests = parts.requests
         self._reporter = parts.reporter
         self._steps = parts.calls.steps
         self._backlog = backlog
@@ -63,10 +67,15 @@ class SinkWriter:
         if not self._partitions.can_write or not (batch := self._backlog.take(_now_s())):
             return False
         with suppress(Interrupted):
-            if self._backlog.is_skipped(batch[0]):
+            batch = await self._without_earlier(batch)
+            if batch and (self._backlog.is_skipped(batch[0]) or self._requests.is_skipped(batch[0])):
                 await self._skip(batch[0])
+            elif self._requests.skips:
+                await self._write_batch(
+                    list(takewhile(lambda record: not self._requests.is_skipped(record), batch))
+                )
             else:
-                await self._write_batch(await self._without_earlier(batch))
+                await self._write_batch(batch)
         if self._backlog.is_backing_off:
             self._steps.progress.outage = _STEP
         elif self._steps.progress.outage == _STEP:

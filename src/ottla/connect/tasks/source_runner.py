@@ -8,7 +8,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
-from ottla.client.dead_letters.replays import Replay, ReplayTarget
+from ottla.client.dead_letters.replays import ReplayTarget
+from ottla.client.dead_letters.requests import Replay, Requests
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException
 from ottla.connect.api.calling import poll_source, run_source
@@ -73,6 +74,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
             )
         self._writer: SourceWriter
         self._writing: asyncio.Task[None] | None = None
+        self.requests = Requests()
         self._replaying = asyncio.Lock()
         self._unstored: dict[Hashable, SourceOffset] = {}
 

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple, cast
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.dead_letter import DeadLetter
 from ottla.client.core.producer.producer import Failed, Outcome
-from ottla.client.dead_letters.replays import Replay
+from ottla.client.dead_letters.requests import Replay
 from ottla.client.dead_letters.states import StateRecord
 from ottla.client.producer import Producer
 from ottla.client.producing.buffer import check_record

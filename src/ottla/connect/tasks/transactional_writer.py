@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager, suppress
 from operator import itemgetter
 from typing import Final, NamedTuple
 
-from ottla.client.dead_letters.replays import Replay
+from ottla.client.dead_letters.requests import Replay
 from ottla.connect.api.errors import ConnectError, explain
 from ottla.connect.api.records import SourceRecord
 from ottla.connect.core.source_offsets import SourceOffset, encode_offset

@@ -8,8 +8,15 @@ from typing import Final
 from ottla.client.core.dead_letter import LetterId
 from ottla.console.rendering.listing import Listing
 from ottla.console.request import ConsoleRequest, Page
-from ottla.overview.dead_letters import ORDER_WARNING, WAITING_HINT, DeadLetterTopic, OpenLetter, parse_id
+from ottla.overview.dead_letters import (
+    DISCARD_WARNING,
+    ORDER_WARNING,
+    WAITING_HINT,
+    DeadLetterTopic,
+    OpenLetter,
+)
 from ottla.overview.deliveries import deliveries
+from ottla.overview.phrases import joined
 from ottla.overview.records.mask_rules import MASK
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
@@ -61,7 +68,7 @@ async def list_letters(request: ConsoleRequest) -> Response:
 async def list_deliveries(request: ConsoleRequest) -> Response:
     """Show what each reader has done with one message."""
     name = request.parts["topic"]
-    if (position := parse_id(f"{request.parts['partition']}@{request.parts['offset']}")) is None:
+    if (position := LetterId.parse(f"{request.parts['partition']}@{request.parts['offset']}")) is None:
         raise HttpError(HTTPStatus.NOT_FOUND)
     partition = TopicPartition(name, position.partition)
     await request.audit("dead-letters.read", origin=f"{partition}@{position.offset}")
@@ -99,8 +106,8 @@ async def replay_letters(request: ConsoleRequest) -> Response:
 
 async def discard_letters(request: ConsoleRequest) -> Response:
     topic, ids = await _audited_selection(request, "dead-letters.discard")
-    await topic.discard(ids)
-    return _back(request, Text("The dead letters are discarded."))
+    warnings = [DISCARD_WARNING] if await topic.discard(ids) else []
+    return _back(request, joined(Text("The dead letters are discarded."), *warnings))
 
 
 async def _audited_selection(
@@ -110,7 +117,7 @@ async def _audited_selection(
     name = request.parts["topic"]
     reader = request.form.get("reader") or None
     ids = request.form.get("ids", "").split()
-    ends = dict(filter(None, map(parse_id, request.form.get("ends", "").split())))
+    ends = dict(filter(None, map(LetterId.parse, request.form.get("ends", "").split())))
     if not (ids or ends):
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("Select at least one dead letter."))
     await request.audit(action, topic=name, reader=reader, ids=ids, ends=ends)

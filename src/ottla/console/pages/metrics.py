@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator
 from http import HTTPStatus
 from typing import Final
 
+from ottla.client.core.dead_letter import group_of
 from ottla.client.dead_letters.reader_entries import WaitReport
 from ottla.console.pages.dead_letters import COUNTING_S
 from ottla.console.request import ConsoleRequest, Page
@@ -12,7 +13,6 @@ from ottla.metrics.prometheus import CONTENT_TYPE, Family, Samples, gauge, lines
 from ottla.overview.cluster.state import ClusterState
 from ottla.overview.dead_letters import Summary
 from ottla.overview.groups import PartitionProgress
-from ottla.overview.readers import group_of
 from ottla.overview.text import Text
 from ottla.overview.topics import PartitionState
 from ottla.web.errors import unavailable

@@ -5,13 +5,14 @@ from datetime import UTC
 from http import HTTPStatus
 from typing import Final
 
+from ottla.client.core.dead_letter import group_of
 from ottla.client.runtime.ports import wall_ms
 from ottla.console.pages.topic_identity import check_identity, identity
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview import reader_requests
 from ottla.overview.findings import NotFound
 from ottla.overview.reader_requests import OffsetSelection, ResendPlan, TimeSelection, parse_offsets
-from ottla.overview.readers import READING_S, group_of
+from ottla.overview.readers import READING_S
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_time
 from ottla.overview.text import Text
@@ -58,8 +59,8 @@ async def skip(request: ConsoleRequest) -> Response:
     offset = -1 if request.form.get("offset") == "-1" else request.whole_number("offset")  # see `Failure`
     await request.audit("reader.skip", reader=name, origin=f"{partition}@{offset}")
     readers = request.watcher.groups.readers
-    report = await reader_requests.find_wait(readers, name, partition, offset)
-    topic, letter, text = await reader_requests.skip(readers, report, _SKIP_S)
+    planned = await reader_requests.plan_skip(readers, name, partition, offset)
+    topic, letter, text = await reader_requests.skip(readers, planned, _SKIP_S)
     if letter is None:
         raise HttpError(HTTPStatus.GATEWAY_TIMEOUT, text)
     return request.redirect(request.url("dead-letters", topic, reader=name), text)
@@ -84,7 +85,7 @@ async def send_again(request: ConsoleRequest) -> Response:
 async def cancel(request: ConsoleRequest) -> Response:
     name = request.parts["reader"]
     await request.audit("reader.cancel", reader=name)
-    count = await reader_requests.cancel_resends(request.watcher.groups.readers, name)
+    count = await reader_requests.cancel_requests(request.watcher.groups.readers, name)
     return request.redirect(request.url("readers", name), Text("Requests cancelled: {count}.", count=count))
 
 

@@ -36,6 +36,7 @@ class Defect(Enum):
     FAILS_TWICE = "fails twice"
     HANGS_ONCE = "hangs once"
     IGNORES_CANCELLATION = "hangs once, and succeeds after its cancellation"
+    CRASHES = "crashes the process"
 
 
 TEMPORARY: Final = (Defect.FAILS_TWICE, Defect.HANGS_ONCE, Defect.IGNORES_CANCELLATION)
@@ -63,11 +64,15 @@ class Dependency:
         self.hanging: list[int] = []
         """The records whose calls hang now."""
         self.have_hung: set[int] = set()
+        self.last_call_s: dict[int, float] = {}
+        """For each record, when its last call began."""
+        self.crashed = asyncio.Event()
         self._attempts = Counter[int]()
         self._accepted_by_second = Counter[int]()
 
     async def call(self, number: int) -> bytes:
         """Return the result for a record, or fail."""
+        self.last_call_s[number] = asyncio.get_running_loop().time()
         await asyncio.sleep(self._random.uniform(0, 2 * self.latency_s))
         self.connect()
         self._limit_rate()
@@ -105,6 +110,9 @@ class Dependency:
                     raise KeyError  # noqa: B904  # the cache is not the cause
             case Defect.BAD_GATEWAY:
                 raise HttpError(HTTPStatus.BAD_GATEWAY)
+            case Defect.CRASHES:
+                self.crashed.set()
+                await asyncio.Event().wait()
             case Defect.HANGS:
                 await self._hang(number)
             case Defect.FAILS_TWICE if attempt <= 2:

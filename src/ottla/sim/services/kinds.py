@@ -36,6 +36,7 @@ class Kind(NamedTuple):
         applies = {
             Defect.RESULT_REFUSED: self.has_output,
             Defect.IGNORES_CANCELLATION: self.outlasts_hung_calls,
+            Defect.CRASHES: False,  # see `RequestsRun`
         }
         return [defect for defect in Defect if applies.get(defect, True)]
 

@@ -9,7 +9,7 @@ from ottla.client import KafkaError
 from ottla.client.connecting.cluster import Cluster
 from ottla.overview.dead_letters import DeadLetterTopic
 from ottla.overview.findings import NotFound
-from ottla.overview.reader_requests import OffsetSelection, plan_resend, send_again, skip
+from ottla.overview.reader_requests import OffsetSelection, plan_resend, plan_skip, send_again, skip
 from ottla.overview.readers import Readers
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.services.checker import Checker
@@ -33,7 +33,8 @@ class Operator:
                 await self._readers.refresh()
                 for report in self._readers.waits():
                     self._checker.skipped.add(number_at(report.record.partition, report.record.offset))
-                    await skip(self._readers, report, timeout_s=0)
+                    request = await plan_skip(self._readers, report.reader, *report.record[:2])
+                    await skip(self._readers, request, timeout_s=0)
 
     async def replay(self) -> None:
         """Request the replay of all open dead letters."""

@@ -4,7 +4,7 @@ import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from random import Random
-from typing import Any, Final
+from typing import Any, Final, NoReturn
 
 from ottla.client import Admin, Consumer, Producer
 from ottla.client.connecting.cluster import cluster_of
@@ -92,7 +92,7 @@ class ServiceRun:
         except Violation as violation:
             context = f"{self._kind.name}; {self._plan}"
             raise Violation(violation.invariant, f"{violation.observation} [{context}]") from violation
-        self._faults["skip"] = len(self._checker.skipped)
+        self._faults["skip"] += len(self._checker.skipped)
         written = self._checker.written
         return Outcome(world.seed, world.loop.time(), written, self._faults, world.trace.events, trace)
 
@@ -107,9 +107,10 @@ class ServiceRun:
             await admin.alter_configs(group, {"share.auto.offset.reset": "earliest"})
             self._operator = Operator(cluster_of(admin), self._checker, self._world.random)
             self._start()
-            await first_of(
-                self._run_episodes(), self._observe(), self._watch(), self._operator.skip_waiting_records()
-            )
+            await first_of(self._run_episodes(), self._observe(), self._watch(), self._operate())
+
+    async def _operate(self) -> NoReturn:
+        await self._operator.skip_waiting_records()
 
     # --- episodes ----------------------------------------------------------------------------------
 
@@ -229,8 +230,11 @@ class ServiceRun:
                     reader.running.result()
                     if reader not in self._stopped:
                         raise Violation(Invariant.NO_UNEXPECTED_ERRORS, "the reader has ended by itself")
-            health = self._readers[-1].health
-            self._checker.check_progress(health, self._world.loop.time(), has_brokers=self._has_brokers)
+            self._check_progress()
+
+    def _check_progress(self) -> None:
+        health = self._readers[-1].health
+        self._checker.check_progress(health, self._world.loop.time(), has_brokers=self._has_brokers)
 
     # --- faults ------------------------------------------------------------------------------------
 

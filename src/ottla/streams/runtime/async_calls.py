@@ -13,7 +13,7 @@ from ottla.streams.runtime.progress import Progress
 from ottla.streams.tasks.pipeline import Call
 from ottla.streams.tasks.repeats import Slot
 from ottla.streams.tasks.task import StreamTask
-from ottla.streams.topology.failures import SKIPPED, Failure
+from ottla.streams.topology.failures import Failure
 
 _CHECK_INTERVAL_MS: Final = 100
 _STOPPING_MS: Final = 20_000
@@ -147,7 +147,7 @@ class _StageCalls:
             record = self._calls[at].record
             progress.enter_step(self._task, record, self._now_s() - began_s)
             if self._task.given_up(record) is not None:
-                timed.give_up(SkippedByOperator(SKIPPED))
+                timed.give_up(SkippedByOperator())
 
     async def _cancel_the_rest(self) -> None:
         if unfinished := [call for call in self._started if not call.done()]:

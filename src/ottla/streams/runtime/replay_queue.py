@@ -6,7 +6,8 @@ from collections.abc import Iterable, Sequence
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.core.health import WaitingRecord
-from ottla.client.dead_letters.replays import Replay, ReplayTarget
+from ottla.client.dead_letters.replays import ReplayTarget
+from ottla.client.dead_letters.requests import Replay
 from ottla.client.producer import Producer
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.runtime.progress import Progress
@@ -20,6 +21,7 @@ class DeadLetterReplays(ReplayTarget):
     def __init__(self, progress: Progress, retries: Retries) -> None:
         self._progress = progress
         self._retries = retries
+        self.requests = retries.requests
         self._tasks: dict[TopicPartition, StreamTask] = {}
         self._waiting: list[Replay] = []
         self.started: dict[StreamTask, list[Replay]] = {}
@@ -30,7 +32,11 @@ class DeadLetterReplays(ReplayTarget):
         return bool(self._waiting)
 
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
-        return origins & self._tasks.keys()
+        """Leave out the tasks that back off, so that their replays do not hold those of other tasks."""
+        return origins & self._free_partitions()
+
+    def _free_partitions(self) -> set[TopicPartition]:
+        return {origin for origin, task in self._tasks.items() if task.id not in self._retries.held}
 
     def obstacle(self, letter: DeadLetter) -> ReplayObstacle | None:
         task = self._tasks.get(letter.origin)
@@ -46,7 +52,7 @@ class DeadLetterReplays(ReplayTarget):
                 self._progress.begin_again((partition, offset))
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        free = {origin for origin, task in self._tasks.items() if task.id not in self._retries.held}
+        free = self._free_partitions()
         self._waiting = [replay for replay in replays if replay.letter.origin in free]
         if self._waiting:
             self._is_committed.clear()
@@ -61,6 +67,8 @@ class DeadLetterReplays(ReplayTarget):
 
     def pop(self, task: StreamTask) -> list[RawRecord]:
         """Return the next replayed record if it is for `task`, which must process it in this transaction."""
+        while self._waiting and not self._waiting[0].is_open:
+            del self._waiting[0]
         if not self._waiting or self._tasks[self._waiting[0].letter.origin] is not task:
             return []
         replay = self._waiting.pop(0)

@@ -26,10 +26,10 @@ from ottla.client.core.failure_policy import (
     wait_for_outage,
 )
 from ottla.client.core.shared_backoff import SharedBackoff
+from ottla.client.dead_letters.requests import Requests
 from ottla.client.serdes.serde import RegistryError
 from ottla.streams.tasks.repeats import Successes
 from ottla.streams.topology.failures import (
-    SKIPPED,
     Failure,
     Identity,
     Position,
@@ -60,6 +60,7 @@ class Retries:
     def __init__(self, policy: FailurePolicy, *, can_skip: bool) -> None:
         self._policy = policy
         self._can_skip = can_skip
+        self.requests = Requests()
         self._decisions: dict[Identity, Decision] = {}
         self._given_up: dict[Identity, Exception] = {}
         self.successes: dict[Position, Successes] = {}
@@ -126,11 +127,13 @@ class Retries:
 
     def given_up(self, record: RawRecord) -> Exception | None:
         """Return the error with which a record must be skipped, without another call of its steps."""
+        if self.requests.skips and self.requests.is_skipped(record):
+            return self._given_up.setdefault(identity_of(record), SkippedByOperator())
         return self._given_up.get(identity_of(record)) if self._given_up else None
 
     def skip(self, task_id: str | None, identity: Identity) -> None:
         """Give up a record at the request of an operator, and end the back-off of its task."""
-        self._given_up.setdefault(identity, SkippedByOperator(SKIPPED))
+        self._given_up.setdefault(identity, SkippedByOperator())
         self.held -= {task_id}
 
     def end_back_offs(self, may_start: Callable[[str], bool], now_s: float) -> None:

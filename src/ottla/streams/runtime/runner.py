@@ -17,7 +17,7 @@ from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_off
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.dead_letter import reader_name
 from ottla.client.core.health import Health
-from ottla.client.dead_letters.replays import follow_replays
+from ottla.client.dead_letters.replays import follow_requests
 from ottla.client.diagnostics.telemetry import Telemetry
 from ottla.client.producer import Producer
 from ottla.client.runtime.background import Background
@@ -270,7 +270,10 @@ class Runner:
             self._start_maintenance(background, cluster_of(consumer), manager)
             if topic := self._settings.dead_letter_topic:
                 reader = reader_name("streams", self._topology.application_id)
-                background.start(follow_replays(self._settings, topic, reader, self.replays))
+                background.start(follow_requests(self._settings, topic, reader, self.replays))
+                events = (self.replays.requests.first_reads[topic], self.stopped)
+                waits = [background.start(_until_set(event)) for event in events]
+                await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
             stack.push(self._on_end)  # also before the stores are closed
             while not self.stopped.is_set():
                 await self._try_process(consumer, membership, offsets_cluster.view)
@@ -525,3 +528,7 @@ class Runner:
             isolation_level="read_committed",
             allow_auto_create_topics=False,
         )
+
+
+async def _until_set(event: asyncio.Event) -> None:
+    await event.wait()

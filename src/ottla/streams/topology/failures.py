@@ -20,7 +20,6 @@ IN_EVENT_LOOP = (
     "Steps run in an event loop. Call Django's ORM in `map_values_async`, with methods such as `aget`, "
     "or as `map_values_async(sync_to_async(function))`."
 )
-SKIPPED = "An operator has skipped the record."
 
 Position = tuple[TopicPartition, int]
 """The partition and the offset of a record.

@@ -1,0 +1,66 @@
+"""Keeps the stored skips of a reader up to date, and removes those that have served their purpose."""
+
+from contextlib import suppress
+from sys import maxsize
+
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.core.admin.share_groups import fetch_share_offsets
+from ottla.client.core.dead_letter import group_of, reader_name
+from ottla.client.dead_letters.reader_entries import Entry, SkipRequest, WaitReport
+from ottla.client.dead_letters.requests import Place, Requests
+from ottla.client.dead_letters.states import States
+from ottla.client.runtime.ports import wall_ms
+from ottla.protocol.errors import ApiError
+from ottla.protocol.ids import TopicPartition
+
+
+class Skips:
+    """The skips in one state topic.
+
+    A skip lasts until the group has committed its record. Before that, a restart reads the record again.
+    """
+
+    def __init__(self, cluster: Cluster, states: States, reader: str, requests: Requests) -> None:
+        self._cluster = cluster
+        self._states = states
+        self._reader = reader
+        self._requests = requests
+        self.known: dict[Place, SkipRequest] = {}
+
+    def update(self) -> None:
+        """Pass the skips to the reader's `Requests`, after the state topic was read."""
+        for place in self.known:
+            self._requests.skips.pop(place, None)
+        stored = self._states.entries.skips(self._reader)
+        self.known = {request.place: request for request in stored if request.offset >= 0}
+        self._requests.skips |= self.known
+
+    async def remove_finished(self) -> None:
+        """Remove the skips of committed records that have no open replay. Raises KafkaError."""
+        states = self._states
+        committed = await self._committed_offsets()
+        reports = states.entries.of(WaitReport)
+        finished: list[Entry] = []
+        for request in states.entries.skips(self._reader):
+            report = reports.get(request.key)
+            is_waiting = report is not None and not report.has_expired(wall_ms())
+            has_replay = any(states.is_requested(id_, request.offset) for id_ in request.replays)
+            if 0 <= request.offset < committed.get(request.partition, 0) and not (is_waiting or has_replay):
+                finished += [request] if report is None else [request, report]
+        if finished:
+            await states.write(map(states.removal, finished))
+
+    async def _committed_offsets(self) -> dict[TopicPartition, int]:
+        group = group_of(self._reader)
+        with suppress(ApiError):  # without Describe on the group, a skip lasts until an operator cancels it
+            if self._reader == reader_name("share-group", group):
+                starts = await self._cluster.call(fetch_share_offsets(group))
+                return {  # the stored start offset can stay behind until further records are acknowledged
+                    partition: maxsize if start.lag == 0 else start.start_offset
+                    for partition, start in starts.items()
+                    if start
+                }
+            offsets = await self._cluster.call(fetch_offsets(group))
+            return {partition: committed.offset for partition, committed in offsets.items()}
+        return {}
