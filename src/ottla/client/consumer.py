@@ -18,9 +18,10 @@ from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.group_replays import GroupReplays
 from ottla.client.consuming.membership import Membership
 from ottla.client.consuming.open_transactions import OpenTransactions
-from ottla.client.consuming.processing_state import HANDLED_RECORD, ProcessingState
+from ottla.client.consuming.processing_state import HANDLED_RECORDS, ProcessingState
 from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.consuming.record_processor import (
+    BatchHandler,
     Handler,
     RecordProcessor,
     by_key,
@@ -271,33 +272,16 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         check_ranges(max_records=max_records, timeout_ms=timeout_ms)
         return await self._reader.poll(max_records, None if timeout_ms is None else timeout_ms / 1000)
 
-    async def batches(
-        self, max_records: int = 500, max_wait_ms: int = 1_000
-    ) -> AsyncIterator[list[ConsumerRecord[Key, Value]]]:
-        """Iterate over lists of records.
-
-        Args:
-            max_records: The size of a complete list.
-            max_wait_ms: How long to wait for a complete list after its first record.
-
-        Example:
-            ```python
-            async for records in consumer.batches(max_records=100):
-                await database.insert(records)
-            ```
-        """
-        check_ranges(max_records=max_records, max_wait_ms=max_wait_ms)
-        while True:
-            yield await self._reader.poll(max_records, None, max_wait_ms / 1000)
-
     # --- services --------------------------------------------------------------------------------
 
     @checked
     async def process(
         self,
-        handler: Handler[Key, Value],
+        handler: Handler[Key, Value] | BatchHandler[Key, Value],
         *,
         concurrency: int = 1,
+        batch_size: int | None = None,
+        batch_wait_ms: int = 1_000,
         retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS,
         outage_errors: OutageErrors = (),
         permanent_errors: ErrorClasses = (),
@@ -305,14 +289,17 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         dead_letter_topic: str | None = None,
         accepts_replays: bool = False,
     ) -> None:
-        """Call `handler` for each record, until `stop` is called.
+        """Call `handler` for each record or batch, until `stop` is called.
 
         While a record waits for a retry, only later records with its key wait too. The consumer stays in its
         group, however long the delays are.
 
         Args:
             handler: A coroutine function, or a plain function, which runs in a thread.
-            concurrency: How many records to handle at once. Those with the same key keep their order.
+            concurrency: How many calls run at once. Records with the same key keep their order.
+            batch_size: With this, `handler` gets lists of up to so many records. After an error, it gets each
+                record of that list again, in a list of its own. Only these calls count as attempts.
+            batch_wait_ms: How long the first record of a batch waits for a full batch.
             retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
             outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
                 that decides instead. During an outage, a record waits without limit and uses up no retry.
@@ -351,7 +338,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                     self._stream,
                     self._state,
                     handler,
-                    backlog=Backlog(concurrency, _PENDING_RECORDS_MAX),
+                    backlog=Backlog(concurrency, _PENDING_RECORDS_MAX, batch_size, batch_wait_ms),
                     ordering_key=ordering_key,
                     policy=policy,
                     dead_letters=dead_letters,
@@ -458,7 +445,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         Args:
             offsets: The offset of the next record to read, by partition. Default: the current positions, so
                 that all records that you got count as handled. In a handler of `process`: the handled
-                records, and the record of that handler.
+                records, and those of that handler.
 
         Raises:
             ApiError: The group has refused the offsets, for example after a rebalance.
@@ -472,13 +459,13 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._cluster.check_open()
         positions = self._stream.queue.returned()
         if self._state.is_active:
-            record = HANDLED_RECORD.get()
-            if record is not None and self._uses_transactions:  # neither retries nor dead letters would help
+            records = HANDLED_RECORDS.get()
+            if records and self._uses_transactions:  # neither retries nor dead letters would help
                 raise Exit(RuntimeError("Remove `commit` from the handler: its transaction commits."))
             if (writes := writes_of_handler()) is not None:
                 await writes.wait()
-            positions = self._stream.queue.handled(including=record)
-            if record is not None and record.is_replay:
+            positions = self._stream.queue.handled(including=records)
+            if records and records[0].is_replay:
                 offsets = None  # the offset of a replayed dead letter would move the group back
         if offsets is not None:
             check_offsets(offsets)

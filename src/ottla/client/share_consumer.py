@@ -11,7 +11,7 @@ from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.dead_letters import dead_letters_to
 from ottla.client.consuming.last_deliveries import LastDeliveries
-from ottla.client.consuming.processing_state import HANDLED_RECORD, ProcessingState
+from ottla.client.consuming.processing_state import HANDLED_RECORDS, ProcessingState
 from ottla.client.consuming.record_processor import (
     Handler,
     RecordProcessor,
@@ -224,8 +224,8 @@ class ShareConsumer(Generic[Key, Value]):
         self._cluster.check_open()
         if not self._state.is_active:
             self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
-        elif (record := HANDLED_RECORD.get()) is not None:
-            self._deliveries.finish(record)
+        elif records := HANDLED_RECORDS.get():
+            self._deliveries.finish(records[0])
         with self._state.committing():
             await self._deliveries.send_acknowledgements()
             self._deliveries.raise_pending()

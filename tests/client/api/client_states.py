@@ -14,7 +14,7 @@ from ottla.client.admin import ConfigResource, ConfigResourceType
 from ottla.client.blocking.calling import Caller
 from tests.client.api.every_call import Api, Arguments, arguments_for
 
-_READING = ("__aiter__", "__iter__", "poll", "batches", "process", "process_in_transactions")
+_READING = ("__aiter__", "__iter__", "poll", "process", "process_in_transactions")
 IMPATIENT_MS = 50
 """The timeout of clients whose calls name nodes or partitions that do not exist."""
 _ANY = ("new", "open", "closed", "closed before start")

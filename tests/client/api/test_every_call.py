@@ -151,7 +151,7 @@ def test_every_method_takes_or_refuses_extreme_arguments(
                 ("process", "retry_delays_ms", [-1], 0),
             ]
         ),
-        ("Consumer", "batches", {"max_records": 0}, "max_records must be at least 1"),
+        ("Consumer", "process", {"batch_size": 0}, "batch_size must be at least 1"),
         ("Consumer", "seek", {"partition": _PARTITION, "offset": -1}, "offset must be at least 0"),
         ("Consumer", "seek", {"partition": _PARTITION, "offset": 2**63}, "offset is too large"),
         ("Consumer", "seek_to_time", {"partition": _PARTITION, "timestamp_ms": -1}, "timestamp_ms must be"),

@@ -107,16 +107,6 @@ def test_max_poll_records_limits_a_poll(ottla_servers: str, topic: str) -> None:
         assert max(len(consumer.poll()) for _ in range(4)) == 2
 
 
-def test_records_are_read_in_batches(ottla_servers: str, topic: str) -> None:
-    with Producer(bootstrap_servers=ottla_servers) as producer:
-        for number in range(5):
-            producer.enqueue(topic, b"%d" % number)
-    with a_member(ottla_servers, topic) as consumer:
-        batches = consumer.batches(max_records=3, max_wait_ms=100)
-        assert [record.value for record in next(batches)] == [b"0", b"1", b"2"]
-        assert [record.value for record in next(batches)] == [b"3", b"4"]
-
-
 def test_a_signal_ends_the_processing_after_the_current_records(ottla_servers: str, topic: str) -> None:
     done: list[bytes | None] = []
 

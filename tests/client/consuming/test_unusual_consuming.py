@@ -75,8 +75,8 @@ def test_a_cancelled_poll_loses_no_record(ottla_servers: str, topic: str) -> Non
         async with reader(ottla_servers, numbers) as consumer:
             assert (await anext(aiter(consumer))).value == 0
             with pytest.raises(TimeoutError):
-                async with asyncio.timeout(0.2):
-                    await anext(consumer.batches(max_wait_ms=10_000))
+                async with asyncio.timeout(0):
+                    await consumer.poll(500)
             assert (await anext(aiter(consumer))).value == 1
 
     run(work)

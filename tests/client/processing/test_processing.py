@@ -170,27 +170,6 @@ def test_a_cancelled_service_stops_at_once(ottla_servers: str, topic: str) -> No
     run(work)
 
 
-def test_a_batch_is_complete_after_its_time(ottla_servers: str, topic: str) -> None:
-    async def work() -> None:
-        async with a_consumer(ottla_servers, topic) as consumer:
-            await write(ottla_servers, topic, b"0")
-            batch = await anext(consumer.batches(max_records=3, max_wait_ms=300))
-            assert [record.value for record in batch] == [b"0"]
-
-    run(work)
-
-
-def test_a_batch_waits_for_records_until_it_is_full(ottla_servers: str, topic: str) -> None:
-    async def work() -> None:
-        async with a_consumer(ottla_servers, topic) as consumer:
-            first = asyncio.ensure_future(anext(consumer.batches(max_records=3, max_wait_ms=100_000)))
-            for value in (b"0", b"1", b"2", b"3"):
-                await write(ottla_servers, topic, value)
-            assert [record.value for record in await first] == [b"0", b"1", b"2"]
-
-    run(work)
-
-
 @pytest.mark.parametrize("steps", range(6))
 def test_no_record_overtakes_a_failed_one_with_the_same_key(
     ottla_servers: str, topic: str, steps: int

@@ -33,10 +33,10 @@ from tests.sim.planted.scenarios import Programs
 def _the_deadline_is_checked_before_the_records() -> Plant:
     wait = RecordStream._wait_until_queued
 
-    async def give_up_first(self: RecordStream, count_min: int, count: int, deadline_s: float | None) -> bool:
+    async def give_up_first(self: RecordStream, count: int, deadline_s: float | None) -> bool:
         if deadline_s is not None and asyncio.get_running_loop().time() >= deadline_s:
             return False
-        return await wait(self, count_min, count, deadline_s)
+        return await wait(self, count, deadline_s)
 
     return instead(RecordStream, "_wait_until_queued", give_up_first)
 

@@ -33,6 +33,7 @@ topics:
   laboratory-dead-letters: {<<: *topic, config: *week}
   pharmacy-dead-letters: {<<: *topic, config: *week}
   billing-dead-letters: {<<: *topic, config: *forever}
+  board-dead-letters: {<<: *topic, config: *week}
   connect-dead-letters: {<<: *topic, config: *week}
 
 # The brokers keep the position of a share group, so they also have its settings.

@@ -38,6 +38,7 @@ acls:
     - {allow: write, transactional_id: billing}
   board:
     - {allow: read, topic: [patients, admissions, pulses, alerts, lab-results, prescriptions, dispensed, bills]}
+    - {allow: write, topic: board-dead-letters}
   registry:
     - {allow: [read, write, create, describe_configs], topic: _schemas}
     - {allow: write, transactional_id: schema-registry*}

@@ -1,6 +1,6 @@
 """The consumer for code without an event loop."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from functools import partial
 from typing import Generic, Self
@@ -101,22 +101,10 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         """Return the next records, or [] after `timeout_ms`. See `ottla.client.Consumer.poll`."""
         check_ranges(max_records=max_records, timeout_ms=timeout_ms)
         deadline_s = None if timeout_ms is None else self._caller.loop.time() + timeout_ms / 1000
-        return self._poll(self._max_poll_records if max_records is None else max_records, deadline_s)
-
-    def batches(
-        self, max_records: int = 500, max_wait_ms: int = 1_000
-    ) -> Iterator[list[ConsumerRecord[Key, Value]]]:
-        """Iterate over lists of records. See `ottla.client.Consumer.batches`."""
-        check_ranges(max_records=max_records, max_wait_ms=max_wait_ms)
-        while True:
-            yield self._poll(max_records, None, max_wait_ms / 1000)
-
-    def _poll(
-        self, max_records: int, deadline_s: float | None, gather_s: float = 0
-    ) -> list[ConsumerRecord[Key, Value]]:
+        max_records = self._max_poll_records if max_records is None else max_records
         self._caller.check_process()
         is_ready = len(self._queue) >= max_records
-        while is_ready or self._callbacks.run(partial(self._stream.wait, max_records, deadline_s, gather_s)):
+        while is_ready or self._callbacks.run(partial(self._stream.wait, max_records, deadline_s)):
             if records := self._queue.pop_many(self._deserialize, max_records):
                 return records
             is_ready = False
@@ -161,9 +149,12 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
 
     def process(
         self,
-        handler: Callable[[ConsumerRecord[Key, Value]], None],
+        handler: Callable[[ConsumerRecord[Key, Value]], None]
+        | Callable[[list[ConsumerRecord[Key, Value]]], None],
         *,
         concurrency: int = 1,
+        batch_size: int | None = None,
+        batch_wait_ms: int = 1_000,
         retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS,
         outage_errors: OutageErrors = (),
         permanent_errors: ErrorClasses = (),
@@ -171,7 +162,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         dead_letter_topic: str | None = None,
         accepts_replays: bool = False,
     ) -> None:
-        """Call `handler` for each record until `stop` is called.
+        """Call `handler` for each record or batch, until `stop` is called.
 
         The handler runs in this thread, or in a pool of threads if `concurrency` is above 1.
         `ottla.client.Consumer.process` explains the arguments.
@@ -180,6 +171,8 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
             lambda: self._client.process(
                 handler,
                 concurrency=concurrency,
+                batch_size=batch_size,
+                batch_wait_ms=batch_wait_ms,
                 retry_delays_ms=retry_delays_ms,
                 outage_errors=outage_errors,
                 permanent_errors=permanent_errors,

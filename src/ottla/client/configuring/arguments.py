@@ -15,8 +15,10 @@ Method = TypeVar("Method", bound=Callable[..., Any])
 _INT32_MAX = 2**31 - 1
 _INT64_MAX = 2**63 - 1
 _RANGES = {
-    **dict.fromkeys(("max_records", "concurrency"), (1, _INT32_MAX)),
-    **dict.fromkeys(("timeout_ms", "shutdown_timeout_ms", "max_wait_ms", "retry_delays_ms"), (0, _INT64_MAX)),
+    **dict.fromkeys(("max_records", "concurrency", "batch_size"), (1, _INT32_MAX)),
+    **dict.fromkeys(
+        ("timeout_ms", "shutdown_timeout_ms", "batch_wait_ms", "retry_delays_ms"), (0, _INT64_MAX)
+    ),
     "handler_timeout_ms": (1, _INT64_MAX),
     **dict.fromkeys(("offset", "timestamp_ms", "timestamps_ms"), (0, _INT64_MAX)),
     "iterations": (1, ITERATIONS_MAX),

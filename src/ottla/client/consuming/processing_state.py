@@ -2,11 +2,10 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Hashable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import contextmanager
 from contextvars import ContextVar
-from functools import partial
 from typing import Any, Final
 
 from ottla.client.connecting.attempt import CallTimedOut
@@ -15,7 +14,7 @@ from ottla.client.consuming.dead_letters import described, loggable
 from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.record_reader import TypedTopics, decode
 from ottla.client.consuming.user_code import call_handler, call_in_loop, raising_exits
-from ottla.client.core.consumer.record import RawRecord
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.failure_policy import Action, CallOverdue, Decision
 from ottla.client.core.health import Health, WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
@@ -28,8 +27,8 @@ from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
 
 HandlerCall = TimedCall[None]
-HANDLED_RECORD: ContextVar[RawRecord | None] = ContextVar("HANDLED_RECORD", default=None)
-"""In a handler: its record. `commit` needs it."""
+HANDLED_RECORDS: ContextVar[Sequence[RawRecord]] = ContextVar("HANDLED_RECORDS", default=())
+"""In a handler: its record, or its batch. `commit` needs them."""
 _OWNERSHIP_ERRORS = (
     ErrorCode.REBALANCE_IN_PROGRESS,
     ErrorCode.ILLEGAL_GENERATION,
@@ -63,7 +62,7 @@ class ProcessingState:
         self._wall_s = current_ports().wall_s
         self._threads = Executor()
         self._handler_timeout_ms = 0
-        self._calls: dict[HandlerCall, RawRecord] = {}
+        self._calls: dict[HandlerCall, Sequence[RawRecord]] = {}
         """The calls that wait for their result, and those that were given up and may not have ended."""
         self._other_calls: list[tuple[int, str]] = []
         """The start and the name of each running call of the application that is not for a record."""
@@ -100,12 +99,28 @@ class ProcessingState:
 
     # --- calls of the handler --------------------------------------------------------------------
 
-    def start_call(self, handler: Any, record: RawRecord, writes: EnqueuedWrites) -> HandlerCall:
-        """Call `handler` in the background. Pass the call to `result_of`."""
-        call = TimedCall(
-            partial(self._handle, handler, record, writes), self._handler_timeout_ms, self._overdue
-        )
-        self._calls[call] = record
+    def start_call(
+        self,
+        handler: Any,
+        records: Sequence[RawRecord],
+        writes: EnqueuedWrites,
+        *,
+        failures: int,
+        as_list: bool = False,
+    ) -> HandlerCall:
+        """Call `handler` in the background, after so many failed attempts. Pass the call to `result_of`."""
+
+        async def handle() -> None:
+            decoded = await call_in_loop(self._decode, records, failures)
+            HANDLED_RECORDS.set(records)
+            ENQUEUED_WRITES.set(writes)
+            try:
+                await call_handler(self._threads, handler, decoded if as_list else decoded[0])
+            finally:
+                writes.is_open = False
+
+        call = TimedCall(handle, self._handler_timeout_ms, self._overdue)
+        self._calls[call] = records
         return call
 
     async def result_of(self, call: HandlerCall) -> None:
@@ -118,28 +133,27 @@ class ProcessingState:
 
     def give_up_call(self, partition: TopicPartition, offset: int, error: Exception) -> None:
         """Cancel the running call for a record, if there is one."""
-        for call, record in self._calls.items():
-            if (partition_of(record), record.offset) == (partition, offset):
+        for call, records in self._calls.items():
+            if any(record[:3] == (*partition, offset) for record in records):
                 call.give_up(error)
 
     def forget_ended_calls(self) -> bool:
         """Forget the calls that were given up and have ended. Returns whether no call is left."""
-        self._calls = {call: record for call, record in self._calls.items() if not call.has_ended}
+        self._calls = {call: records for call, records in self._calls.items() if not call.has_ended}
         return not self._calls
 
-    async def _handle(self, handler: Any, record: RawRecord, writes: EnqueuedWrites) -> None:
-        """Decode a record and call `handler`. Each attempt decodes again: handlers may change values."""
+    async def _decode(self, records: Sequence[RawRecord], failures: int) -> list[ConsumerRecord[Any, Any]]:
+        """Decode records for one attempt. Each attempt decodes again: handlers may change values."""
         try:
-            decoded = await call_in_loop(decode, self._topics, record)
+            decoded = [await decode(self._topics, record) for record in records]
         except RegistryError as error:
             error.is_temporary = True  # even a refusal is not the record's fault
             raise
-        HANDLED_RECORD.set(record)
-        ENQUEUED_WRITES.set(writes)
-        try:
-            await call_handler(self._threads, handler, decoded)
-        finally:
-            writes.is_open = False
+        return (
+            [record._replace(attempt=record.attempt + failures) for record in decoded]
+            if failures
+            else decoded
+        )
 
     def _overdue(self) -> Exception:
         text = f"The handler has not returned within handler_timeout_ms={self._handler_timeout_ms}."
@@ -154,7 +168,7 @@ class ProcessingState:
         try:
             yield
         except KafkaError as error:
-            is_in_handler = self.is_active and HANDLED_RECORD.get() is not None
+            is_in_handler = self.is_active and bool(HANDLED_RECORDS.get())
             has_moved = isinstance(error, ApiError) and error.code in _OWNERSHIP_ERRORS
             if not (is_in_handler and (has_moved or is_kafka_outage(error))):
                 raise
@@ -183,6 +197,12 @@ class ProcessingState:
         """Called when an attempt has failed. `waiter` is the record or its partition."""
         self.progress.fail(partition_of(record), record.offset, error)
         self.report(waiter, described(record), error, decision)
+
+    def fail_batch(self, count: int, firsts: Iterable[RawRecord], error: Exception) -> None:
+        """Called when a call for `count` records has failed, with the first record of each partition."""
+        for record in firsts:
+            self.progress.fail(partition_of(record), record.offset, error)
+        _log.warning("A batch of %d records is tried again record by record: %s", count, loggable(error))
 
     def report(self, waiter: Hashable, subject: str, error: Exception, decision: Decision) -> None:
         """Log and count a failure. `subject` names `waiter` in the log. An outage is logged once."""
@@ -240,7 +260,7 @@ class ProcessingState:
         if not is_open:
             return Health("stopped") if self.is_closing else self._cluster.health(is_started=is_started)
         waiting = self.waiting_records()
-        for call, record in self._calls.copy().items():  # other threads read the health
+        for call, (record, *_) in self._calls.copy().items():  # other threads read the health
             if call.is_hung:
                 return Health("hung", f"{described(record)} has a handler that can't be cancelled.", waiting)
         connections = self._cluster.health(is_started=True)

@@ -1,8 +1,8 @@
-"""Calls a handler for each record, with retries, for several records at the same time."""
+"""Calls a handler for each record or batch, with retries, and several calls at the same time."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Hashable, Iterable, Sequence
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager, ExitStack, suppress
 from enum import Enum, auto
 from functools import partial
 from typing import Any, Final, Generic, Protocol, TypeVar
@@ -13,6 +13,7 @@ from ottla.client.consuming.earlier_letters import EarlierLetters
 from ottla.client.consuming.group_replays import Processor
 from ottla.client.consuming.loop_yielder import LoopYielder
 from ottla.client.consuming.processing_state import HandlerCall, ProcessingState
+from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.user_code import call_in_loop, check_handler
 from ottla.client.core.backlog import Backlog, PendingRecord
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
@@ -34,6 +35,7 @@ from ottla.protocol.ids import TopicPartition
 Key = TypeVar("Key")
 Value = TypeVar("Value")
 Handler = Callable[[ConsumerRecord[Key, Value]], Awaitable[None] | None]
+BatchHandler = Callable[[list[ConsumerRecord[Key, Value]]], Awaitable[None] | None]
 _CHECK_INTERVAL_S: Final = 0.5
 """How often to check whether waiting records were revoked or resumed, or their consumer has failed."""
 _CANCELLING_CHECK_S: Final = 0.01
@@ -93,7 +95,7 @@ class RecordProcessor(Generic[Key, Value]):
         self,
         source: RecordSource,
         state: ProcessingState,
-        handler: Handler[Key, Value],
+        handler: Handler[Key, Value] | BatchHandler[Key, Value],
         *,
         backlog: Backlog,
         ordering_key: Callable[[RawRecord], Hashable],
@@ -155,13 +157,13 @@ class RecordProcessor(Generic[Key, Value]):
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
         """Make a record that has begun a dead letter, also if its call hangs."""
+        error = SkippedByOperator()
+        self._state.give_up_call(partition, offset, error)
         if not self._state.progress.is_unfinished(partition, offset):
             return
-        error = SkippedByOperator()
         for pending in self._backlog:
             if pending.is_open and pending.record[:3] == (*partition, offset):
                 pending.final_error = error
-                self._state.give_up_call(partition, offset, error)
                 self._backlog.end_delays(lambda delayed: delayed.final_error is error)
                 self._dispatch()
                 return
@@ -171,7 +173,7 @@ class RecordProcessor(Generic[Key, Value]):
         while not self._state.stopped.is_set():
             if self._backlog.wants_record:
                 record = await call_in_loop(self._source.next_unfinished)  # raises the errors of listeners
-                self._backlog.add(record, self._ordering_key(record))
+                self._backlog.add(record, self._ordering_key(record), self._loop.time())
                 self._dispatch()
             else:
                 self._wants_record.clear()
@@ -181,7 +183,7 @@ class RecordProcessor(Generic[Key, Value]):
         """Add replays to the backlog, and wait a moment for them. Each holds only its key."""
         for replay in replays:
             self._replayed[id(replay.record)] = replay
-            self._backlog.add(replay.record, self._ordering_key(replay.record))
+            self._backlog.add(replay.record, self._ordering_key(replay.record), self._loop.time())
         if replays:
             self._has_no_replays.clear()
             self._dispatch()
@@ -209,14 +211,17 @@ class RecordProcessor(Generic[Key, Value]):
             return
         now_s = self._loop.time()
         while pending := self._backlog.start_next(now_s):
-            self._attempts[pending] = asyncio.create_task(self._attempt(pending))
-            self._attempts[pending].add_done_callback(partial(self._on_end, pending))
+            batch = self._backlog.fill_batch(pending, self._may_join_batch)
+            attempt = self._attempt(pending) if len(batch) == 1 else self._attempt_batch(batch)
+            self._attempts[pending] = asyncio.create_task(attempt)
+            self._attempts[pending].add_done_callback(partial(self._on_end, batch))
         if (due_s := self._backlog.next_due_s) is not None:
             self._timer = self._loop.call_later(max(due_s - now_s, 0.001), self._dispatch)
         if self._backlog.wants_record:
             self._wants_record.set()
 
-    def _on_end(self, pending: PendingRecord, task: "asyncio.Task[_Outcome]") -> None:
+    def _on_end(self, batch: list[PendingRecord], task: "asyncio.Task[_Outcome]") -> None:
+        pending = batch[0]
         del self._attempts[pending]
         if task.cancelled() and self._is_ending:
             return
@@ -229,8 +234,11 @@ class RecordProcessor(Generic[Key, Value]):
             self._backlog.remove(pending)
             if self._replayed.pop(id(pending.record), None) and not self._replayed:
                 self._has_no_replays.set()
-            self._state.finish(pending.record)
+            for finished in batch:
+                self._state.finish(finished.record)
             self._state.end_outage(pending)
+        elif len(batch) > 1:
+            self._backlog.put_back(pending, has_failed=task.result() is _Outcome.FAILED)
         elif task.result() is _Outcome.PAUSED:
             self._state.finish(pending.record)  # a pause is no stall
             self._backlog.delay(pending, now_s + _CHECK_INTERVAL_S)
@@ -258,13 +266,51 @@ class RecordProcessor(Generic[Key, Value]):
             self._state.forget_ended_calls()
         return _Outcome.FINISHED if is_finished else _Outcome.FAILED
 
+    def _may_join_batch(self, pending: PendingRecord) -> bool:
+        record = pending.record
+        is_wanted = pending.is_open and self._source.owns(record) and not self._requests.is_skipped(record)
+        return is_wanted and self._source.may_start(record)
+
+    async def _attempt_batch(self, batch: list[PendingRecord]) -> _Outcome:
+        """Call the handler for several records. An error can't tell which of them has failed."""
+        await self._yielder.yield_if_due()
+        records = [pending.record for pending in batch]
+        firsts = {partition_of(record): record for record in reversed(records)}.values()
+        call = None
+        try:
+            needs_calls = [await self._needs_call(pending) for pending in batch]
+            if not (all(needs_calls) and all(map(self._may_join_batch, batch))):
+                return _Outcome.PAUSED
+            with ExitStack() as working:
+                for record in firsts:
+                    self._state.begin(record)
+                    working.enter_context(self._source.working(record))
+                writes = EnqueuedWrites()
+                call = self._start_call(records, writes, 0)
+                await self._state.result_of(call)
+                await writes.wait()
+                for record in records:
+                    self._source.finish(record)
+        except Exception as error:  # noqa: BLE001  # the policy decides when the record fails alone
+            self._state.fail_batch(len(batch), firsts, error)
+        else:
+            return _Outcome.FINISHED
+        while call is not None and not (call.has_ended or self._is_ending):
+            await asyncio.sleep(_CHECK_INTERVAL_S if call.is_hung else _CANCELLING_CHECK_S)
+            self._state.forget_ended_calls()
+        return _Outcome.FAILED
+
+    def _start_call(self, records: list[RawRecord], writes: EnqueuedWrites, failures: int) -> HandlerCall:
+        as_list = self._backlog.has_batches
+        return self._state.start_call(self._handler, records, writes, failures=failures, as_list=as_list)
+
     async def _try_handler(self, pending: PendingRecord) -> HandlerCall | None:
         """Call the handler if the record needs that, and note the result in `pending`. Returns the call."""
         call = None
         try:
             if await self._needs_call(pending):
                 writes = EnqueuedWrites()
-                call = self._state.start_call(self._handler, pending.record, writes)
+                call = self._start_call([pending.record], writes, pending.decision.attempts)
                 await self._state.result_of(call)
                 if not writes.is_complete:
                     self._backlog.lend_slot(pending)

@@ -1,7 +1,7 @@
 """The queue of fetched records, which also tracks the offsets that can be committed."""
 
 from collections import Counter, deque
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice, pairwise
 from typing import Any
@@ -182,27 +182,28 @@ class RecordQueue:
         """Return the positions after the records that the application got, except unfinished ones."""
         return _lowest(self._next_positions(), self._first_unfinished())
 
-    def handled(self, including: RawRecord | None = None) -> Positions:
+    def handled(self, including: Sequence[RawRecord] = ()) -> Positions:
         """Return the position of the first unhandled record of each partition.
 
-        Its metadata names the later records that are handled. `including` counts as handled too.
+        Its metadata names the later records that are handled. `including` count as handled too.
         """
         returned = self._next_positions()
         positions = _lowest(returned, self._starts())
+        included = set(map(id, including))
         for partition in positions.keys() & {*self._unfinished, *self._handled_before}:
-            positions[partition] = self._first_unhandled(partition, positions[partition], including)
+            positions[partition] = self._first_unhandled(partition, positions[partition], included)
         assert all(
             position.offset <= returned[partition].offset for partition, position in positions.items()
         ), "only records that the application got can be committed"
         return positions
 
     def _first_unhandled(
-        self, partition: TopicPartition, unread: CommittedOffset, including: RawRecord | None
+        self, partition: TopicPartition, unread: CommittedOffset, including: Container[int]
     ) -> CommittedOffset:
         unhandled = [
             CommittedOffset(offset, record.leader_epoch)
             for offset, record in sorted(self.unfinished(partition).items())
-            if offset < unread.offset and record is not including
+            if offset < unread.offset and id(record) not in including
         ] + [unread]
         between = [range(first.offset + 1, second.offset) for first, second in pairwise(unhandled)]
         before = self._handled_before.get(partition, HandledRanges())

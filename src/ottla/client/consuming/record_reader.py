@@ -52,17 +52,14 @@ class RecordReader(Generic[Key, Value]):
                 queue.runs.popleft()
             return record
 
-    async def poll(
-        self, max_records: int, timeout_s: float | None, gather_s: float = 0
-    ) -> list[ConsumerRecord[Key, Value]]:
+    async def poll(self, max_records: int, timeout_s: float | None) -> list[ConsumerRecord[Key, Value]]:
         """Return the next records, or [] if none arrive within `timeout_s`.
 
-        Waits up to `gather_s` for further records. If a record can't be decoded, the ones before it are
-        returned, and the next call raises the error.
+        If a record can't be decoded, the ones before it are returned, and the next call raises the error.
         """
         deadline_s = None if timeout_s is None else asyncio.get_running_loop().time() + timeout_s
         is_ready = len(self._queue) >= max_records and not self._queue.yielder.is_due
-        while is_ready or await self._stream.wait(max_records, deadline_s, gather_s):
+        while is_ready or await self._stream.wait(max_records, deadline_s):
             is_ready = False
             try:
                 if records := self._queue.pop_many(self._deserialize, max_records):

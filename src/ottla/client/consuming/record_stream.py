@@ -70,12 +70,10 @@ class RecordStream:
 
     # --- for the application ---------------------------------------------------------------------
 
-    async def wait(
-        self, count: int = _READ_AHEAD, deadline_s: float | None = None, gather_s: float = 0
-    ) -> bool:
+    async def wait(self, count: int = _READ_AHEAD, deadline_s: float | None = None) -> bool:
         """Count the held records as handled, and wait for more. Returns False at the deadline.
 
-        Queues `count` records if they are fetched, or arrive within `gather_s` after the first.
+        Queues `count` records if they are fetched.
         Raises errors of the background tasks and of rebalance listeners.
         """
         self.check_not_in_listener()
@@ -88,11 +86,7 @@ class RecordStream:
         try:
             await asyncio.sleep(0)  # so that other tasks can run, however fast the application reads
             await self.queue.yielder.yield_if_due()
-            if not await self._wait_until_queued(1, count, deadline_s):
-                return False
-            if gather_s:
-                await self._wait_until_queued(count, count, asyncio.get_running_loop().time() + gather_s)
-            return True
+            return await self._wait_until_queued(count, deadline_s)
         finally:
             self._is_waiting = False
 
@@ -267,13 +261,12 @@ class RecordStream:
         self._progress = object()
         self._has_progressed.set()
 
-    async def _wait_until_queued(self, count_min: int, count: int, deadline_s: float | None) -> bool:
+    async def _wait_until_queued(self, count: int, deadline_s: float | None) -> bool:
         now_s = asyncio.get_running_loop().time
         while True:
             self._raise_errors()
             if not self.is_paused:
-                queued = self._load(count)
-                if queued >= count_min or (queued and self._damage is not None):
+                if self._load(count):
                     return True
                 if self._damage is not None:
                     damage = self._damage

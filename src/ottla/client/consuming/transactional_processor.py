@@ -300,14 +300,17 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._sizes.grow(self._committed_count)
         return False
 
+    def _history_of(self, record: RawRecord) -> Decision:
+        offset, decision = self._failures.get(partition_of(record), (None, NOT_FAILED))
+        return decision if offset == record.offset else NOT_FAILED
+
     async def _on_failure(self, record: RawRecord, error: Exception) -> bool:
         """Postpone a failed record and return True, or write its dead letter.
 
         Without a topic for dead letters, raise _RecordFailed.
         """
         partition = partition_of(record)
-        offset, previous = self._failures.get(partition, (None, NOT_FAILED))
-        previous = previous if offset == record.offset else NOT_FAILED
+        previous = self._history_of(record)
         decision = decide(self._policy, error, previous, has_letters=self._dead_letters is not None)
         self._failures[partition] = record.offset, decision
         self._state.fail(partition, record, error, decision)
@@ -403,7 +406,7 @@ class TransactionalProcessor(Generic[Key, Value]):
     async def replay(self, replays: Sequence[Replay]) -> None:
         """Process the replays that are due, each in a transaction, until one of them must wait."""
         for replay in replays:
-            self._replayed.add(replay.record, by_partition(replay.record))
+            self._replayed.add(replay.record, by_partition(replay.record), self._now_s())
         while pending := self._replayed.start_next(self._now_s()):
             try:
                 async with self._using_producer:
@@ -469,7 +472,8 @@ class TransactionalProcessor(Generic[Key, Value]):
 
     async def _handle(self, record: RawRecord) -> None:
         writes = EnqueuedWrites()
-        call = self._state.start_call(self._handler, record, writes)
+        failures = 0 if record.is_replay else self._history_of(record).attempts
+        call = self._state.start_call(self._handler, [record], writes, failures=failures)
         try:
             await self._state.result_of(call)
         except asyncio.CancelledError:

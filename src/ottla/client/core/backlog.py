@@ -1,12 +1,13 @@
-"""Decides which record a handler gets next, while other records wait for a retry or for their key."""
+"""Decides which records a handler gets next, while other records wait for a retry or for their key."""
 
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass
 from heapq import heapify, heappop, heappush
-from itertools import chain, count
+from itertools import chain, count, islice
 from typing import Final
 
+from ottla.client.core.batch_sizes import BatchSizes
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import NOT_FAILED, Action, Decision
 from ottla.client.core.producer.batch import record_size
@@ -24,6 +25,9 @@ class PendingRecord:
     """Records with equal keys are handled one after the other."""
     number: int
     """The position in the order of reading."""
+    added_s: float
+    is_ready: bool = False
+    """Whether it is in the heap of ready records."""
     decision: Decision = NOT_FAILED
     is_handled: bool = False
     """Set when the handler has returned, and its records are written. The receipt of a replay may remain."""
@@ -45,15 +49,26 @@ class Backlog:
 
     A running record occupies one of `concurrency` slots. A delayed record holds only its key. While each
     attempt ends in an outage, a shared back-off limits the rate of all attempts.
+
+    A running batch is known by its first record, and holds the keys of all its records.
     """
 
-    def __init__(self, concurrency: int, records_max: int) -> None:
+    def __init__(
+        self, concurrency: int, records_max: int, batch_size: int | None = None, batch_wait_ms: int = 0
+    ) -> None:
+        self.has_batches = batch_size is not None
+        self._sizes = BatchSizes(batch_size or 1, first_size=batch_size or 1)
+        self._batch_wait_s = batch_wait_ms / 1000
         self._concurrency = concurrency
         self._records_max = max(records_max, concurrency)
         self._numbers = count()
         self._by_key: dict[Hashable, deque[PendingRecord]] = {}
         self._ready: list[tuple[int, PendingRecord]] = []
         """A heap by number."""
+        self._ready_count = 0
+        """The number of records with the keys of `_ready`."""
+        self._batches: dict[PendingRecord, list[PendingRecord]] = {}
+        """The running batches of several records."""
         self._ready_after_outage: deque[PendingRecord] = deque()
         """These take turns with the other ready records, so that neither kind starves the other."""
         self._is_turn_of_outages = False
@@ -77,42 +92,46 @@ class Backlog:
     @property
     def wants_record(self) -> bool:
         """Whether another record could get the next turn, and the limits of memory allow it."""
-        has_room = self._count < self._records_max and self._bytes < _BYTES_MAX
-        return has_room and not self._ready and (self._has_free_slot or bool(self._ready_after_outage))
+        return self._batch_has_room and (self._has_free_slot or bool(self._ready_after_outage))
 
     @property
     def next_due_s(self) -> float | None:
         """When to call `start_next` again, unless a record is added or an attempt ends before."""
         times = [due_s for due_s, _, _ in self._delayed[:1]]
         if self._has_free_slot and (self._ready or self._ready_after_outage):
-            times.append(self._backoff.next_try_s)
+            times.append(max(self._backoff.next_try_s, 0 if self._ready_after_outage else self._batch_due_s))
         return min(times, default=None)
 
-    def add(self, record: RawRecord, key: Hashable) -> None:
-        pending = PendingRecord(record, key, next(self._numbers))
+    def add(self, record: RawRecord, key: Hashable, now_s: float) -> None:
+        pending = PendingRecord(record, key, next(self._numbers), now_s)
         self._count += 1
         self._bytes += _size(record)
         if key not in self._by_key:
-            self._by_key[key] = deque()
-            heappush(self._ready, (pending.number, pending))
-        elif self._by_key[key][0] in self._writing:
-            self._in_slots.add(self._by_key[key][0])
+            self._by_key[key] = deque([pending])
+            self._make_ready(pending)
+            return
+        first = self._by_key[key][0]
         self._by_key[key].append(pending)
+        self._ready_count += first.is_ready
+        if first in self._writing:
+            self._in_slots.add(first)
 
     def start_next(self, now_s: float) -> PendingRecord | None:
         """Return a record that may run now. Pass it to `delay`, `delay_after_failure` or `remove` later."""
         while self._delayed and self._delayed[0][0] <= now_s:
-            _, number, pending = heappop(self._delayed)
+            _, _, pending = heappop(self._delayed)
             if pending.outcomes_at_outage is None:
-                heappush(self._ready, (number, pending))
+                self._make_ready(pending)
             else:
                 self._ready_after_outage.append(pending)
         if not self._has_free_slot or now_s < self._backoff.next_try_s:
             return None
-        if self._ready and (
-            self._backoff.is_active or not (self._ready_after_outage and self._is_turn_of_outages)
+        if (
+            self._ready
+            and now_s >= self._batch_due_s
+            and (self._backoff.is_active or not (self._ready_after_outage and self._is_turn_of_outages))
         ):
-            _, pending = heappop(self._ready)
+            pending = self._pop_ready()
         elif self._ready_after_outage:
             pending = self._ready_after_outage.popleft()
         else:
@@ -123,13 +142,45 @@ class Backlog:
         self._in_slots.add(pending)
         return pending
 
+    def fill_batch(
+        self, first: PendingRecord, may_join: Callable[[PendingRecord], bool]
+    ) -> list[PendingRecord]:
+        """Return a record that has just started, and the next ready records that run in its batch."""
+        batch = [first]
+        if not (self._may_share(first) and may_join(first)):
+            return batch
+        of_key = {first.key: islice(self._by_key[first.key], 1, None)}
+        successors: list[tuple[int, PendingRecord]] = []  # a heap with the next record of each key
+        while len(batch) < self._sizes.size:
+            if (successor := next(of_key[batch[-1].key], None)) is not None:
+                heappush(successors, (successor.number, successor))
+            _, pending = min([*successors[:1], *self._ready[:1]], default=(0, None))
+            if pending is None or not (self._may_share(pending) and may_join(pending)):
+                break
+            if pending.is_ready:
+                of_key[pending.key] = islice(self._by_key[self._pop_ready().key], 1, None)
+            else:
+                heappop(successors)
+            batch.append(pending)
+        if len(batch) > 1:
+            self._batches[first] = batch
+        return batch
+
+    def put_back(self, first: PendingRecord, *, has_failed: bool) -> None:
+        """Make the records of a running batch ready again. After a failure, each of them runs alone."""
+        batch = self._batches.pop(first)
+        self._free_slot(first)
+        if has_failed:
+            self._sizes.shrink(pending.record for pending in batch)
+        self._release_keys(batch)
+
     def lend_slot(self, pending: PendingRecord) -> None:
         """Let the next record run, while a running record only waits for its writes.
 
         The record takes the slot back when a record with its key is added. So no later record overtakes that
         one, and a concurrency of 1 keeps the order of the partition.
         """
-        if len(self._by_key[pending.key]) == 1:
+        if len(self._by_key[pending.key]) == 1 and pending not in self._batches:
             self._in_slots.remove(pending)
             self._writing.add(pending)
 
@@ -145,6 +196,7 @@ class Backlog:
 
         If other records have succeeded since this record's last outage, only this record is slowed down.
         """
+        self._sizes.shrink()
         if pending.decision.action is not Action.WAIT:
             self.delay(pending, now_s + pending.decision.delay_ms / 1000)
             return
@@ -165,22 +217,58 @@ class Backlog:
                 pending for pending in self._ready_after_outage if pending not in ended
             )
             for pending in ended:
-                heappush(self._ready, (pending.number, pending))
+                self._make_ready(pending)
             self._end_backoff()
 
     def remove(self, pending: PendingRecord) -> None:
-        """Forget a running record. The next record of its key becomes ready."""
+        """Forget a running record or batch. The next record of each key becomes ready."""
+        batch = self._batches.pop(pending, [pending])
         self._free_slot(pending)
         self._end_backoff()
-        self._count -= 1
-        self._bytes -= _size(pending.record)
-        of_key = self._by_key[pending.key]
-        of_key.popleft()
-        if of_key:
-            heappush(self._ready, (of_key[0].number, of_key[0]))
-        else:
-            del self._by_key[pending.key]
+        self._sizes.grow(len(batch))
+        self._count -= len(batch)
+        for finished in batch:
+            self._bytes -= _size(self._by_key[finished.key].popleft().record)
+        self._release_keys(batch)
         assert self._by_key or not (self._count or self._bytes), "an empty backlog uses no memory"
+
+    def _release_keys(self, batch: list[PendingRecord]) -> None:
+        for key in {pending.key: None for pending in batch}:
+            if self._by_key[key]:
+                self._make_ready(self._by_key[key][0])
+            else:
+                del self._by_key[key]
+
+    def _make_ready(self, pending: PendingRecord) -> None:
+        heappush(self._ready, (pending.number, pending))
+        pending.is_ready = True
+        self._ready_count += len(self._by_key[pending.key])
+
+    def _pop_ready(self) -> PendingRecord:
+        _, pending = heappop(self._ready)
+        pending.is_ready = False
+        self._ready_count -= len(self._by_key[pending.key])
+        return pending
+
+    def _may_share(self, pending: PendingRecord) -> bool:
+        is_untried = pending.decision is NOT_FAILED and pending.is_open
+        return (
+            self.has_batches
+            and is_untried
+            and not pending.record.is_replay
+            and self._sizes.may_share(pending.record)
+        )
+
+    @property
+    def _batch_has_room(self) -> bool:
+        has_memory = self._count < self._records_max and self._bytes < _BYTES_MAX
+        return has_memory and self._ready_count < self._sizes.size
+
+    @property
+    def _batch_due_s(self) -> float:
+        """When the first ready record stops waiting for a full batch."""
+        _, first = self._ready[0]
+        return first.added_s + self._batch_wait_s if self._batch_has_room and self._may_share(first) else 0
 
     @property
     def _has_free_slot(self) -> bool:

@@ -112,7 +112,7 @@ class ConsumingProgram(Program):
     async def _batch(self) -> None:
         with suppress(TimeoutError):
             async with asyncio.timeout(_READ_S):
-                records = await anext(self._consumer.batches(3, max_wait_ms=100))
+                records = await self._consumer.poll(3)
             await self._handle_all(records)
 
     async def _process(self) -> None:

@@ -75,3 +75,13 @@ KINDS: Final = (
     _ORDERED_SINK._replace(name="an HL7 sink", reader=sinks.FeedTask, works_in_batches=False),
 )
 """The seed, modulo their number, selects one."""
+
+
+def kind_of(seed: int) -> Kind:
+    """Return the kind of a simulation. In each third round of KINDS, `Consumer.process` takes batches."""
+    round_, index = divmod(seed, len(KINDS))
+    kind = KINDS[index]
+    if round_ % 3 == 1 and (reader := readers.IN_BATCHES.get(kind.reader)):
+        name = f"{kind.name}, in batches"  # a batch that hangs can hold all keys
+        return kind._replace(name=name, reader=reader, works_in_batches=True, is_concurrent=False)
+    return kind

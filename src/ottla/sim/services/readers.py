@@ -97,7 +97,10 @@ class Processing(Reader):
 
     async def _run(self) -> None:
         async with self._consumer:
-            await self._consumer.process(self._handle, dead_letter_topic=FAILED, **self._options)
+            await self._process()
+
+    async def _process(self) -> None:
+        await self._consumer.process(self._handle, dead_letter_topic=FAILED, **self._options)
 
     async def _handle(self, record: _Record) -> None:
         self._deployment.store(number_of(await self._call(number_of(record.value))))
@@ -153,6 +156,25 @@ class Storing(Processing):
         elif record.offset >= offsets.get(partition, 0):
             offsets[partition] = record.offset + 1
             self._deployment.store(number)
+
+
+class Batching(Processing):
+    """Gives a kind of consumer batches. Its handler makes one call after the other."""
+
+    async def _process(self) -> None:
+        await self._consumer.process(
+            self._handle_all, batch_size=8, batch_wait_ms=200, dead_letter_topic=FAILED, **self._options
+        )
+
+    async def _handle_all(self, records: list[_Record]) -> None:
+        for record in records:
+            await self._handle(record)
+
+
+IN_BATCHES: Final[dict[type[Reader], type[Reader]]] = {
+    reader: type(f"{reader.__name__}InBatches", (reader, Batching), {})
+    for reader in (Concurrent, Forwarding, Storing)
+} | {Processing: Batching}
 
 
 class Sharing(Reader):

@@ -20,7 +20,7 @@ from ottla.sim.scenario import Options
 from ottla.sim.services import records
 from ottla.sim.services.checker import Checker
 from ottla.sim.services.dependency import Condition, Defect, Dependency
-from ottla.sim.services.kinds import KINDS
+from ottla.sim.services.kinds import kind_of
 from ottla.sim.services.operating import Operator
 from ottla.sim.services.readers import GROUP, Deployment, Reader
 from ottla.sim.services.records import FAILED, INPUT, OUTPUT
@@ -62,7 +62,7 @@ class ServiceRun:
         """Draws only the plan, which so stays the same when the code of the readers changes."""
         self._episode_s = options.seconds
         self._machine = single_node(world, NODE_SETTINGS)
-        self._kind = KINDS[seed % len(KINDS)]
+        self._kind = kind_of(seed)
         self._dependency = Dependency(world.random)
         self._checker = Checker(self._kind, self._dependency)
         self._deployment = Deployment(

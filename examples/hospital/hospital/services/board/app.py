@@ -1,6 +1,5 @@
 """Follows the topics, and serves the page."""
 
-import logging
 import os
 import time
 from collections.abc import AsyncIterator
@@ -15,8 +14,9 @@ from fastapi.staticfiles import StaticFiles
 from hospital import events
 from hospital.services.board.view import View
 from hospital.settings import HOST_NAMES, KAFKA
-from ottla.client import Consumer, Supervisor, Topic, TopicPartition, UndecodableRecord
+from ottla.client import Consumer, ConsumerRecord, Supervisor, Topic, TopicPartition
 
+DEAD_LETTERS: Final = "board-dead-letters"
 TOPICS: Final[list[Topic[str, Any]]] = [
     *(events.patients, events.admissions, events.pulses, events.alerts),
     *(events.lab_results, events.prescriptions, events.dispensed, events.bills),
@@ -35,21 +35,16 @@ def follower(view: View) -> Supervisor:
         """As a coroutine, this runs in the thread that owns the view's connection."""
         return view.offsets_in(consumer.cluster_id)
 
+    async def store(records: list[ConsumerRecord[str, Any]]) -> None:
+        view.apply(records)
+
     consumer.stored_offsets = load_offsets
     supervisor = Supervisor(exit_on_failure=True)
-    supervisor.add(consumer, lambda: follow(consumer, view))
+    supervisor.add(
+        consumer,
+        lambda: consumer.process(store, batch_size=2_000, batch_wait_ms=300, dead_letter_topic=DEAD_LETTERS),
+    )
     return supervisor
-
-
-async def follow(consumer: Consumer[str, Any], view: View) -> None:
-    while True:
-        try:
-            async for records in consumer.batches(max_records=2_000, max_wait_ms=300):
-                view.apply(records)
-        except UndecodableRecord as error:
-            logging.warning("Skipped %s", error)
-        else:
-            return
 
 
 @asynccontextmanager
