@@ -1,5 +1,7 @@
 """A record that fails reaches the dead-letter topic at any size, and its content stays out of the log."""
 
+import asyncio
+import re
 from random import Random
 from typing import Any
 
@@ -9,6 +11,7 @@ from pydantic import BaseModel
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer, Topic
 from ottla.client.serdes.serde import RawBytes
 from ottla.protocol.errors import KafkaError
+from tests.client.processing.test_processing import a_consumer, write
 from tests.client.running import run
 
 LARGE = Random(0).randbytes(2_000_000)
@@ -174,3 +177,43 @@ def test_a_new_dead_letter_topic_keeps_30_days(bootstrap: str, topic: str) -> No
         assert ("retention.ms", "2592000000") in [(entry.name, entry.value) for entry in configs]
 
     run(work)
+
+
+def test_a_dead_letter_and_its_warning_have_the_frames_of_the_error_and_no_message(
+    ottla_servers: str, topic: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    attempts = []
+
+    def look_up(name: bytes) -> None:
+        raise KeyError(name)
+
+    async def admit(record: Any) -> None:
+        attempts.append(record.attempt)
+        try:
+            look_up(record.value)
+        except KeyError as error:
+            raise ValueError(record.value) from error
+
+    async def work() -> None:
+        await write(ottla_servers, topic, b"Ana")
+        async with (
+            a_consumer(ottla_servers, topic) as consumer,
+            a_consumer(ottla_servers, f"{topic}.failed") as dead,
+        ):
+            options: dict[str, Any] = {"retry_delays_ms": [1, 1], "dead_letter_topic": f"{topic}.failed"}
+            processing = asyncio.create_task(consumer.process(admit, **options))
+            letter = await anext(aiter(dead))
+            consumer.stop()
+            await processing
+        frames = letter.header("__connect.errors.exception.stacktrace") or ""
+        assert re.findall(r'test_dead_letters.py", line \d+, in (\w+)', frames) == [
+            "admit",
+            "admit",
+            "look_up",
+        ]
+        assert "Caused by KeyError" in frames
+        assert frames in caplog.text
+        assert "Ana" not in caplog.text
+
+    run(work)
+    assert attempts == [1, 2, 3]

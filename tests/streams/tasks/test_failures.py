@@ -152,7 +152,8 @@ def test_a_record_with_several_failed_calls_has_one_dead_letter(caplog: pytest.L
     driver = TopologyTestDriver(app)
     driver.send(NUMBERS, -1, key="ana")
     assert len(driver.read(FAILED)) == 1
-    assert caplog.messages == ["Skipped numbers-0, offset 0, because of ValueError. See the topic failed."]
+    [warning] = caplog.messages
+    assert warning.startswith("Skipped numbers-0, offset 0, because of ValueError. See the topic failed.\n")
 
 
 def test_a_driver_refuses_to_read_a_topic_that_the_application_does_not_use() -> None:

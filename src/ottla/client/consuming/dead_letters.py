@@ -14,7 +14,7 @@ from ottla.client.dead_letters.creation import create_dead_letter_topic
 from ottla.client.dead_letters.states import DeadLetterStatus, State, States
 from ottla.client.producer import Producer
 from ottla.client.runtime.ports import wall_ms
-from ottla.client.serdes.invalid_data import describe_error, text_of
+from ottla.client.serdes.invalid_data import describe_error, frames_of, text_of
 from ottla.protocol.errors import ApiError, KafkaError, RecordRefused, RecordTooLarge
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
@@ -49,7 +49,7 @@ class DeadLetters:
         if record.topic == self.topic:
             _log.warning("%s stays a dead letter: %s", described(record), loggable(error))
             return LetterId(record.partition, record.offset)
-        _log.warning("%s goes to topic %s: %s", described(record), self.topic, loggable(error))
+        _log.warning("%s goes to topic %s: %s", described(record), self.topic, with_frames(error))
         await create_dead_letter_topic(cluster_of(self.producer), self.topic)
         headers = self._headers(record, record.headers, error, attempts)
         try:
@@ -91,7 +91,11 @@ class DeadLetters:
     def _headers(
         self, record: RawRecord, own: Sequence[Header] | None, error: Exception, attempts: int
     ) -> list[Header]:
-        reason = {"exception.class.name": type(error).__name__, "exception.message": text_of(error)}
+        reason = {
+            "exception.class.name": type(error).__name__,
+            "exception.message": text_of(error),
+            "exception.stacktrace": frames_of(error),
+        }
         return letter_headers(
             own,
             CONNECT,
@@ -127,6 +131,11 @@ def loggable(error: Exception) -> str:
     """Describe the error of a record or its handler, without the content of the record."""
     is_ours = isinstance(error, KafkaError)
     return f"{type(error).__name__}: {text_of(error)}" if is_ours else describe_error(error)
+
+
+def with_frames(error: Exception) -> str:
+    """Like `loggable`, followed by the frames of the error."""
+    return f"{loggable(error)}\n{frames_of(error)}".rstrip()
 
 
 def described(record: ConsumerRecord[Any, Any]) -> str:

@@ -6,6 +6,8 @@ from types import FrameType
 from typing import Final
 
 _NOT_OF_AUTHORS: Final = sys.stdlib_module_names | {"ottla"}
+_CAUSES_MAX: Final = 3
+_FRAMES_AT_EACH_END: Final = 5
 
 
 class InvalidData(TypeError, ValueError):
@@ -25,6 +27,32 @@ def describe_error(error: BaseException) -> str:
         return type(error).__name__
     frame, line = (_of_author(frames) or frames)[-1]
     return f"{type(error).__name__} ({frame.f_code.co_filename.rpartition('/')[2]}, line {line})"
+
+
+def frames_of(error: BaseException) -> str:
+    """Return file, line and function of each frame of an error and of its explicit causes, innermost last.
+
+    It has no messages and no variables, which can quote a record. The frames that lead to the user's code are
+    left out, and so is the middle of a deep stack.
+    """
+    lines = _frame_lines(error)
+    for _ in range(_CAUSES_MAX):
+        if error.__cause__ is not None:
+            error = error.__cause__
+            lines += [f"Caused by {type(error).__name__}:", *_frame_lines(error)]
+    return "\n".join(lines)
+
+
+def _frame_lines(error: BaseException) -> list[str]:
+    frames = list(walk_tb(error.__traceback__))
+    start = frames.index(of_author[0]) if (of_author := _of_author(frames)) else 0
+    lines = [
+        f'  File "{frame.f_code.co_filename}", line {line}, in {frame.f_code.co_name}'
+        for frame, line in frames[start:]
+    ]
+    if len(lines) > 2 * _FRAMES_AT_EACH_END:
+        lines[_FRAMES_AT_EACH_END:-_FRAMES_AT_EACH_END] = ["  ..."]
+    return lines
 
 
 def _of_author(frames: list[tuple[FrameType, int]]) -> list[tuple[FrameType, int]]:

@@ -8,7 +8,6 @@ say how the dead letter encodes the key and the value.
 from collections.abc import Mapping
 from contextlib import suppress
 from functools import cached_property
-from traceback import format_tb
 from typing import Any, Final
 
 import msgspec
@@ -23,6 +22,7 @@ from ottla.client.core.dead_letter import (
     reader_name,
 )
 from ottla.client.runtime.ports import wall_ms
+from ottla.client.serdes.invalid_data import frames_of
 from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import DataError, RefusedByReceiver, explain
 from ottla.connect.api.records import Header, Position, SourceRecord
@@ -163,7 +163,7 @@ class DeadLetters:
             "class.name": error.class_name,
             "exception.class.name": f"{type(cause).__module__}.{type(cause).__qualname__}",
             "exception.message": self._scrub(explain(cause)),
-            "exception.stacktrace": "".join(format_tb(cause.__traceback__, -5)),
+            "exception.stacktrace": frames_of(cause),
         }
         return letter_headers(
             original,

@@ -3,7 +3,6 @@
 import logging
 from collections.abc import Iterable
 from functools import partial
-from traceback import format_exception
 from typing import Final
 
 from ottla.client.core.dead_letter import (
@@ -15,7 +14,7 @@ from ottla.client.core.dead_letter import (
 )
 from ottla.client.core.failure_policy import FailurePolicy, SkippedByOperator
 from ottla.client.core.producer.batch import EncodedRecord
-from ottla.client.serdes.invalid_data import text_of
+from ottla.client.serdes.invalid_data import frames_of, text_of
 from ottla.client.serdes.serde import RegistryError
 from ottla.streams.runtime.retries import Retries
 from ottla.streams.runtime.topic_limits import Limits
@@ -34,8 +33,6 @@ from ottla.streams.topology.graph import Topology, TopologyError
 from ottla.streams.topology.results import ChangelogEntry, Output
 from ottla.streams.topology.stored_types import UnreadableState
 
-_TRACE_CHARACTERS_MAX: Final = 1_800
-"""How much of the end of a traceback a dead letter has."""
 _NOT_SKIPPED: Final = (BufferFull, RegistryError, UnreadableState, StateFailed)
 """Errors that are never skipped, because the record has not caused them."""
 _log = logging.getLogger("ottla.streams")
@@ -114,10 +111,11 @@ class Skipper:
             _log.warning("Skipped %s: %s", place_of(record), loggable_traceback(error))
             return []
         _log.warning(
-            "Skipped %s, because of %s. See the topic %s.",
+            "Skipped %s, because of %s. See the topic %s.%s",
             place_of(record),
             type(error).__name__,
             self.topic,
+            f"\n{frames_of(error)}".rstrip(),
         )
         headers_after = partial(
             letter_headers,
@@ -146,6 +144,6 @@ def _context(failure: Failure) -> dict[str, object]:
     return {
         "exception": type(error).__qualname__,
         "message": text_of(error),
-        "stacktrace": "".join(format_exception(error))[-_TRACE_CHARACTERS_MAX:],
+        "stacktrace": frames_of(error),
         **origin_of(record),
     }
