@@ -50,6 +50,7 @@ from ottla.client.core.health import Health
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.client.diagnostics.first_connection import connect
+from ottla.client.diagnostics.status_port import StatusPort
 from ottla.client.diagnostics.telemetry import Telemetry
 from ottla.client.producer import Producer
 from ottla.client.producing.enqueued_writes import writes_of_handler
@@ -101,6 +102,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._membership: Membership | None = None
         self._open_transactions = OpenTransactions(self._cluster, self._fetcher, settings.stall_timeout_ms)
         self._telemetry = Telemetry(self._cluster, "consumer", self._member_id)
+        self._port = StatusPort(
+            settings.application_server, lambda: self.health, lambda: [(settings.group_id, self.metrics())]
+        )
         self._starting = asyncio.Lock()
         self._is_started = False
         self._state = ProcessingState(self._cluster, self._topics, settings.stall_timeout_ms)
@@ -127,8 +131,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                 await self._start(wait=wait)
 
     async def _start(self, *, wait: bool) -> None:
-        if wait:
-            await connect(self._cluster)
+        async with self._port.starting():
+            if wait:
+                await connect(self._cluster)
         self._is_started = True
         self._stream.start()
         if self._settings.group_id is not None:
@@ -167,7 +172,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._state.is_closing = True
         self._stream.fail(RuntimeError("The consumer is closed. Create another one."))
         self._reader.close()
-        async with closing(self._telemetry.close, self._cluster.close) as stack:
+        async with closing(self._telemetry.close, self._cluster.close, self._port.close) as stack:
             stack.callback(lambda: self._fetch_sender.remove(self.assignment))
             await self._background.stop()
             self._stream.read_again(self._stream.queue.handled())  # for a listener that calls `commit`

@@ -39,6 +39,7 @@ from ottla.client.core.failure_policy import (
 )
 from ottla.client.core.health import Health
 from ottla.client.diagnostics.first_connection import connect
+from ottla.client.diagnostics.status_port import StatusPort
 from ottla.client.diagnostics.telemetry import Telemetry
 from ottla.client.runtime.background import Background
 from ottla.client.runtime.closing import closing
@@ -77,6 +78,9 @@ class ShareConsumer(Generic[Key, Value]):
         self._replays = ShareReplays(settings, settings.group_id, self._membership, self._deliveries)
         self._state = ProcessingState(self._cluster, self._topics, settings.stall_timeout_ms)
         self._telemetry = Telemetry(self._cluster, "consumer", lambda: self._membership.member_id)
+        self._port = StatusPort(
+            settings.application_server, lambda: self.health, lambda: [(settings.group_id, self.metrics())]
+        )
         self._starting = asyncio.Lock()
         self._is_started = False
         self._thread: Thread | None = None
@@ -94,7 +98,8 @@ class ShareConsumer(Generic[Key, Value]):
         async with self._starting:
             self._cluster.check_open()
             if not self._is_started:
-                await connect(self._cluster)
+                async with self._port.starting():
+                    await connect(self._cluster)
                 self._is_started = True
                 self._thread = current_thread()
                 self._loop = asyncio.get_running_loop()
@@ -111,7 +116,9 @@ class ShareConsumer(Generic[Key, Value]):
         async with self._starting:  # a second call waits for the first one
             if not self._cluster.is_closed:
                 self._state.is_closing = True
-                async with closing(self._deliveries.close, self._telemetry.close, self._cluster.close):
+                async with closing(
+                    self._deliveries.close, self._telemetry.close, self._cluster.close, self._port.close
+                ):
                     await self._replays.close()
 
     async def __aenter__(self) -> Self:

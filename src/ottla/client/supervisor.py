@@ -12,6 +12,8 @@ from ottla.client.consuming.dead_letters import loggable
 from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.consuming.user_code import Exit, call_in_loop
 from ottla.client.core.health import Health
+from ottla.client.diagnostics.status_port import GroupMetrics, StatusPort
+from ottla.client.runtime.closing import closing
 from ottla.client.share_consumer import ShareConsumer
 
 AnyConsumer = Consumer[Any, Any] | ShareConsumer[Any, Any]
@@ -28,6 +30,7 @@ class Supervisor:
     Args:
         exit_on_failure: Send SIGTERM to this process if a consumer fails, so that its web server exits.
         shutdown_timeout_ms: How long running handlers may take at a shutdown. Then they are cancelled.
+        application_server: Address at which to serve `/ready`, `/health` and `/metrics` for all consumers.
 
     Example:
         ```python
@@ -38,7 +41,13 @@ class Supervisor:
         ```
     """
 
-    def __init__(self, *, exit_on_failure: bool = False, shutdown_timeout_ms: int = 20_000) -> None:
+    def __init__(
+        self,
+        *,
+        exit_on_failure: bool = False,
+        shutdown_timeout_ms: int = 20_000,
+        application_server: str | None = None,
+    ) -> None:
         check_ranges(shutdown_timeout_ms=shutdown_timeout_ms)
         self._exit_on_failure = exit_on_failure
         self._shutdown_timeout_s = shutdown_timeout_ms / 1000
@@ -46,6 +55,7 @@ class Supervisor:
         self._tasks: list[asyncio.Task[None]] = []
         self._stopped = asyncio.Event()
         self._failure: BaseException | None = None
+        self._port = StatusPort(application_server, lambda: self.health, self._metrics)
 
     def add(self, consumer: AnyConsumer, work: Callable[[], Awaitable[object]]) -> None:
         """Add a consumer, which the supervisor starts and closes.
@@ -68,6 +78,9 @@ class Supervisor:
         healths = [consumer.health for consumer in self._work] or [Health("starting")]
         return min(healths, key=lambda health: _WORST_FIRST.index(health.status))
 
+    def _metrics(self) -> list[GroupMetrics]:
+        return [(consumer._settings.group_id, consumer.metrics()) for consumer in self._work]  # noqa: SLF001
+
     async def run(self) -> None:
         """Run the consumers until `stop`, SIGINT or SIGTERM. Raises the first error of a consumer."""
         with stopped_by_signals(self.stop, asyncio.get_running_loop()):
@@ -83,8 +96,9 @@ class Supervisor:
         if self._tasks or not self._work:
             raise RuntimeError("A supervisor runs once, and needs a consumer. Create one, and call `add`.")
         try:
-            for consumer in self._work:
-                await consumer.start()
+            async with self._port.starting():
+                for consumer in self._work:
+                    await consumer.start()
         except BaseException:
             await asyncio.gather(*(consumer.close() for consumer in self._work))
             raise
@@ -93,7 +107,8 @@ class Supervisor:
 
     async def __aexit__(self, *error: object) -> None:
         self.stop()
-        await asyncio.gather(*self._tasks)
+        async with closing(self._port.close):
+            await asyncio.gather(*self._tasks)
         if self._failure is not None:
             raise self._failure
 

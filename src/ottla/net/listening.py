@@ -1,4 +1,4 @@
-"""Closes an asyncio server without leaking the sockets that it has just accepted."""
+"""Chooses the addresses of an asyncio server, and closes it without leaking sockets."""
 
 import asyncio
 
@@ -16,3 +16,22 @@ async def stop_listening(server: asyncio.Server) -> None:
         await asyncio.sleep(0)
     finally:
         server.close()
+
+
+def bind_hosts(host: str) -> str | list[str] | None:
+    """Return the addresses to bind for `host`. `localhost` has an IPv4 and an IPv6 address."""
+    if host != "localhost":
+        return host or None
+    return ["127.0.0.1", "::1"] if _has_ipv6_loopback() else ["127.0.0.1"]
+
+
+def _has_ipv6_loopback() -> bool:
+    """Return whether this machine has an IPv6 loopback address, which many containers lack."""
+    import socket
+
+    try:
+        with socket.socket(socket.AF_INET6, socket.SOCK_STREAM) as probe:
+            probe.bind(("::1", 0))
+    except OSError:
+        return False
+    return True

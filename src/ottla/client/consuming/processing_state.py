@@ -82,7 +82,8 @@ class ProcessingState:
         self._now_s = asyncio.get_running_loop().time
         self.progress = ProgressWatch(self._stall_timeout_ms)
         self._cluster.metrics.watch_gauge("processing.outage", lambda: min(len(self._outages), 1))
-        self._cluster.metrics.count("processing.retry", 0)
+        for name in ("retry", "dead.letter", "call", "time.ns"):
+            self._cluster.metrics.count(f"processing.{name}", 0)
         pool = ThreadPoolExecutor(concurrency, "ottla.handler")
         self._threads = (self.caller_thread if concurrency == 1 else None) or pool
         try:
@@ -114,10 +115,13 @@ class ProcessingState:
             decoded = await call_in_loop(self._decode, records, failures)
             HANDLED_RECORDS.set(records)
             ENQUEUED_WRITES.set(writes)
+            began_s = self._now_s()
             try:
                 await call_handler(self._threads, handler, decoded if as_list else decoded[0])
             finally:
                 writes.is_open = False
+                self._cluster.metrics.count("processing.call")
+                self._cluster.metrics.count("processing.time.ns", int((self._now_s() - began_s) * 1e9))
 
         call = TimedCall(handle, self._handler_timeout_ms, self._overdue)
         self._calls[call] = records
@@ -215,6 +219,9 @@ class ProcessingState:
         if decision.action is Action.RETRY:
             self._cluster.metrics.count("processing.retry")
             _log.warning("%s, retrying in %d ms: %s", subject, decision.delay_ms, loggable(error))
+
+    def count_dead_letter(self) -> None:
+        self._cluster.metrics.count("processing.dead.letter")
 
     def end_outage(self, waiter: Hashable) -> None:
         """Called when `waiter` has succeeded, or was given up."""

@@ -364,6 +364,7 @@ class RecordProcessor(Generic[Key, Value]):
         try:
             if letters and pending.final_error is not None:
                 await letters.send(record, pending.final_error, pending.decision.attempts)
+                self._state.count_dead_letter()
             if letters and (replay := self._replayed.get(id(record))):
                 await replay.receipt.send(letters.producer)
             else:

@@ -331,11 +331,12 @@ class TransactionalProcessor(Generic[Key, Value]):
         letters = self._dead_letters
         assert letters is not None, "only a consumer with a dead-letter topic gives up a record or replays it"
         try:
-            return await transact(partial(letters.send, error=error, attempts=decision.attempts))
+            await transact(partial(letters.send, error=error, attempts=decision.attempts))
         except _RecordFailed as refused:
             if not is_refused_content(refused.error):
                 raise
-        return await transact(partial(letters.send_without_content, error=error, attempts=decision.attempts))
+            await transact(partial(letters.send_without_content, error=error, attempts=decision.attempts))
+        self._state.count_dead_letter()
 
     async def _transact(self, records: list[RawRecord], process: _Process) -> None:
         """Process the first records in one transaction, and set `_committed_count`. Raises _RecordFailed.

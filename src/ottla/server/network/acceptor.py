@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Final
 
-from ottla.net.listening import stop_listening
+from ottla.net.listening import bind_hosts, stop_listening
 from ottla.server.core.quotas.rate import Windows
 from ottla.server.network.admission import Admission
 from ottla.server.network.authentication_memory import CONNECTION_BYTES, AuthenticationMemory
@@ -17,7 +17,7 @@ from ottla.server.network.connection_handlers import Pipeline
 from ottla.server.network.connection_limits import ConnectionLimits
 from ottla.server.network.connection_rates import ConnectionRates
 from ottla.server.network.connection_resources import ConnectionResources
-from ottla.server.network.listener import Listener, bind_hosts
+from ottla.server.network.listener import Listener
 from ottla.server.network.pause_reasons import PauseReason
 from ottla.server.network.socket_limit import SocketLimit
 from ottla.server.network.tls_listener import TlsListener

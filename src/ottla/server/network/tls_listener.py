@@ -7,9 +7,9 @@ import ssl
 from collections.abc import Callable
 
 from ottla.java.inet_address import java_text
+from ottla.net.listening import bind_hosts
 from ottla.server.network.admission import Admission
 from ottla.server.network.authentication_memory import HANDSHAKE_BYTES, AuthenticationMemory
-from ottla.server.network.listener import bind_hosts
 from ottla.server.network.socket_limit import SocketLimit
 from ottla.server.runtime.loop.tasks import Tasks
 

@@ -6,8 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from ottla.config.quorum_addresses import HostPort
-from ottla.net.listening import stop_listening
-from ottla.server.network.listener import bind_hosts
+from ottla.net.listening import bind_hosts, stop_listening
 from ottla.server.node.system.ports import PortTaken
 
 if TYPE_CHECKING:

@@ -6,9 +6,9 @@ from contextlib import ExitStack, suppress
 import pytest
 
 from ottla.config.config_exception import ConfigException
+from ottla.net.probes.connections import CONNECTIONS_MAX
 from ottla.server.config.broker_checks import metrics_listener
 from ottla.server.config.broker_values import BrokerValues
-from ottla.server.node.monitoring.endpoint import CONNECTIONS_MAX
 from tests.support.scraping import Scrape, get
 
 

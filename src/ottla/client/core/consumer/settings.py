@@ -74,6 +74,8 @@ class ConsumerSettings(ClientSettings):
     """
     stall_timeout_ms: int = STALL_TIMEOUT_MS
     """The consumer is not ready if it has records to handle, and finishes none for this time."""
+    application_server: str | None = None
+    """Address at which the consumer serves `/ready`, `/health` and `/metrics`, such as `localhost:8080`."""
     max_poll_records: int = 500
     """How many records `poll` returns at most, unless it is called with `max_records`."""
     isolation_level: Literal["read_uncommitted", "read_committed"] = "read_committed"

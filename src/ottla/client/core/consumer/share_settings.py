@@ -17,6 +17,8 @@ class ShareConsumerSettings(ClientSettings):
     """How many records to fetch at once. Until they are acknowledged, other consumers can't get them."""
     stall_timeout_ms: int = STALL_TIMEOUT_MS
     """The consumer is not ready if it has records to handle, and finishes none for this time."""
+    application_server: str | None = None
+    """Address at which the consumer serves `/ready`, `/health` and `/metrics`, such as `localhost:8080`."""
     share_acquire_mode: Literal["batch_optimized", "record_limit"] = "batch_optimized"
     """With `record_limit`, a fetch never returns more than `max_poll_records`, even if this splits a batch.
     """

@@ -5,7 +5,8 @@ import os
 import socket
 from typing import Final
 
-from ottla.server.network.listener import Listener, bind_hosts
+from ottla.net.listening import bind_hosts
+from ottla.server.network.listener import Listener
 
 _NEVER_OUTGOING: Final = range(16_384, 32_768)
 """Ports below the ephemeral range, which operating systems use for outgoing connections."""
