@@ -361,3 +361,20 @@ def test_uploads_and_copies_ask_for_encryption() -> None:
         "k",
         "k",
     ]
+
+
+def test_parquet_has_types_for_a_captured_timestamptz_and_a_plain_numeric(tmp_path: Path) -> None:
+    zoned = Schema(Type.STRING, name="io.debezium.time.ZonedTimestamp", optional=True)
+    parts = {"scale": Schema(Type.INT32), "value": Schema(Type.BYTES)}
+    numeric = Schema(Type.STRUCT, name="io.debezium.data.VariableScaleDecimal", fields=parts, optional=True)
+    fields = {"at": zoned, "mg": numeric, "times": Schema(Type.ARRAY, value_schema=zoned)}
+    schema = Schema(Type.STRUCT, fields={"after": Schema(Type.STRUCT, fields=fields, optional=True)})
+    row = {"at": "2026-01-02T04:04:05.000006+01:00", "mg": {"scale": 2, "value": b"\x7b"}, "times": [None]}
+    too_fine = row | {"mg": {"scale": 21, "value": b"\x01"}}
+    with new_sink(tmp_path, PARQUET) as sink:
+        sink.write({"after": row}, {"after": None}, {"after": too_fine}, schema=schema)
+        sink.commit()
+    [path] = tmp_path.rglob("*.parquet")
+    expected = {"at": datetime(2026, 1, 2, 3, 4, 5, 6, UTC), "mg": Decimal("1.23"), "times": [None]}
+    assert parquet.ParquetFile(path).read().to_pylist() == [{"after": expected}, {"after": None}]
+    assert sink.failed_offsets == [2]

@@ -1,6 +1,8 @@
 """The Parquet format, and the mapping from Connect schemas to Arrow types."""
 
 from collections.abc import Hashable, Sequence
+from datetime import datetime
+from functools import partial
 from typing import Any, Final
 
 import pyarrow as pa
@@ -8,7 +10,7 @@ from pyarrow import parquet
 
 from ottla.connect import DataError, Schema, Type
 from ottla.connect.api.schema import DECIMAL_NAME
-from ottla.connect.connectors.typed_fields.logical_types import logical_type
+from ottla.connect.connectors.typed_fields.logical_types import Convert, decoders, logical_type
 from ottla.connect.converters.values.schema_cache import SchemaCache
 
 _CACHED_SCHEMAS_MAX: Final = 1_000
@@ -24,7 +26,12 @@ _PLAIN: Final = {
     Type.STRING: pa.string(),
     Type.BYTES: pa.binary(),
 }
-_TEMPORAL: Final = {
+_FREE_SCALE: Final = 20
+"""The scale for decimals whose schema has none. PostgreSQL gives 1/3 as many digits."""
+_INFINITE: Final = {"infinity": 2**63 - 1, "-infinity": -(2**63) + 1}
+_LOGICAL: Final = {
+    "decimal": pa.decimal128(_DIGITS_MAX, _FREE_SCALE),
+    "zoned": pa.timestamp("us", "UTC"),
     "date": pa.date32(),
     "time-ms": pa.time32("ms"),
     **{f"time-{unit}": pa.time64(unit) for unit in ("us", "ns")},
@@ -49,8 +56,8 @@ class Parquet:
                 "value.converter.schemas.enable=true and value.converter.schema.content."
             )
         try:
-            layout, struct = self._layouts.get(schema)
-            return layout, pa.array(values, struct)
+            layout, struct, convert = self._layouts.get(schema)
+            return layout, pa.array(values if convert is None else list(map(convert, values)), struct)
         except _ERRORS:
             raise DataError("Parquet has no type for a field, or a value does not fit its type.") from None
 
@@ -60,12 +67,12 @@ class Parquet:
         parquet.write_table(table, output, compression=self._codec)
         return bytes(output.getvalue())
 
-    def _layout(self, schema: Schema) -> tuple[str, Any]:
+    def _layout(self, schema: Schema) -> tuple[str, Any, Convert | None]:
         struct = _arrow_type(schema)
         # Some Arrow types can't be written to Parquet (a negative scale), and some can't be read back (deep
         # nesting).
         parquet.read_schema(pa.BufferReader(self.content([pa.array([], struct)])))
-        return str(struct), struct
+        return str(struct), struct, _converter(schema)
 
 
 def _arrow_type(schema: Schema | None) -> Any:
@@ -80,6 +87,8 @@ def _arrow_type(schema: Schema | None) -> Any:
         parameters = schema.parameters or {}
         digits = int(parameters.get("connect.decimal.precision", _DIGITS_MAX))
         return (pa.decimal128 if digits <= _DIGITS_MAX else pa.decimal256)(digits, int(parameters["scale"]))
+    if (arrow_type := _LOGICAL.get(logical_type(schema))) is not None:
+        return arrow_type
     match schema.type:
         case Type.STRUCT:
             return pa.struct([(name, _arrow_type(field)) for name, field in schema.fields.items()])
@@ -87,4 +96,42 @@ def _arrow_type(schema: Schema | None) -> Any:
             return pa.list_(_arrow_type(schema.value_schema))
         case Type.MAP:
             return pa.map_(_arrow_type(schema.key_schema), _arrow_type(schema.value_schema))
-    return _TEMPORAL.get(logical_type(schema), _PLAIN[schema.type])
+    return _PLAIN[schema.type]
+
+
+def _converter(schema: Schema | None) -> Convert | None:
+    """Return the function that decodes the values that Arrow can't take, or None if a schema has none."""
+    if schema is None:
+        return None
+    if (logical := logical_type(schema)) == "zoned":
+        return _instant
+    if logical == "decimal":
+        return _decimal
+    if schema.type is Type.STRUCT:
+        fields = {name: convert for name, field in schema.fields.items() if (convert := _converter(field))}
+        return partial(_struct, fields) if fields else None
+    if (inner := _converter(schema.value_schema)) is None:
+        return None
+    if schema.type is Type.MAP:
+        return lambda entries: entries and {key: inner(value) for key, value in entries.items()}
+    return lambda items: items and list(map(inner, items))
+
+
+def _struct(fields: dict[str, Convert], value: Any) -> Any:
+    return value and {**value, **{name: convert(value.get(name)) for name, convert in fields.items()}}
+
+
+def _instant(value: Any) -> Any:
+    return _INFINITE.get(value) or datetime.fromisoformat(value) if isinstance(value, str) else value
+
+
+def _decimal(value: Any) -> Any:
+    number = decoders("decimal")[dict](value) if isinstance(value, dict) else value
+    try:
+        return None if number is None else pa.scalar(number, _LOGICAL["decimal"]).as_py()
+    except pa.ArrowInvalid:
+        raise DataError(
+            f"A decimal without a fixed scale has more than {_DIGITS_MAX - _FREE_SCALE} digits before the "
+            f"point, or {_FREE_SCALE} after it. Give its column a scale, or set "
+            "decimal.handling.mode=double in the source."
+        ) from None
