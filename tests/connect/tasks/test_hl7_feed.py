@@ -84,6 +84,7 @@ async def test_by_default_a_rejected_message_holds_its_partition_until_it_is_ski
             await until(lambda: "4" in lab.attempts)
     [letter] = await read(kafka, f"{kafka_topic}.failed")
     assert f"returned {code}" in context(letter)["exception.message"]
+    assert any(f"MSA|{code}|3".encode() in (value or b"") for _, value in letter.headers)
 
 
 @pytest.mark.parametrize("setting", [{"errors.tolerance": "none"}, {"errors.deadletterqueue.topic.name": ""}])

@@ -72,8 +72,8 @@ async def test_nothing_is_committed_while_the_flush_raises_retry(kafka: Kafka, k
 
     kafka.produce(kafka_topic, b"a")
     async with running(runner(kafka.bootstrap, Away(), keys_of(kafka_topic), OFTEN)) as task:
-        await until(lambda: task.progress.last_error)
-        assert task.progress.step == "the sink's flush"
+        await until(lambda: task.progress.outage == "the sink's write")  # which now has a flush of its own
+        assert "The disk is away." in (task.progress.last_error or "")
     assert await committed(kafka, kafka_topic) is None
 
 

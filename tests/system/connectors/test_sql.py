@@ -8,13 +8,13 @@ import psycopg
 import pytest
 
 from ottla.connect import ConnectError, DataError, Retry
-from ottla.connect.connectors.sql import hanging
+from ottla.connect.connectors.sql import hanging, table_reader
 from ottla.connect.connectors.sql.libpq import connection_error
 from ottla.connect.connectors.sql.sink import SqlSink
 from ottla.connect.connectors.sql.source import SqlSource
 from ottla.testing import SinkDriver, SourceDriver
 from tests.support.mariadb import MariaDb
-from tests.support.postgres import PASSWORD, Database, frozen
+from tests.support.postgres import PASSWORD, Database, frozen, pgbouncer
 from tests.support.waiting import wait_until
 
 pytestmark = pytest.mark.needs("postgres")
@@ -350,3 +350,32 @@ def test_the_sink_sets_identity_columns_and_leaves_computed_ones(database: Datab
     with sink_of(database, insert_mode="upsert", pk_mode="record_value", pk_fields="id") as sink:
         sink.write(*({"id": 7, "number": 8, "bpm": bpm, "twice": bpm * 2} for bpm in (60, 70)))
     assert database.execute("select * from test") == [(7, 8, 70, 140)]
+
+
+@pytest.mark.needs("pgbouncer")
+def test_two_sinks_behind_pgbouncer_each_write_their_own_table(database: Database) -> None:
+    database.execute("create table pulse (n int); create table glucose (n int)")
+    with (
+        pgbouncer(database) as pooled,
+        SinkDriver(SqlSink, pooled.jdbc_keys() | {"topics": "pulse"}, timeout_ms=60_000) as pulse,
+        SinkDriver(SqlSink, pooled.jdbc_keys() | {"topics": "glucose"}, timeout_ms=60_000) as glucose,
+    ):
+        for _ in range(8):
+            pulse.write({"n": 1}, {"n": 1})
+            glucose.write({"n": 2}, {"n": 2})
+        assert pooled.execute("select name from pg_prepared_statements") == []
+    assert [database.execute(f"table {name}") for name in ("pulse", "glucose")] == [[(1,)] * 16, [(2,)] * 16]
+
+
+def test_the_status_names_the_transaction_that_new_rows_wait_for(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(table_reader, "_WARNING_S", 0)
+    database.execute(RESULTS)
+    keys = database.jdbc_keys() | {"mode": "incrementing", "table.whitelist": "results", "topic.prefix": ""}
+    with SourceDriver(SqlSource, keys, timeout_ms=60_000) as source, database.connect() as slow:
+        slow.execute(OLD)
+        database.execute(OLD)
+        wait_until(lambda: source.read() == [] and "results wait for the end" in (source.warning or ""))
+        slow.commit()
+        assert (len(source.read(2)), source.warning) == (2, None)

@@ -53,7 +53,10 @@ class Connector(Plugin, ABC):
         """Return one mapping per task, with the settings that the task overrides."""
 
     def open(self) -> MaybeAsync[None]:
-        """Connect to the other system. Called once, before the task moves records."""
+        """Connect to the other system. Called before the task moves records.
+
+        After an outage or an unexpected error, the task of a sink calls `close`, and then `open` again.
+        """
         return None
 
     def close(self) -> MaybeAsync[None]:
@@ -242,6 +245,10 @@ class Sink(SinkExtras):
         The task calls `flush` first. If `flush` raises Retry, the next owner gets these records again.
         """
         return None
+
+
+class SelfReconnecting:
+    """Marks a built-in sink that recovers from an outage itself, and whose back-off `close` would lose."""
 
 
 def has_state(sink: Sink) -> bool:

@@ -82,6 +82,14 @@ class Retry(ConnectError):
     """
 
 
+class RetryAfterRefusal(Retry):
+    """The receiver has refused a record for now. If it is skipped, its dead letter has the response."""
+
+    def __init__(self, message: str, refusal: RefusedByReceiver) -> None:
+        super().__init__(message)
+        self.refusal = refusal
+
+
 class RetryInOrder(Retry):
     """An outage during which the record holds its whole partition, and not only its key."""
 

@@ -4,7 +4,7 @@ from dataclasses import field
 from typing import Literal, NamedTuple
 
 from ottla.config.settings import setting
-from ottla.connect.api.connector import Sink
+from ottla.connect.api.connector import SelfReconnecting, Sink
 
 
 class ReportTopic(NamedTuple):
@@ -16,7 +16,7 @@ class ReportTopic(NamedTuple):
     value_format: str
 
 
-class ReportingSink(Sink):
+class ReportingSink(Sink, SelfReconnecting):
     """A sink with one request per `write`, which sets `last_response` or raises `RefusedByReceiver`."""
 
     commits_each_write = True

@@ -9,14 +9,14 @@ from pathlib import Path
 
 from ottla import KAFKA_VERSION
 from ottla.config.settings import setting
-from ottla.connect.api.connector import Sink
+from ottla.connect.api.connector import SelfReconnecting, Sink
 from ottla.connect.api.errors import ConnectError, as_connect_error
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.converters.string_converter import StringConverter
 from ottla.host.system_calls import full_sync
 
 
-class FileStreamSink(Sink):
+class FileStreamSink(Sink, SelfReconnecting):
     """Appends the value of each record to a file, as a line in UTF-8. After a crash, lines can repeat."""
 
     class_name = "org.apache.kafka.connect.file.FileStreamSinkConnector"

@@ -9,6 +9,7 @@ from typing import Final
 from zlib import crc32
 
 from ottla import KAFKA_VERSION
+from ottla.client.runtime.ports import current_ports
 from ottla.config.settings import not_empty, setting
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import ConnectError
@@ -19,6 +20,7 @@ from ottla.connect.connectors.lines import complete_lines, padding_size
 _STRING: Final = Schema(Type.STRING)
 _READ_BYTES: Final = [2**17, 2**21, 2**26]
 """The read sizes to try in order. A larger size is used only if a line does not fit into the smaller size."""
+_MISSING_S_MAX: Final = 60
 _TAIL_BYTES: Final = 256
 _HEAD_BYTES: Final = 4096
 _log = logging.getLogger("ottla.connect")
@@ -43,6 +45,7 @@ class FileStreamSource(Source):
             raise ConnectError("A task has no standard input. Set `file` to a path.")
         self._path = self.file
         self._descriptor = -1
+        self._found_s = current_ports().wall_s()
         self._partition: Position = {"filename": str(self.file)}
         self._position = 0
         self._tail = b""
@@ -98,8 +101,13 @@ class FileStreamSource(Source):
             raise ConnectError("Partition objects should contain the key 'filename'")
 
     def _read(self) -> list[bytes]:
+        now_s = current_ports().wall_s()
         if self._descriptor < 0 and not self._open_file():
+            if now_s - self._found_s >= _MISSING_S_MAX:
+                self.task.warn(f"The source waits for the file {self._path}, which does not exist.")
             return []
+        self._found_s = now_s
+        self.task.warn(None)
         # Check before reading, so that the last lines of the old file are not lost.
         is_replaced = self._is_replaced()
         while not self._tail.strip(b"\0") and (size := self._padding_size()):

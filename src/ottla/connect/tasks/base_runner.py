@@ -51,7 +51,6 @@ class BaseRunner(ABC):
         )
         self._tasks: list[asyncio.Task[None]] = []
         self._closers: list[Callable[[], Awaitable[None]]] = []
-        self._is_open = False
         self._ended = asyncio.Event()
         self._error: BaseException | None = None
         """The first error, which has ended the task."""
@@ -98,7 +97,7 @@ class BaseRunner(ABC):
 
     async def _open(self) -> None:
         await self._calls.call("open", self._configured.connector.open)
-        self._is_open = True
+        self._calls.is_open = True
 
     # --- clients ---------------------------------------------------------------------------------
 
@@ -145,7 +144,7 @@ class BaseRunner(ABC):
                 with suppress(TimeoutError, KafkaError):
                     async with asyncio.timeout(self._grace_s * _SHARE_OF_CLIENT):
                         await close()
-            if self._is_open:
+            if self._calls.is_open:
                 async with self._at_most(self._grace_s, f"The {self._calls.kind}'s close"):
                     with self._steps.step(f"the {self._calls.kind}'s close"):
                         await self._calls.attempt("close", self._configured.connector.close)

@@ -30,6 +30,8 @@ class ConnectorCalls:
         self.kind = kind
         self.steps = steps
         self.caller = Caller()
+        self.is_open = False
+        """Whether the connector's `open` has returned, and its `close` has not been called since."""
 
     async def call(self, name: str, method: Callable[..., MaybeAsync[Result]], *arguments: Any) -> Result:
         """Call a method, and repeat it after Retry. Raises CallFailed and Interrupted."""

@@ -24,7 +24,7 @@ from ottla.client.core.dead_letter import (
 from ottla.client.runtime.ports import wall_ms
 from ottla.client.serdes.invalid_data import frames_of
 from ottla.connect.api.converter import Converter
-from ottla.connect.api.errors import DataError, RefusedByReceiver, explain
+from ottla.connect.api.errors import DataError, explain
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.api.schema import Schema, Type
 from ottla.connect.config.connector_config import ConnectorConfig, SinkConfig
@@ -174,8 +174,8 @@ class DeadLetters:
             now_ms=wall_ms(),
             timestamp_ms=timestamp_ms,
             obstacle=obstacle,
-            response_code=cause.code if isinstance(cause, RefusedByReceiver) else None,
-            response=self._without_secrets(cause.response) if isinstance(cause, RefusedByReceiver) else None,
+            response_code=error.refusal.code if error.refusal else None,
+            response=self._without_secrets(error.refusal.response) if error.refusal else None,
         )
 
     def _without_secrets(self, response: bytes) -> bytes:

@@ -60,6 +60,8 @@ class StageError(ConnectError):
         self.stage = stage
         self.class_name = class_name
         self.cause = cause
+        self.refusal = cause if isinstance(cause, RefusedByReceiver) else None
+        """The receiver's last response to the record, for its dead letter."""
         self.attempts = cause.attempts if isinstance(cause, RefusedByReceiver) else 1
         """How often the record has failed, not counting outages."""
 

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property, partial
 from pathlib import Path
@@ -12,12 +13,12 @@ from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import CallOverdue, SkippedByOperator
 from ottla.client.runtime.timed_call import TimedCall
-from ottla.connect.api.connector import Sink
-from ottla.connect.api.errors import ConnectError, DataError
+from ottla.connect.api.connector import MaybeAsync, SelfReconnecting, Sink
+from ottla.connect.api.errors import ConnectError, DataError, Retry, WriteRefused, explain
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.task_spec import TaskSpec
-from ottla.connect.tasks.connector_calls import ConnectorCalls
+from ottla.connect.tasks.connector_calls import CallFailed, ConnectorCalls
 from ottla.protocol.ids import TopicPartition
 
 _ONLY_IN_WRITE: Final = "`reject` and `postpone` work only during the `write` that got the record."
@@ -74,6 +75,9 @@ class SinkCalls:
         """Whether a call goes on although it was cancelled. The sink must get no further call then."""
         self.late_rejections: asyncio.Queue[tuple[RawRecord, DataError]] = asyncio.Queue()
         self.may_reject_late = False
+        self._is_reopened = not isinstance(sink, SelfReconnecting)
+        self.needs_reopening = False
+        """Whether the sink's connection may be broken. It then loses its buffer before its next call."""
 
     # --- for the sink ----------------------------------------------------------------------------
 
@@ -109,15 +113,57 @@ class SinkCalls:
     async def write(self, write: Write) -> None:
         """Call `write`. Raises CallOverdue, SkippedByOperator, and the errors of `ConnectorCalls.attempt`."""
         records = list(write.records)  # the sink may change the list
-        await self._run(partial(self._calls.attempt, "write", self._sink.write, records), write)
+        await self._run(partial(self._attempt, "write", self._sink.write, records), write)
 
     async def flush(self, write: Write | None = None) -> None:
-        """Call `flush` once for the records of `write`, or else until it does not raise Retry.
+        """Call `flush`. Raises like `write`, and Interrupted.
 
-        Raises like `write`, and Interrupted.
+        Without `write`, the call is repeated after Retry if the sink reconnects by itself.
         """
-        call = self._calls.call if write is None else self._calls.attempt
+        call = self._calls.call if write is None and not self._is_reopened else self._attempt
         await self._run(partial(call, "flush", self._sink.flush), write)
+
+    async def stored_offsets(self, partitions: Sequence[TopicPartition]) -> object:
+        """Call `stored_offsets` until it does not raise Retry. Raises CallFailed and Interrupted."""
+        sink = self._sink
+        if type(sink).stored_offsets is Sink.stored_offsets:
+            return {}
+        may_have_buffer = type(sink).flush is not Sink.flush and not self.needs_reopening
+        attempt = self._calls.attempt if may_have_buffer else self._attempt
+        call = partial(attempt, "stored_offsets", sink.stored_offsets, partitions)
+        return await self._calls.steps.of_connector("the sink's stored_offsets", call)
+
+    async def release(self, partitions: Sequence[TopicPartition]) -> None:
+        """Call `release` until it does not raise Retry. Raises CallFailed and Interrupted."""
+        if not self.needs_reopening:
+            await self._calls.call("release", self._sink.release, partitions)
+        elif self._calls.is_open:
+            with suppress(Retry, CallFailed):  # its connection is broken, and `close` follows
+                await self._calls.attempt("release", self._sink.release, partitions)
+
+    async def _attempt(self, name: str, method: Callable[..., MaybeAsync[Any]], *arguments: Any) -> Any:
+        """Call a method once. If the last call has failed, close and open the sink first."""
+        try:
+            if self.needs_reopening:
+                await self._reopen()
+            return await self._calls.attempt(name, method, *arguments)
+        except (Retry, CallFailed, asyncio.CancelledError) as error:
+            is_answer = isinstance(error, CallFailed) and isinstance(error.cause, DataError | WriteRefused)
+            self.needs_reopening = self._is_reopened and not is_answer
+            raise
+
+    async def _reopen(self) -> None:
+        """Raise Retry after any error of `open`, which has worked before, and which no record has caused."""
+        if self._calls.is_open:
+            self._calls.is_open = False
+            with suppress(Retry, CallFailed):  # a broken connection may refuse to close
+                await self._calls.attempt("close", self._sink.close)
+        try:
+            await self._calls.attempt("open", self._sink.open)
+        except CallFailed as error:
+            raise Retry(f"The sink can't connect again: {explain(error.cause)}") from None
+        self._calls.is_open = True
+        self.needs_reopening = False
 
     async def _run(self, work: Callable[[], Awaitable[None]], write: Write | None) -> None:
         assert self._call is None, "a sink has one call at a time"

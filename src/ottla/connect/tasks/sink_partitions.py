@@ -15,7 +15,7 @@ from ottla.client.core.failure_policy import CallOverdue
 from ottla.client.core.handled_ranges import HandledRanges
 from ottla.client.core.stored_offset import StoredOffset, check_cluster, stored_offsets_of
 from ottla.connect.api.connector import Sink, has_state
-from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.core.sink_backlog import SinkBacklog, partition_of
 from ottla.connect.tasks.connector_calls import CallFailed, ConnectorCalls
 from ottla.connect.tasks.sink_calls import SinkCalls
@@ -107,7 +107,7 @@ class SinkPartitions(RebalanceListener):
             await self._task.flush()
         except Interrupted:
             self.may_have_lost_records = False
-        except (CallFailed, CallOverdue) as error:
+        except (Retry, CallFailed, CallOverdue) as error:
             if self._task.is_hung:
                 raise ConnectError(
                     "The sink's flush hangs and can't be cancelled. Give its calls a timeout."
@@ -141,7 +141,7 @@ class SinkPartitions(RebalanceListener):
         partitions = sorted(self.open)
         starts = self._backlog.first_offsets() | self.offsets.forget_written(partitions)
         try:
-            await self._calls.call("release", self._sink.release, partitions)
+            await self._task.release(partitions)
             self._seek(starts)
             starts |= await self._open(partitions)
         except Interrupted:
@@ -176,7 +176,7 @@ class SinkPartitions(RebalanceListener):
                     self._backlog.forget(partition)
                 self.limit_fetching()
             with suppress(Interrupted):
-                await self._calls.call("release", self._sink.release, partitions)
+                await self._task.release(partitions)
 
     async def on_partitions_lost(self, partitions: Sequence[TopicPartition]) -> None:
         await self.on_partitions_revoked(partitions)
@@ -196,7 +196,7 @@ class SinkPartitions(RebalanceListener):
 
     async def _open(self, partitions: Sequence[TopicPartition]) -> dict[TopicPartition, int]:
         """Continue at the offsets that the target has stored, and return them."""
-        stored = _checked(await self._calls.call("stored_offsets", self._sink.stored_offsets, partitions))
+        stored = _checked(await self._task.stored_offsets(partitions))
         stored = {partition: stored[partition] for partition in partitions if partition in stored}
         check_cluster(stored, self._consumer.cluster_id, _ADVICE)
         offsets = {partition: offset for partition, (offset, _) in stored.items()}

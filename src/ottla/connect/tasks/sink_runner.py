@@ -193,13 +193,13 @@ class SinkRunner(BaseRunner):
             await self._partitions.commit()
             if self._task.may_reject_late:
                 with suppress(Interrupted):
-                    await self._calls.call("release", self._sink.release, sorted(self._partitions.open))
+                    await self._task.release(sorted(self._partitions.open))
                 await self._task.late_rejections.join()
 
     async def _close(self) -> None:
         self._ended.set()
         self._partitions.is_closed = True
-        self._is_open &= not self._task.is_hung  # the end of the process releases what the sink holds
+        self._calls.is_open &= not self._task.is_hung  # the end of the process releases what the sink holds
         await super()._close()
 
 

@@ -15,6 +15,7 @@ from ottla.connect.api.errors import (
     DataError,
     RefusedByReceiver,
     Retry,
+    RetryAfterRefusal,
     RetryInOrder,
     WriteRefused,
     explain,
@@ -125,8 +126,7 @@ class SinkWriter:
         Decoding ends at a record that can't be given up now. The next batch begins with that record.
         """
         decode = self._pipeline.decode
-        # A postponed record may need a record behind an invalid one.
-        keeps_order = self._sink.commits_each_write and not self._backlog.is_batch_postponed
+        keeps_order = self._sink.commits_each_write
         whole = Write([], [])
         dropped = []
         invalid = []
@@ -200,7 +200,8 @@ class SinkWriter:
         """Apply the failure policy after a `write`, or its own `flush`, has failed or was cancelled."""
         cause = raised.cause if isinstance(raised, CallFailed) else raised
         error = self._of_write(cause)
-        is_declared = isinstance(cause, _DECLARED) and not is_buffered
+        loses_state = self._task.needs_reopening and has_state(self._sink)
+        is_declared = isinstance(cause, _DECLARED) and not is_buffered and not loses_state
         self._partitions.may_have_lost_records = not is_declared
         if isinstance(raised, CallFailed) and self._failures.ends_task(cause):
             raise raised
@@ -228,6 +229,8 @@ class SinkWriter:
         failure = self._backlog.failure_of(record)
         last_error = "" if failure is None else f" Its last error was: {explain(failure.error)}"
         error = self._of_write(SkippedByOperator(f"An operator has skipped the record.{last_error}"))
+        if failure is not None and isinstance(failure.error, RetryAfterRefusal):
+            error.refusal = failure.error.refusal
         error.attempts = 1 if failure is None else max(failure.decision.attempts, 1)
         await self._give_up([(record, error)])
         await self._partitions.commit()

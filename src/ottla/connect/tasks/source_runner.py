@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Hashable, Sequence
-from contextlib import AbstractAsyncContextManager, suppress
+from contextlib import AbstractAsyncContextManager, ExitStack, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -36,6 +36,9 @@ _SHARE_OF_LAST_RECORDS: Final = 0.5
 _NEVER_GIVE_UP: Final = dict.fromkeys(("delivery_timeout_ms", "max_block_ms", "retries"), 2**40)
 """The producer settings of a source that can't get its records again. As a time, the value is 34 years."""
 _BACKLOG_CHECK_S: Final = 0.2
+_RECOVERY_S: Final = 1.0
+_ATTEMPT_S_MAX: Final = 20.0
+"""Limits the time until a recovery is noticed, which must stay below `task.stuck.timeout.ms`."""
 
 
 class SourceRunner(BaseRunner, ReplayTarget):
@@ -193,16 +196,27 @@ class SourceRunner(BaseRunner, ReplayTarget):
         If `run` returns, the source has no more records.
         """
         run: Callable[[], MaybeAsync[None]] = partial(run_source, self._source, self._calls.caller)
+        loop = asyncio.get_running_loop()
         failures = 0
-        while True:
-            written = self.progress.records
-            try:
-                await self._calls.attempt("run", run)
-            except Retry as error:
-                failures = 1 if self.progress.records > written else failures + 1
-                await self._steps.back_off("the source's run", error, failures)
-            else:
-                return
+        failed_after_s = 0.0
+        with ExitStack() as outage:  # one step for all attempts, so that a long outage counts as a stall
+            while True:
+                written = self.progress.records
+                began_s = loop.time()
+                # A `run` without records may be healthy. It counts so when it outlasts the last attempt.
+                recovery = loop.call_later(2 * failed_after_s + _RECOVERY_S, outage.close)
+                try:
+                    await self._calls.attempt("run", run)
+                except Retry as error:
+                    recovery.cancel()
+                    failed_after_s = min(loop.time() - began_s, _ATTEMPT_S_MAX)
+                    failures = 1 if self.progress.records > written else failures + 1
+                    if failures == 1 or loop.time() >= recovery.when():
+                        outage.close()
+                        outage.enter_context(self._steps.step("the source's run"))
+                    await self._steps.back_off("the source's run", error, failures)
+                else:
+                    return
 
     async def _report_backlog(self) -> None:
         self.progress.needs_drain = True
@@ -273,7 +287,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
             await self._writer.salvage()
 
     async def _finish_writing(self) -> None:
-        if self._needs_drain and self._is_open:
+        if self._needs_drain and self._calls.is_open:
             drain: Callable[[], MaybeAsync[None]] = self._source.drain
             await self._calls.attempt("drain", drain)
         self._needs_drain = False

@@ -7,6 +7,7 @@ from random import Random
 from typing import Final
 
 from ottla.connect import ConnectError, Retry, Sink, SinkRecord, Source, SourceRecord
+from ottla.connect.api.connector import SelfReconnecting
 
 TABLES: Final = 4
 _ROWS_PER_POLL: Final = 5
@@ -60,7 +61,7 @@ class Rows(Source):
         return records
 
 
-class Copies(Sink):
+class Copies(Sink, SelfReconnecting):
     """A sink that keeps records in memory until `flush`, so that an early commit would lose them."""
 
     async def open(self) -> None:

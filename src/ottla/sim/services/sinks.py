@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from ottla.client import Health, TopicPartition
 from ottla.connect import Sink, SinkRecord
+from ottla.connect.api.connector import SelfReconnecting
 from ottla.connect.config.connector_config import configure_connector
 from ottla.connect.config.plugins import Plugins
 from ottla.connect.config.worker_config import WorkerConfig
@@ -29,7 +30,7 @@ _STUCK_S: Final = 60
 _DEPLOYMENT: Final[ContextVar[Deployment]] = ContextVar("deployment")
 
 
-class Calls(Sink):
+class Calls(Sink, SelfReconnecting):
     """A sink that calls the dependency for each record, and leaves all errors to its task."""
 
     async def write(self, records: Sequence[SinkRecord]) -> None:
@@ -44,7 +45,7 @@ class OrderedCalls(Calls):
     keeps_partition_order = True
 
 
-class BufferedCalls(Sink):
+class BufferedCalls(Sink, SelfReconnecting):
     """A sink that makes its calls in `flush`, whose errors do not say which record has caused them."""
 
     @property

@@ -8,7 +8,7 @@ from typing import Any, Final
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.stored_offset import StoredOffset, stored_offsets_of
 from ottla.client.runtime.ports import wall_ms
-from ottla.connect.api.connector import MaybeAsync, Sink
+from ottla.connect.api.connector import MaybeAsync, SelfReconnecting, Sink, has_state
 from ottla.connect.api.errors import DataError, Retry
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import SinkRecord
@@ -24,7 +24,7 @@ class SinkDriver(Driver):
     """Runs a sink without a worker. It simulates the first topic in `topics`, with one partition.
 
     It takes the same arguments as `SourceDriver`. A method of the sink that raises Retry is called again at
-    once.
+    once. Before `write` is repeated, a sink without `flush` and `stored_offsets` gets `close` and `open`.
 
     Example:
         ```python
@@ -131,12 +131,23 @@ class SinkDriver(Driver):
             if self._postponed:
                 self._postponed += records
             elif records:
-                await self._call(self._sink.write, list(records))
+                await self._write_despite_outages(records)
         except DataError as error:
             if len(records) == 1:
                 self._rejected.append((records[0].offset, error))
                 return
             await self._write_parts([[record] for record in records])
+
+    async def _write_despite_outages(self, records: list[SinkRecord]) -> None:
+        sink = self._sink
+        if isinstance(sink, SelfReconnecting) or has_state(sink):
+            return await self._call(sink.write, list(records))
+        while True:
+            with suppress(Retry):
+                return await self._caller.call(sink.write, list(records))
+            await asyncio.sleep(_PAUSE_S)
+            await self._call(sink.close)
+            await self._call(sink.open)
 
     async def _write_parts(self, parts: Sequence[Sequence[SinkRecord]]) -> None:
         for part in parts:

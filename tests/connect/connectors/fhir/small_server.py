@@ -76,11 +76,3 @@ def transaction(count: int, note: str = "") -> dict[str, Any]:
         for number, each in enumerate(resources)
     ]
     return {"resourceType": "Bundle", "type": "transaction", "entry": entries}
-
-
-def entry(resource: dict[str, object], url: str, method: str = "POST", **more: str) -> dict[str, object]:
-    return {**more, "resource": resource, "request": {"method": method, "url": url}}
-
-
-def bundle(*entries: dict[str, object]) -> dict[str, object]:
-    return {"resourceType": "Bundle", "type": "transaction", "entry": list(entries)}

@@ -1,6 +1,5 @@
 """Finds the deleted resources of one type in the server's `_history`, because a search omits them."""
 
-import logging
 from contextlib import suppress
 from datetime import UTC, datetime
 from http import HTTPStatus
@@ -13,7 +12,6 @@ from ottla.connect.connectors.fhir.resources import child, is_reference, objects
 from ottla.connect.connectors.fhir.server import GONE, Server
 
 _NOT_OFFERED: Final = (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_IMPLEMENTED)
-_log = logging.getLogger("ottla.connect")
 
 
 class Deletions:
@@ -28,7 +26,8 @@ class Deletions:
         self._until = since
         self.next_page: str | None = None
         """The next URL of the pass, or None between passes."""
-        self._has_warned = False
+        self.warning: str | None = None
+        """Why the last pass could not read the history."""
 
     def note_search(self, horizon_s: float) -> None:
         """Let the next pass end where a search has ended. Deletions before the first search don't matter."""
@@ -48,12 +47,12 @@ class Deletions:
         if response.resource.get("type") != "history":
             if url != self._first_page():
                 raise Retry(f"{response.describe()} It has no next page, so the history is read again.")
-            if not self._has_warned:
-                _log.warning(
-                    "%s Without %s/_history, deletions are not read.", response.describe(), self._type
-                )
-            self._has_warned = True
+            self.warning = (
+                f"{response.describe()} Without {self._type}/_history, deletions are not read. Allow access "
+                "to it, or set read.deletions=false."
+            )
             return []
+        self.warning = None
         candidates = dict.fromkeys(map(self._deleted_by, reversed(objects(response.resource, "entry"))))
         # A resource may have been created again after its deletion.
         deleted = [

@@ -56,6 +56,8 @@ class FhirSource(Source, ServerConfig):
     """The pause before the next search, after a search has returned its last result."""
     timestamp_delay_interval_ms: int = setting(default=60_000, at_least=0)
     """How old a change must be before it is read. It must exceed the longest transaction of the server."""
+    read_deletions: bool = True
+    """Whether deletions are read from the history of each type."""
 
     def split(self, tasks_max: int) -> Sequence[Mapping[str, str]]:
         count = min(tasks_max, len(self.resource_types))
@@ -118,7 +120,7 @@ class FhirSource(Source, ServerConfig):
         self._deletions[cursor].note_search(horizon_s)
         if not cursor.has_more:
             self._due_s[cursor] = _now_s() + self.search_interval_ms / 1000
-            if cursor.offset["last_updated"]:  # Otherwise the topic has nothing to delete
+            if self.read_deletions and cursor.offset["last_updated"]:  # else there is nothing to delete
                 self._deletions[cursor].begin_pass()
         return changes
 
@@ -131,6 +133,7 @@ class FhirSource(Source, ServerConfig):
                 to_record(self._topic_of(cursor), reference, ForwardedRequest("DELETE", reference))
                 for reference in await deletions.read()
             ]
+        self.task.warn(next(filter(None, (other.warning for other in self._deletions.values())), None))
         return self._with_offset(records, cursor, cursor.offset)
 
     def _records(self, cursor: Cursor, change: ResourceChange) -> list[SourceRecord]:

@@ -11,8 +11,8 @@ from typing import Final, Literal
 from ottla import __version__
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import not_empty, setting
-from ottla.connect.api.connector import Sink
-from ottla.connect.api.errors import DataError, Retry
+from ottla.connect.api.connector import SelfReconnecting, Sink
+from ottla.connect.api.errors import DataError, Retry, RetryAfterRefusal
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.connectors.hl7.acknowledgements import Acknowledgement, codes_for
 from ottla.connect.connectors.hl7.connection import Connection
@@ -33,11 +33,11 @@ def _check_codes(codes: list[str]) -> None:
         raise ValueError("The codes are AE, AR, CE and CR")
 
 
-class MessageNotAccepted(Retry):
+class MessageNotAccepted(RetryAfterRefusal):
     """The receiver has responded with one of `retry.codes`."""
 
 
-class MllpSink(Sink, TlsClientConfig):
+class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
     """Sends HL7 v2 messages over MLLP, one at a time, and waits for each acknowledgement.
 
     A value is the JSON of a message, its text or its bytes. Null values are left out.
@@ -120,7 +120,9 @@ class MllpSink(Sink, TlsClientConfig):
             if self.retry_attempts is not None and attempts >= self.retry_attempts:
                 raise ack.refusal(f" in all of retry.attempts={self.retry_attempts}", attempts=attempts)
             self._attempts[place] = attempts
-            raise MessageNotAccepted(f"The receiver returned {ack.code} in attempt {attempts}.")
+            raise MessageNotAccepted(
+                f"The receiver returned {ack.code} in attempt {attempts}.", ack.refusal()
+            )
         if not ack.is_positive:
             raise ack.refusal()
 

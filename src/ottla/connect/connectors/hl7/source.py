@@ -175,9 +175,10 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
             try:
                 accepted, _ = await asyncio.get_running_loop().sock_accept(listening)
             except OSError as error:
-                _log.warning("%s can't accept a connection: %s", self._name, error.strerror)
+                self.task.warn(f"The source can't accept a connection: {error.strerror}.")
                 await asyncio.sleep(_ACCEPT_RETRY_S)
                 continue
+            self.task.warn(None)
             with accepted:
                 while (
                     self.has_backlog and len(self._handlers) + len(self._handshakes) >= self.max_connections

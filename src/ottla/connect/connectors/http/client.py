@@ -1,7 +1,6 @@
 """The HTTP client of a task, with authentication, rate limiting and back-off."""
 
 import asyncio
-from collections import Counter
 from collections.abc import Container, Mapping
 from contextlib import suppress
 from email.utils import parsedate_to_datetime
@@ -56,9 +55,7 @@ class Client:
         )
         self._next_s = 0.0
         self._retry_s = 0.0
-        self._failures = Counter[str]()
-        """Failures in a row by method, so that a read before each attempt does not hide a failing write."""
-        self._method = ""
+        self._failures = 0
         self._signer = config.signer()
         self._token = ""
         self._renewal_s = 0.0
@@ -78,14 +75,13 @@ class Client:
         `retry.on.status.codes`. Any other response is returned, even an error such as 400. So is a
         response with a status in `expected`.
         """
-        self._method = method
         response = await self._attempt(method, target, headers, body)
         # The server may have revoked the token.
         if response.status == HTTPStatus.UNAUTHORIZED and self._token:
             self._token = ""
             response = await self._attempt(method, target, headers, body)
         if response.status in expected:
-            self._failures[method] = 0
+            self._failures = 0
             return response
         summary = f"{self.origin} returned {response.status}."
         if response.status in self._retried:
@@ -94,7 +90,7 @@ class Client:
             raise WriteRefused(f"{summary} Check auth.type, the credentials and their permissions.")
         if HTTPStatus.MULTIPLE_CHOICES <= response.status < HTTPStatus.BAD_REQUEST:
             raise WriteRefused(f"{summary} Redirects are not followed, so configure the final address.")
-        self._failures[method] = 0
+        self._failures = 0
         return response
 
     async def aclose(self) -> None:
@@ -126,8 +122,8 @@ class Client:
             return Response(error.status)
 
     def _fail(self, text: str, response: Response | None = None) -> NoReturn:
-        self._failures[self._method] += 1
-        if self._config.max_retries is not None and self._failures[self._method] > self._config.max_retries:
+        self._failures += 1
+        if self._config.max_retries is not None and self._failures > self._config.max_retries:
             raise ConnectError(
                 f"{text} The request was repeated max.retries={self._config.max_retries} times."
             )

@@ -5,6 +5,7 @@ from typing import Any, Final
 
 from ottla import __version__
 from ottla.connect import DataError, Sink, SinkRecord, setting
+from ottla.connect.api.connector import SelfReconnecting
 from ottla.connect.connectors.mqtt.config import REFUSED_KEYS, MqttConfig
 from ottla.connect.connectors.mqtt.publisher import Publisher
 from ottla.connect.connectors.mqtt.topics import Template, check_name
@@ -25,7 +26,7 @@ def _check_clean(is_clean: bool) -> None:
         raise ValueError("A sink needs no session. It sends unacknowledged records again from Kafka")
 
 
-class MqttSinkConnector(MqttConfig, Sink):
+class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
     """Publishes each record to an MQTT server. See [MQTT](../connectors/mqtt.md)."""
 
     class_name = "io.confluent.connect.mqtt.MqttSinkConnector"

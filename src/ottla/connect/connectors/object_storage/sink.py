@@ -16,6 +16,7 @@ from ottla.client import TopicPartition
 from ottla.client.core.stored_offset import StoredOffset
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect import DataError, Retry, Sink, SinkRecord
+from ottla.connect.api.connector import SelfReconnecting
 from ottla.connect.connectors.object_storage import foreign_settings
 from ottla.connect.connectors.object_storage.commit_log import CommitLog, finish_all
 from ottla.connect.connectors.object_storage.config import StorageConfig
@@ -34,7 +35,7 @@ _TOPIC_IN_NAME_MAX: Final = 200
 """The maximum length of the topic in an object name. Leaves room for the partition, offset and extension."""
 
 
-class S3SinkConnector(StorageConfig, Sink):
+class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
     """Writes records exactly once to [object storage](../connectors/object-storage.md)."""
 
     class_name = "io.confluent.connect.s3.S3SinkConnector"

@@ -52,6 +52,8 @@ def prepare_source(connection: psycopg.Connection[Any]) -> None:
 def prepare_sink(connection: psycopg.Connection[Any]) -> None:
     # psycopg warns of each batch that the server refuses. The sink reports the row itself.
     logging.getLogger("psycopg").setLevel(logging.ERROR)
+    # Behind PgBouncer, another client can have a prepared statement of the same name, for another table.
+    connection.prepare_threshold = None
     # The locks of a task whose machine has vanished must not stop the next task for hours.
     connection.execute("SET idle_in_transaction_session_timeout = '60s'")
     # Offsets are committed after the rows, so the rows must survive a server crash.

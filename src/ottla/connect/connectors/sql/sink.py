@@ -16,7 +16,7 @@ from ottla.client.core.restored_cluster import is_restored
 from ottla.client.core.stored_offset import StoredOffset
 from ottla.config.config_exception import invalid
 from ottla.config.settings import not_empty, setting
-from ottla.connect.api.connector import Sink
+from ottla.connect.api.connector import SelfReconnecting, Sink
 from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.connectors.sql import foreign_settings
@@ -36,7 +36,7 @@ _BINDINGS_MAX: Final = 10_000
 Result = TypeVar("Result")
 
 
-class SqlSink(Sink, DatabaseConfig):
+class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     """Inserts, updates and deletes the rows of tables, in the order of the records.
 
     A value is a struct, a JSON object without a schema, or a change capture event.

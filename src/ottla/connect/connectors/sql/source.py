@@ -88,6 +88,7 @@ class SqlSource(Source, SourceConfig):
         records = next(batches, [])
         if records:
             self._round = batches
+        self.task.warn(next(filter(None, (reader.warning for reader in self._readers.values())), None))
         return records
 
     def close(self) -> None:

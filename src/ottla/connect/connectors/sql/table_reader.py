@@ -64,7 +64,9 @@ class TableReader:
         )
         self.due_s = 0.0
         self.barrier: Barrier | None = None
-        self._warned_s = 0.0
+        self._waiting_since_s = 0.0
+        self.warning: str | None = None
+        """Why new rows have waited for long, if they do."""
         self._below: tuple[int, Any] | None = None
         """The offset and the table's highest id, noted when the highest id was found to be below the offset.
         """
@@ -92,6 +94,7 @@ class TableReader:
         if self.barrier is not None and self._is_passed(connection, order, self.barrier, now_s):
             position = self.barrier.position
             self.barrier = None
+            self.warning = None
             conditions = [*order.after(offset), order.up_to(position)]
             yield from self._batches(connection, order.terms, conditions, partial(_with_offsets, order))
 
@@ -159,7 +162,7 @@ class TableReader:
         if position is None:
             self._check_lower_ids(connection, order, offset)
             return None
-        self._warned_s = now_s + delay_ms / 1000
+        self._waiting_since_s = now_s + delay_ms / 1000
         return Barrier(position, now_s + delay_ms / 1000, self._open_transactions(connection, order))
 
     def _check_lower_ids(self, connection: sa.Connection, order: Order, offset: Position) -> None:
@@ -198,10 +201,9 @@ class TableReader:
             return now_s >= barrier.earliest_s
         if barrier.is_passed(self._open_transactions(connection, order), now_s):
             return True
-        if now_s >= self._warned_s + _WARNING_S:
-            self._warned_s = now_s
+        if now_s >= self._waiting_since_s + _WARNING_S:
             names = ", ".join(sorted(barrier.waiting_for.running | barrier.waiting_for.prepared))
-            _log.warning("New rows of %s wait for the end of these transactions: %s", self.name, names)
+            self.warning = f"New rows of {self.name} wait for the end of these transactions: {names}."
         return False
 
     def _open_transactions(self, connection: sa.Connection, order: Order) -> Any:
