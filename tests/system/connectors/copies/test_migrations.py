@@ -46,7 +46,7 @@ PUBLISHED = """
         where attrelid = name::regclass and attname = any(attnames) and attgenerated = ''
     ), coalesce(rowfilter, 'true')
     from pg_publication_tables, concat(schemaname, '.', tablename) name
-    where name ~ '^m[0-9]+[.]t(_p[0-9]+|_default)?$'
+    where name ~ %s
 """
 SIGNAL = """insert into signals (type, data) values ('execute-snapshot', '{"data-collections": ["%s"]}')"""
 
@@ -105,6 +105,7 @@ class Trial:
         self._refused: set[str] = set()
         self._events: set[str] = set()
         self._repeated: set[str] = set()
+        self._captured = r"m\d+\.t" + r"(_p\d+|_default)?" * (not mode.is_via_root)
         self._create_tables()
         keys = {"": f"{mode.converter}Converter"}
         if mode.converter == "Avro":
@@ -113,7 +114,7 @@ class Trial:
             database,
             topic_prefix=database.name,
             signal_data_collection="public.signals",
-            table_include_list=r"m\d+.t,public.signals" + r",m\d+.t_(p\d+|default)" * (not mode.is_via_root),
+            table_include_list=f"{self._captured},public.signals",
             publication_autocreate_mode=mode.publication,
             publish_via_partition_root=mode.is_via_root,
             include_unknown_datatypes=True,
@@ -271,7 +272,7 @@ class Trial:
         """Compare the rows and columns that the publication has."""
         unequal = {table for table, copy in self._copies.items() if copy and table != "public.signals"}
         with self._session("public") as session:
-            for table, names, condition in session.execute(PUBLISHED).fetchall():
+            for table, names, condition in session.execute(PUBLISHED, [f"^{self._captured}$"]).fetchall():
                 rows = session.execute(f"select {', '.join(names)} from {table} where {condition}")
                 copied = [[row.get(name) for name in names] for row in self._copies[table].values()]
                 is_equal = sorted(map(_texts, rows)) == sorted(map(_texts, copied))
