@@ -38,6 +38,10 @@ public class StreamsApp {
                 .windowedBy(TimeWindows.ofSizeWithNoGrace(Duration.ofMinutes(1)))
                 .count(Materialized.<String, Long, WindowStore<Bytes, byte[]>>as("counts")).toStream()
                 .to(out, Produced.with(WindowedSerdes.timeWindowedSerdeFrom(String.class, 60_000), Serdes.Long()));
+            case "wards" -> stream.groupBy((patient, ward) -> ward)
+                .windowedBy(TimeWindows.ofSizeAndGrace(Duration.ofMinutes(1), Duration.ofSeconds(10)))
+                .count(Materialized.<String, Long, WindowStore<Bytes, byte[]>>as("counts")).toStream()
+                .to(out, Produced.with(WindowedSerdes.timeWindowedSerdeFrom(String.class, 60_000), Serdes.Long()));
             case "join" -> stream.join(builder.<String, String>table(name + "-table"), (value, other) -> value + " " + other)
                 .to(out);
             case "latest" -> stream.toTable(Materialized.<String, String, KeyValueStore<Bytes, byte[]>>as("latest"))

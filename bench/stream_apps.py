@@ -3,7 +3,8 @@
 Run as `python -m bench.stream_apps LIBRARY STEP BOOTSTRAP NAME DIRECTORY`. The application reads the
 topic NAME, whose keys and values are text, and writes the topic `NAME-out`. STEP is `map`, `count` (per
 key), `windows` (a count per key and minute), `join` (with the table `NAME-table`), or for Ottla and Java
-`latest` (a table with the latest value of each key) and `cached` (`count` with a record cache of 10 MB).
+`latest` (a table with the latest value of each key), `cached` (`count` with a record cache of 10 MB)
+and `wards` (a count per value and minute, which needs a repartition).
 
 `StreamsApp.java` does the same with Kafka Streams in Java. All applications process each record exactly
 once. Other settings are those that made the library fastest.
@@ -35,6 +36,10 @@ def _ottla(step: str, bootstrap: str, name: str, directory: str, **settings: Any
             stream.group_by_key().count("counts").to(Topic(f"{name}-out", key=str, value=int))
         case "windows":
             counts = stream.group_by_key().windowed_by(TimeWindows(minute)).count("counts")
+            counts.to(Topic(f"{name}-out", key=windowed(str, minute), value=int))
+        case "wards" | "wards-with-grace":
+            minutes = TimeWindows(minute, grace=timedelta(seconds=10 if step == "wards" else 10**6))
+            counts = stream.group_by(str, key=str).windowed_by(minutes).count("counts")
             counts.to(Topic(f"{name}-out", key=windowed(str, minute), value=int))
         case "join":
             table = app.table(Topic(f"{name}-table", key=str, value=str))
@@ -92,6 +97,7 @@ def _both(value: str, other: str) -> str:
 LIBRARIES: dict[str, Callable[..., None]] = {
     "ottla.streams": _ottla,
     "ottla.streams at least once": partial(_ottla, processing_guarantee="at_least_once"),
+    "ottla.streams with max_task_idle_ms=-1": partial(_ottla, max_task_idle_ms=-1),
     "Quix Streams": _quix,
 }
 

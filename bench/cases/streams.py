@@ -90,7 +90,7 @@ def _run(contender: Contender, library: str, step: str) -> Figures:
     with nodes.topic(configs=_KEPT) as topic, TemporaryDirectory() as directory:
         nodes.create([f"{topic}-out", f"{topic}-table"], configs=_KEPT)
         _write(nodes.bootstrap, f"{topic}-table", _KEYS)
-        with _running(library, step, nodes.bootstrap, topic, directory) as pid:
+        with running_app(library, step, nodes.bootstrap, topic, directory) as pid:
             return when_warm(measure, lambda: [pid], contender.scale)
 
 
@@ -122,7 +122,7 @@ def _write(
 
 
 @contextmanager
-def _running(library: str, step: str, bootstrap: str, topic: str, directory: str) -> Iterator[int]:
+def running_app(library: str, step: str, bootstrap: str, topic: str, directory: str) -> Iterator[int]:
     """Run an application, and yield its process id."""
     arguments = [step, bootstrap, topic, directory]
     if library == _JAVA:
@@ -183,7 +183,7 @@ def _latency(contender: Contender, library: str) -> Figures:
             sending.join()
             return percentiles(latencies)
 
-        with _running(library, "map", nodes.bootstrap, topic, directory) as pid:
+        with running_app(library, "map", nodes.bootstrap, topic, directory) as pid:
             producer.produce(topic, b"72", b"ana")
             next(results)
             return when_warm(measure, lambda: [pid], contender.scale)
@@ -201,7 +201,7 @@ def _restart(contender: Contender, library: str) -> Figures:
         if library == _JAVA:
             compiled(_JAVA_APP)
         began_s = time.monotonic()
-        with _running(library, "latest", nodes.bootstrap, topic, directory):
+        with running_app(library, "latest", nodes.bootstrap, topic, directory):
             next(_results(nodes.bootstrap, topic))
             return {TIME: time.monotonic() - began_s}
 
@@ -214,7 +214,7 @@ def _takeover(contender: Contender) -> Figures:
         nodes.create([f"{topic}-out"], configs=_KEPT)
         _write(nodes.bootstrap, topic, count, keys=count)
         results = _results(nodes.bootstrap, topic)
-        running = partial(_running, _OTTLA, "count", nodes.bootstrap, topic)
+        running = partial(running_app, _OTTLA, "count", nodes.bootstrap, topic)
         producer = Producer({"bootstrap.servers": nodes.bootstrap, "linger.ms": 0, "log_level": 0})
         producer.list_topics(topic)  # connects before the measurement
         with running(first) as owner:

@@ -288,6 +288,20 @@ groups:
             Streams application, read its log or `app.health`. Correct the cause, and the reader goes on.
             {{- end }}
 
+      - alert: OttlaLateRecordsLost
+        # A process can lose records before its first scrape, so the first samples count too.
+        expr: >-
+          sum by (job, application_id) (
+          increase(kafka_streams_stream_metrics_late_records_lost_total[1h]) > 0
+          or kafka_streams_stream_metrics_late_records_lost_total > 0
+          unless kafka_streams_stream_metrics_late_records_lost_total offset 55m)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.application_id }} has dropped late records in the last hour."
+          description: >-
+            Its windows or joins lack these records. Give the step a longer grace period, set dead_letter_topic to
+            keep such records, or say late="drop" if they do not matter.
+
       - alert: OttlaDeadLettersOpen
         expr: max by (job, topic, reader) (ottla_dead_letters_open) > 0
         for: 1m

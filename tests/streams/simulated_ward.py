@@ -72,11 +72,11 @@ class SimulatedWard:
         return self.results
 
 
-def simulate(test: Callable[[SimulatedWard], Awaitable[None]], brokers: int = 1) -> None:
+def simulate(test: Callable[[SimulatedWard], Awaitable[None]], brokers: int = 1, seed: int = 1) -> None:
     async def work() -> None:
         ward = SimulatedWard(world, brokers)
         await ward.start()
         await test(ward)
 
-    world = SimWorld(seed=1)
+    world = SimWorld(seed)
     world.run(work())

@@ -23,7 +23,7 @@ are steps on the way to a table, so programs need no import for them.
 - `K` and `V` are the types of keys and values. `Type[V]` is a type such as `str`, or a serde for it.
 - After `with_key()`, each function that gets values also gets the key, as its first argument.
 - `Late[K, V]` is `"drop"`, `"dead_letter"`, or a function that gets a `Stream[K, V]`. See
-  [Keep late records](applications.md#keep-late-records).
+  [Late records](event-time.md#late-records).
 """
 _SETTINGS: Final = """\
 ## Settings

@@ -66,6 +66,7 @@ class App:
             has_dead_letter_topic=settings.dead_letter_topic is not None,
             reuses_source_topics=settings.topology_optimization != "none",
             is_optimized=settings.topology_optimization == "all",
+            waits_for_inputs=settings.max_task_idle_ms >= 0,
             has_record_cache=settings.statestore_cache_max_bytes > 0,
         )
         self.settings = settings
@@ -101,7 +102,7 @@ class App:
         ttl: timedelta | None = None,
         history: timedelta | None = None,
         timestamp: Callable[[ConsumerRecord[Key, Value | None]], int | datetime] | None = None,
-        late: "Late[Key, Value | None]" = "drop",
+        late: "Late[Key, Value | None]" = None,
     ) -> Table[Key, Value]:
         """Read a topic as a table: the latest value of each key. A null value deletes the key.
 

@@ -81,6 +81,12 @@ class StreamsSettings(ClientSettings):
     """
     stall_timeout_ms: int = STALL_TIMEOUT_MS
     """The application is not ready if a partition has records, and none is finished for this time."""
+    max_task_idle_ms: int = 0
+    """With 0, a task waits for each input that may have older records, also before a repartition.
+
+    With -1, it processes what it has fetched. Results are then never held up, but windows and joins can lose
+    records as late whenever the application is behind.
+    """
     topology_optimization: Optimization = "none"
     """With `reuse.ktable.source.topics`, `app.table` writes no changelog, so its topic must keep all keys.
 
@@ -194,6 +200,11 @@ class StreamsSettings(ClientSettings):
         for name in ("max_poll_records", "handler_timeout_ms", "stall_timeout_ms"):
             if (number := getattr(self, name)) is not None and number < 1:
                 raise ValueError(f"{name} must be at least 1, not {number}.")
+        if self.max_task_idle_ms not in (0, -1):
+            raise ValueError(
+                f"max_task_idle_ms must be 0 or -1, not {self.max_task_idle_ms}. To wait for records that "
+                "are written late, give the window or the join a grace period."
+            )
         if self.statestore_cache_max_bytes < 0:
             raise ValueError("statestore_cache_max_bytes must be a number of bytes, or 0 for no cache.")
         if self.replication_factor < 1 and self.replication_factor != -1:

@@ -8,6 +8,7 @@ from ottla.overview.explanations.progress import explain_progress
 from ottla.overview.findings import Severity
 from ottla.overview.group_coordinator import Member
 from ottla.overview.groups import GroupProgress, GroupsState, PartitionProgress
+from ottla.protocol.ids import TopicPartition
 from tests.overview.states import ORDERS
 
 READER = (Member("m", "reader", "host"),)
@@ -70,3 +71,17 @@ def test_the_empty_group_of_a_sink_needs_its_connector_and_no_consumers() -> Non
     group = GroupProgress(listing, (), {ORDERS: PartitionProgress(1, 5, 4, (), 0)})
     (found,) = explain_progress(GroupFacts(group, 0, "a:9092", None, frozenset(), (), {}, None))
     assert "the sink connector lab" in found.suggestions[0].text
+
+
+def test_a_repartition_topic_that_stands_still_names_the_input_record_that_holds_it() -> None:
+    repartition = TopicPartition("ward-counts-repartition", 2)
+    stuck = PartitionProgress(1, 5, 4, READER, 0)
+    listing = GroupListing("ward", "streams", GroupType.STREAMS, GroupState.STABLE)
+    group = GroupProgress(listing, ("m",), {ORDERS: stuck, repartition: stuck}, member_details=READER)
+    movements: Movements = {}
+    for now_ms in (0, 60_000):
+        movements = moved(movements, GroupsState([group], is_one=True, now_ms=now_ms), LONG_WATCH_MS)
+    facts = GroupFacts(group, 60_000, "a:9092", movements["ward"], frozenset(), (), {}, None)
+    held, cause = explain_progress(facts)
+    assert held.answer.startswith("The steps that read ward-counts-repartition-2 wait for offset 1 of orders-0.")
+    assert "has orders-0, but commits nothing" in cause.answer

@@ -15,7 +15,6 @@ from ottla.streams import App, TopologyTestDriver
 from ottla.streams.processors import stateless
 from ottla.streams.runtime.task_feeder import TaskFeeder
 from ottla.streams.tasks.pipeline import Pipeline
-from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import Node, Processor, Source, Topology
 from ottla.streams.topology.results import Output
 from ottla.streams.topology.user_function import UserFunction
@@ -113,7 +112,7 @@ class BacklogDriver(TopologyTestDriver):
         for records in rounds:
             self._produce(records)
             while any(self._unfetched.values()) or any(feeder.waiting for feeder in feeders.values()):
-                self._fetch(feeders)
+                self._fetch()
                 for feeder in feeders.values():
                     await self._feed(feeder)
 
@@ -122,12 +121,12 @@ class BacklogDriver(TopologyTestDriver):
             if record.topic in self._unfetched:
                 self._unfetched[record.topic].append(record)
 
-    def _fetch(self, feeders: dict[StreamTask, TaskFeeder]) -> None:
+    def _fetch(self) -> None:
         topics = [topic for topic, records in self._unfetched.items() if records]
         for topic in [topic for topic in topics if topic != self._timing.late] or topics:
             records = self._unfetched[topic]
             fetched = [records.popleft() for _ in range(min(len(records), self._timing.fetch_records))]
-            feeders[self._readers[topic]].waiting.add(TopicPartition(topic, 0), fetched)
+            self._readers[topic].lanes[TopicPartition(topic, 0)].add(fetched, fetched[-1].offset + 1)
 
     async def _feed(self, feeder: TaskFeeder) -> None:
         loop = asyncio.get_running_loop()

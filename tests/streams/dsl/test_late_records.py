@@ -78,14 +78,22 @@ def test_a_late_record_goes_to_the_stream_of_late_records_unchanged(step: str) -
     assert list(record.headers) == [("unit", b"bpm")]
 
 
+@pytest.mark.parametrize("late", [None, "dead_letter"])
 @pytest.mark.parametrize("step", STEPS)
-def test_a_late_record_becomes_a_dead_letter_that_names_the_step(step: str) -> None:
+def test_a_late_record_becomes_a_dead_letter_that_names_the_step(step: str, late: str | None) -> None:
     app = App("app", dead_letter_topic="failed")
-    STEPS[step](app, "dead_letter")
+    STEPS[step](app, late)
     (letter,) = send_a_late_pulse(app).read_records(FAILED)
     assert letter.value == PULSES.value.serialize(2)
     assert dict(letter.headers)["__streams.errors.exception"] == b"LateRecord"
     assert dict(letter.headers)["__streams.errors.message"] == b"The record is too late for step."
+
+
+@pytest.mark.parametrize("step", STEPS)
+def test_a_step_that_says_drop_writes_no_dead_letter(step: str) -> None:
+    app = App("app", dead_letter_topic="failed")
+    STEPS[step](app, "drop")
+    assert send_a_late_pulse(app).read_records(FAILED) == []
 
 
 def test_a_dead_letter_of_a_late_record_does_not_undo_its_other_results() -> None:

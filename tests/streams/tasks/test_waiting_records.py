@@ -2,6 +2,7 @@
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.tasks.lanes import Lanes
 from ottla.streams.tasks.waiting_records import WaitingRecords
 
 PATIENTS, PULSES = TopicPartition("patients", 0), TopicPartition("pulses", 0)
@@ -12,9 +13,9 @@ def records(partition: TopicPartition, *timestamps: int) -> list[RawRecord]:
 
 
 def waiting(patients: list[RawRecord], pulses: list[RawRecord]) -> WaitingRecords:
-    found = WaitingRecords([PULSES, PATIENTS])
-    found.add(PATIENTS, patients)
-    found.add(PULSES, pulses)
+    found = WaitingRecords({PULSES: Lanes(), PATIENTS: Lanes()})
+    found.lanes[PATIENTS].add(patients, len(patients))
+    found.lanes[PULSES].add(pulses, len(pulses))
     return found
 
 
@@ -29,11 +30,11 @@ def test_the_oldest_record_is_next() -> None:
 def test_records_wait_for_a_partition_that_has_more() -> None:
     both = waiting([], records(PULSES, 1, 3))
     assert both.ready(lambda partition: partition == PULSES, 10) == []
-    both.add(PATIENTS, records(PATIENTS, 0, 2))
+    both.lanes[PATIENTS].add(records(PATIENTS, 0, 2), 2)
     taken = both.ready(lambda partition: partition == PULSES, 10)
     assert [record.timestamp for record in taken] == [0, 1, 2]
     assert both.remove(taken) == {PATIENTS: 2, PULSES: 1}
-    assert both.count(PULSES) == 1
+    assert both.lanes[PULSES].count == 1
 
 
 def test_records_do_not_wait_for_a_partition_without_more_records() -> None:

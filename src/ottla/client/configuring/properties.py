@@ -83,7 +83,12 @@ def with_properties(
     else:
         texts = parse_properties(Path(properties).read_bytes())
     texts = resolve_variables(texts)
-    others = {key: text for key, text in texts.items() if key.replace("_", ".") not in _NAMES}
+    known = (
+        _NAMES
+        | {name.replace("_", ".") for name in types}
+        | {key for key, name in _RENAMED.items() if name in types}
+    )
+    others = {key: text for key, text in texts.items() if key.replace("_", ".") not in known}
     check_keys("The client", others, CLIENT_RULES)
     settings = dict[str, Any]()
     for key, text in texts.items():

@@ -188,6 +188,12 @@ def report_progress(consumer: AssignedPartitions) -> None:
     consumer._stream.release()  # noqa: SLF001  # a method would be public
 
 
+def positions_of(consumer: AssignedPartitions) -> dict[TopicPartition, int]:
+    """Return the `position` of all partitions that have had a seek or a fetch."""
+    returned = consumer._stream.queue.returned()  # noqa: SLF001  # a method would be public
+    return {partition: position.offset for partition, position in returned.items()}
+
+
 def seek_in_topic(
     consumer: AssignedPartitions, partition: TopicPartition, offset: int, topic_id: bytes
 ) -> None:

@@ -114,7 +114,8 @@ class ClientSettings:
     def __post_init__(self) -> None:
         for field in fields(self):
             value = getattr(self, field.name)
-            if field.name.endswith("_ms") and isinstance(value, int | float) and value < 0:
+            is_duration = field.name.endswith("_ms") and field.name != "max_task_idle_ms"  # Kafka's -1
+            if is_duration and isinstance(value, int | float) and value < 0:
                 raise ValueError(f"{field.name} is {value}, but must not be negative.")
         check_choice("security_protocol", self.security_protocol, get_args(SecurityProtocol))
         for part, names in _NEEDS_PROTOCOL.items():

@@ -1,5 +1,6 @@
 """Causes of lag in a group's members: an empty group, an unassigned partition, or a stuck member."""
 
+from ottla.client.core.admin.groups import GroupType
 from ottla.client.dead_letters.reader_entries import WaitReport
 from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.group_facts import (
@@ -104,6 +105,42 @@ def is_stuck(
 def stands_still(facts: GroupFacts, name: TopicPartition, progress: PartitionProgress) -> bool:
     has_other_cause = facts.refusing_shard is not None or is_rebalancing(facts.group)
     return not has_other_cause and is_stuck(facts.movement, name, progress, facts.now_ms)
+
+
+def is_held(facts: GroupFacts, name: TopicPartition, progress: PartitionProgress) -> bool:
+    """Return whether a repartition topic of Streams stands still while an earlier record does."""
+    return _is_repartition(facts, name) and stands_still(facts, name, progress) and bool(_holders(facts))
+
+
+def _is_repartition(facts: GroupFacts, name: TopicPartition) -> bool:
+    """Return whether a topic has the name that Kafka Streams reserves for an application's repartitions."""
+    listing = facts.group.listing
+    is_internal = listing.type is GroupType.STREAMS and name.topic.startswith(f"{listing.id}-")
+    return is_internal and name.topic.endswith("-repartition")
+
+
+def _holders(facts: GroupFacts) -> list[tuple[TopicPartition, int]]:
+    """Return the positions of the records that the group reports as waiting, and of its stuck inputs."""
+    partitions = facts.group.partitions
+    reported = [report.record[:2] for report in facts.group.waits if report.record.partition in partitions]
+    return reported + [
+        (name, progress.first)
+        for name, progress in sorted(partitions.items())
+        if not _is_repartition(facts, name) and stands_still(facts, name, progress)
+    ]
+
+
+def explain_held(facts: GroupFacts, names: Partitions) -> Explanation:
+    holder, offset = _holders(facts)[0]
+    answer = Text(
+        "The steps that read {partitions} wait for offset {offset} of {holder}. Windows and joins after a "
+        "repartition go on only when no older record can arrive.",
+        partitions=listed(names),
+        offset=str(offset),
+        holder=str(holder),
+    )
+    remedy = Suggestion(Text("They go on when that record is processed or skipped."))
+    return answer_about(facts, "held-by-input", Severity.RISKY, answer, position_texts(facts, names), remedy)
 
 
 def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:

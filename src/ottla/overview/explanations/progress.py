@@ -18,10 +18,12 @@ from ottla.overview.explanations.log_causes import (
     waits_for_transaction,
 )
 from ottla.overview.explanations.member_causes import (
+    explain_held,
     explain_no_members,
     explain_stuck,
     explain_unowned,
     explain_wait,
+    is_held,
     is_unread,
     stands_still,
 )
@@ -62,5 +64,6 @@ _RULES: Final[Sequence[tuple[_Condition, Callable[[GroupFacts, Partitions], Expl
         explain_unowned,
     ),
     (waits_for_transaction, explain_blocked),
+    (is_held, explain_held),
     (stands_still, explain_stuck),
 )

@@ -1,4 +1,4 @@
-"""Finds the parts of records without copying them.
+"""Finds the parts of records without copying them, and decodes their headers.
 
 A record in format 2 («Record» in Kafka's protocol guide) has a size, attributes, timestamp delta, offset
 delta, key, value and headers. Sizes and numbers are varints.
@@ -78,6 +78,49 @@ def read_spans(data: bytes, at: i64, count: i64) -> list[RecordSpan]:
         found.append(span)
         at = span.end
     return found
+
+
+def count_headers(data: bytes, found: list[RecordSpan]) -> int:
+    """Return how many headers these records claim to have. Raises InvalidRecord."""
+    return sum(max(_header_varint(data, span.headers, span.end)[0], 0) for span in found)
+
+
+def read_headers(data: bytes, span: RecordSpan) -> tuple[tuple[str, bytes | None], ...]:
+    """Decode the headers of a record. Raises InvalidRecord."""
+    end = span.end
+    headers: list[tuple[str, bytes | None]] = []
+    count, at = _header_varint(data, span.headers, end)
+    if count < 0:
+        raise InvalidRecord(f"Found invalid number of record headers {count}")
+    if count > end - at:
+        raise InvalidRecord(
+            f"Found invalid number of record headers. {count} is larger than the remaining size of the buffer"
+        )
+    for _ in range(count):
+        key_size, key = _header_varint(data, at, end)
+        if key_size < 0:
+            raise InvalidRecord(f"Invalid negative header key size {key_size}")
+        value_size, value = _header_varint(data, key + key_size, end)
+        at = value + max(value_size, 0)
+        if at > end:
+            raise InvalidRecord(INVALID_STRUCTURE)
+        name = data[key : key + key_size].decode(errors="replace")
+        headers.append((name, None if value_size < 0 else data[value:at]))
+    if at != end:
+        raise InvalidRecord(
+            f"Invalid record size: expected to read {end - span.body} bytes in record payload, "
+            f"but instead read {at - span.body}"
+        )
+    return tuple(headers)
+
+
+def _header_varint(data: bytes, at: int, end: int) -> tuple[int, int]:
+    if at < end:
+        try:
+            return read_varint(data, at)
+        except IndexError:
+            pass
+    raise InvalidRecord(INVALID_STRUCTURE)
 
 
 def _after(at: i64, size: i64) -> i64:

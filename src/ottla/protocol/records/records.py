@@ -14,8 +14,7 @@ from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.compression import codec_of, decompress
 from ottla.protocol.records.invalid_record import InvalidRecord
 from ottla.protocol.records.legacy import converted_records
-from ottla.protocol.records.record_spans import RecordSpan, read_spans
-from ottla.protocol.records.varints import INVALID_STRUCTURE, read_varint
+from ottla.protocol.records.record_spans import RecordSpan, read_headers, read_spans
 from ottla.protocol.records.work import Allowance
 
 T = TypeVar("T")
@@ -102,46 +101,3 @@ def records(buffer: Buffer, position: int, header: BatchHeader) -> Iterator[Reco
             span.value_in(data),
             read_headers(data, span) if span.has_headers(data) else (),
         )
-
-
-def count_headers(data: bytes, found: list[RecordSpan]) -> int:
-    """Return how many headers these records claim to have. Raises InvalidRecord."""
-    return sum(max(_header_varint(data, span.headers, span.end)[0], 0) for span in found)
-
-
-def read_headers(data: bytes, span: RecordSpan) -> tuple[Header, ...]:
-    """Decode the headers of a record. Raises InvalidRecord."""
-    end = span.end
-    headers = list[Header]()
-    count, at = _header_varint(data, span.headers, end)
-    if count < 0:
-        raise InvalidRecord(f"Found invalid number of record headers {count}")
-    if count > end - at:
-        raise InvalidRecord(
-            f"Found invalid number of record headers. {count} is larger than the remaining size of the buffer"
-        )
-    for _ in range(count):
-        key_size, key = _header_varint(data, at, end)
-        if key_size < 0:
-            raise InvalidRecord(f"Invalid negative header key size {key_size}")
-        value_size, value = _header_varint(data, key + key_size, end)
-        at = value + max(value_size, 0)
-        if at > end:
-            raise InvalidRecord(INVALID_STRUCTURE)
-        name = data[key : key + key_size].decode(errors="replace")
-        headers.append((name, None if value_size < 0 else data[value:at]))
-    if at != end:
-        raise InvalidRecord(
-            f"Invalid record size: expected to read {end - span.body} bytes in record payload, "
-            f"but instead read {at - span.body}"
-        )
-    return tuple(headers)
-
-
-def _header_varint(data: bytes, at: int, end: int) -> tuple[int, int]:
-    if at < end:
-        try:
-            return read_varint(data, at)
-        except IndexError:
-            pass
-    raise InvalidRecord(INVALID_STRUCTURE)

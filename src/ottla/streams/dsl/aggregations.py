@@ -54,7 +54,6 @@ def aggregate(
     before = step.partitioned_by_key(name)
     store, key, start = _results(step.key, value, windows, emit, ttl, values)
     step.topology.add_store(store)
-    step.topology.has_idle_timers |= emit.idle_ms is not None
     table = replace(before.then_named(last, start(aggregation), (name,)), key=key, value=value)
     return table if emit.on_close else table.cached(), values
 

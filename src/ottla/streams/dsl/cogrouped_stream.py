@@ -31,7 +31,7 @@ class _Cogroups(KeyAccess, Generic[K, Total]):
         self,
         parts: list[tuple[Step, UserFunction]],
         windows: Windows | None = None,
-        late: Late[Any, Any] = "drop",
+        late: Late[Any, Any] = None,
     ) -> None:
         """Each item of `parts` is a stream and the function that adds its values to the aggregate."""
         self._parts = parts
@@ -93,15 +93,15 @@ class CogroupedStream(_FixedCogroups[K, Total], Generic[K, Total, *Key]):
 
     @overload
     def windowed_by(
-        self, windows: TimeWindows | SlidingWindows, *, late: Late[K, Any] = "drop"
+        self, windows: TimeWindows | SlidingWindows, *, late: Late[K, Any] = None
     ) -> WindowedCogroupedStream[K, Total]: ...
 
     @overload
     def windowed_by(
-        self, windows: SessionWindows, *, late: Late[K, Any] = "drop"
+        self, windows: SessionWindows, *, late: Late[K, Any] = None
     ) -> SessionCogroupedStream[K, Total]: ...
 
-    def windowed_by(self, windows: Any, *, late: Late[Any, Any] = "drop") -> Any:
+    def windowed_by(self, windows: Any, *, late: Late[Any, Any] = None) -> Any:
         """Aggregate the records of each window separately.
 
         Args:

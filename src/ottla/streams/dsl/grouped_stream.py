@@ -79,7 +79,7 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
         *,
         emit: EmitOn = "update",
         idle: timedelta | None = None,
-        late: Late[K, V] = "drop",
+        late: Late[K, V] = None,
     ) -> WindowedStream[K, V]: ...
 
     @overload
@@ -89,7 +89,7 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
         *,
         emit: EmitOn = "update",
         idle: timedelta | None = None,
-        late: Late[K, V] = "drop",
+        late: Late[K, V] = None,
     ) -> SessionStream[K, V]: ...
 
     def windowed_by(
@@ -98,7 +98,7 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
         *,
         emit: EmitOn = "update",
         idle: timedelta | None = None,
-        late: Late[Any, Any] = "drop",
+        late: Late[Any, Any] = None,
     ) -> Any:
         """Aggregate the records of each window separately.
 
@@ -109,9 +109,10 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
                 see each change.
             idle: After this duration without records, time advances with the wall clock, so that windows
                 close without a further record. Needs `emit="close"`.
-            late: What happens to a record whose windows have all closed. "dead_letter" writes it to the
-                dead-letter topic. A function gets a `Stream` of these records and adds steps to it. It is
-                called once for each aggregation.
+            late: What happens to a record whose windows have all closed. By default, it goes to the
+                dead-letter topic; without one, it is dropped and raises an alert. "drop" drops it without an
+                alert, and "dead_letter" insists on that topic. A function gets a `Stream` of these records
+                and adds steps to it. It is called once for each aggregation.
 
         Example:
             ```

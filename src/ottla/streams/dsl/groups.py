@@ -28,7 +28,7 @@ class Windowing(NamedTuple):
 
     windows: Windows | None = None
     emit: Emit = Emit()
-    late: Late[Any, Any] = "drop"
+    late: Late[Any, Any] = None
 
 
 NO_WINDOWS = Windowing()

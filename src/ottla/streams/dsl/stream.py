@@ -113,7 +113,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         *,
         ttl: timedelta | None = None,
         history: timedelta | None = None,
-        late: Late[K, NewValue] = "drop",
+        late: Late[K, NewValue] = None,
     ) -> dsl.Table[K, NewValue]:
         """Keep the latest value of each key in the store `name`. Other arguments are as in `App.table`."""
         check_can_be_late(late, can_be_late=history is not None, needs="a history")

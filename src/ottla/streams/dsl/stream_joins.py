@@ -48,7 +48,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         value: Type[NewValue] | None = None,
         name: str | None = None,
         grace: timedelta = _NO_TIME,
-        late: Late[K, V] = "drop",
+        late: Late[K, V] = None,
     ) -> dsl.Stream[K, NewValue]: ...
 
     @overload
@@ -71,7 +71,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         name: str,
         grace: timedelta = _NO_TIME,
         value: Type[NewValue] | None = None,
-        late: Late[K, V | Other] = "drop",
+        late: Late[K, V | Other] = None,
     ) -> dsl.Stream[K, NewValue]: ...
 
     def join(
@@ -84,7 +84,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         name: str | None = None,
         grace: timedelta = _NO_TIME,
         value: Any = None,
-        late: Late[Any, Any] = "drop",
+        late: Late[Any, Any] = None,
     ) -> dsl.Stream[Any, Any]:
         """Replace each value by the result of `function` for this value and a matching one of `other`.
 
@@ -123,7 +123,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         value: Type[NewValue] | None = None,
         name: str | None = None,
         grace: timedelta = _NO_TIME,
-        late: Late[K, V] = "drop",
+        late: Late[K, V] = None,
     ) -> dsl.Stream[K, NewValue]: ...
 
     @overload
@@ -146,7 +146,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         name: str,
         grace: timedelta = _NO_TIME,
         value: Type[NewValue] | None = None,
-        late: Late[K, V | Other] = "drop",
+        late: Late[K, V | Other] = None,
     ) -> dsl.Stream[K, NewValue]: ...
 
     def left_join(
@@ -159,7 +159,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         name: str | None = None,
         grace: timedelta = _NO_TIME,
         value: Any = None,
-        late: Late[Any, Any] = "drop",
+        late: Late[Any, Any] = None,
     ) -> dsl.Stream[Any, Any]:
         """Like `join`, but a record without a match is combined with None."""
         return self._join(other, function, _Options(on, within, name, grace, value, late, keeps_left=True))
@@ -173,7 +173,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         name: str,
         grace: timedelta = _NO_TIME,
         value: Type[NewValue] | None = None,
-        late: Late[K, V | Other] = "drop",
+        late: Late[K, V | Other] = None,
     ) -> dsl.Stream[K, NewValue]:
         """Like `join`, but records of both streams without a match are combined with None."""
         options = _Options(None, within, name, grace, value, late, keeps_left=True, keeps_right=True)

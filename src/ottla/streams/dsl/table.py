@@ -106,7 +106,7 @@ class Table(TableJoins[K, V, *Key]):
         max_records: int | None = None,
         max_bytes: int | None = None,
         when_full: Literal["fail", "emit"] = "fail",
-        late: Late[K, V | None] = "drop",
+        late: Late[K, V | None] = None,
     ) -> Table[K, V]:
         """Pass on only the final result of each window, when its grace period is over.
 

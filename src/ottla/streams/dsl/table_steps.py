@@ -139,7 +139,6 @@ def suppress(
     _check_buffer(name, buffer, is_final=is_final)
     if idle is not None:
         check_positive(idle, "idle")
-        table.topology.has_idle_timers = True
     table.topology.add_store(Store(store, partial(PendingStore, key, value)))
     suppressed = SuppressedValues(values, store, is_final=is_final)
     idle_ms = None if idle is None else milliseconds(idle)

@@ -51,7 +51,7 @@ class StreamJoin:
         def start(context: ProcessorContext) -> RecordHandler:
             join = _Side(context, self, others, is_left=is_left, keeps_unmatched=keeps_unmatched).process
             after_ms = self.after_ms if is_left else self.before_ms
-            return self._finding_late(context, join, after_ms) if context.has_late_step else join
+            return self._finding_late(context, join, after_ms) if context.wants_late else join
 
         return start
 

@@ -6,23 +6,14 @@ the first topics, waits until the application has committed these offsets, and r
 """
 
 import asyncio
-import logging
-from collections.abc import Collection, Iterator, Sequence
-from typing import Final
+from collections.abc import Collection, Iterator
+from functools import partial
 
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.runtime.background import Background
-from ottla.protocol.errors import KafkaError
-from ottla.protocol.ids import TopicPartition
+from ottla.streams.runtime.upstream import Upstream, repeat_until_checked
 from ottla.streams.tasks.task import StreamTask
-from ottla.streams.topics.offset_ranges import find_offset_ranges
 from ottla.streams.topology.graph import ChoosingSink, Sink, Subtopology, Topology
-
-_FIRST_DELAY_S: Final = 0.05
-_DELAY_S_MAX: Final = 1.0
-"""Longest back-off between two requests for the committed offsets."""
-_log = logging.getLogger("ottla.streams")
 
 
 class IdleChecks:
@@ -52,7 +43,8 @@ class IdleChecks:
             self._checks.pop(task)[1].cancel()
         for task in tasks:
             if task.idle_timers.next_ms <= now_ms and task not in self._checks:
-                self._checks[task] = now_ms, self._background.start(self._check(task))
+                check = repeat_until_checked(partial(self._check, task))
+                self._checks[task] = now_ms, self._background.start(check)
 
     def pop_result(self, task: StreamTask) -> int | None:
         """Return the result of a task's idle check, if the check has finished.
@@ -66,14 +58,9 @@ class IdleChecks:
         return began_ms
 
     async def _check(self, task: StreamTask) -> None:
-        while True:
-            try:
-                for earlier in self._writers_of(task.subtopology, {task.subtopology.id}):
-                    await self._wait_until_committed(await self._inputs_of(earlier))
-                return await self._wait_until_committed(task.inputs())
-            except KafkaError as error:
-                _log.warning("Task %s can't find out whether it is idle, and tries again: %s", task.id, error)
-                await asyncio.sleep(_DELAY_S_MAX)
+        upstream = Upstream(self._topology, self._cluster)
+        await upstream.wait_for(list(self._writers_of(task.subtopology, {task.subtopology.id})))
+        await upstream.wait_until_committed(task.inputs())
 
     def _writers_of(self, reader: Subtopology, visited: set[int]) -> Iterator[Subtopology]:
         """Yield the sub-topologies whose results can reach `reader`, the most upstream first."""
@@ -85,30 +72,3 @@ class IdleChecks:
                 visited.add(writer.id)
                 yield from self._writers_of(writer, visited)
                 yield writer
-
-    async def _inputs_of(self, subtopology: Subtopology) -> list[TopicPartition]:
-        topics = [self._topology.topic(topic) for topic in subtopology.topics]
-        view = await self._cluster.refresh(topics)
-        return [TopicPartition(topic, index) for topic in topics for index in view.partitions_of(topic)]
-
-    async def _wait_until_committed(self, partitions: Sequence[TopicPartition]) -> None:
-        """Wait until the application has processed the current records, also those of open transactions."""
-        offset_ranges = await find_offset_ranges(self._cluster, partitions)
-        delay_s = _FIRST_DELAY_S
-        # A partition whose records have all expired may never get a committed offset.
-        ends = {
-            partition: offset_range.end
-            for partition, offset_range in offset_ranges.items()
-            if offset_range.start < offset_range.end
-        }
-        behind = list(ends)
-        while behind:
-            committed = await self._cluster.call(fetch_offsets(self._topology.application_id, behind))
-            behind = [
-                partition
-                for partition in behind
-                if partition not in committed or committed[partition].offset < ends[partition]
-            ]
-            if behind:
-                await asyncio.sleep(delay_s)
-                delay_s = min(2 * delay_s, _DELAY_S_MAX)

@@ -29,6 +29,7 @@ _UPDATER: Final = "stream-state-updater-metrics"
 _TASK: Final = "stream-task-metrics"
 _NODE: Final = "stream-processor-node-metrics"
 _TOPIC: Final = "stream-topic-metrics"
+_LATE_RECORDS_LOST: Final = MetricName("late-records-lost", "stream-metrics")
 _SAMPLES_MAX: Final = 16
 """The number of records per batch that are sampled for end-to-end latency.
 
@@ -48,9 +49,10 @@ class StreamsMetrics:
         self._process_sensors = Sensors(self._now_s())
         for operation in ("process", "poll", "commit", "punctuate"):
             self._process_sensors.totals[MetricName(operation, _THREAD)] = 0
+        self._process_sensors.totals[_LATE_RECORDS_LOST] = 0
         self._by_task = defaultdict[str, Sensors](lambda: Sensors(self._now_s()))
-        self._counted_drops: dict[StreamTask, int] = {}
-        """For each running task, how many of its `dropped_records` were already added to the metrics."""
+        self._counted_drops: dict[StreamTask, tuple[int, int]] = {}
+        """For each running task, the `dropped_records` and `lost_records` that the metrics already have."""
         self._stores = {topology.changelog(name): name for name in topology.stores}
         self._sources = {
             topology.topic(topic): source.name
@@ -79,7 +81,7 @@ class StreamsMetrics:
         created = [task for task in tasks if task not in self._counted_drops]
         self._count("task-created", len(created))
         self._count("task-closed", sum(task not in tasks for task in self._counted_drops))
-        self._counted_drops = {task: self._counted_drops.get(task, 0) for task in tasks}
+        self._counted_drops = {task: self._counted_drops.get(task, (0, 0)) for task in tasks}
         for task in created:
             self._count_drops(task)
             for timers in task.timers.values():
@@ -157,9 +159,12 @@ class StreamsMetrics:
         self._count_drops(task)
 
     def _count_drops(self, task: StreamTask) -> None:
-        new = task.dropped_records - self._counted_drops[task]
-        self._counted_drops[task] = task.dropped_records
-        self._by_task[task.id].totals[MetricName("dropped-records", _TASK, task.id)] += new
+        dropped, lost = self._counted_drops[task]
+        self._counted_drops[task] = task.dropped_records, task.lost_records
+        self._by_task[task.id].totals[MetricName("dropped-records", _TASK, task.id)] += (
+            task.dropped_records - dropped
+        )
+        self._process_sensors.totals[_LATE_RECORDS_LOST] += task.lost_records - lost
 
     def _count(self, operation: str, count: int) -> None:
         self._process_sensors.totals[MetricName(operation, _THREAD)] += count

@@ -132,6 +132,11 @@ class Progress:
             self._first[task.id] = position_of(record)
             self._watch.begin(*position_of(record), self._now_ms())
 
+    def hold(self, task: StreamTask) -> None:
+        """Called if a task has nothing to commit, and its next record waits for another task."""
+        if self._first.pop(task.id, None):
+            self._forget_others()
+
     def fail(self, task: StreamTask, failure: Failure) -> None:
         """Called while a step runs, if it has failed and its task must start again."""
         self._first.pop(task.id, None)

@@ -12,6 +12,7 @@ from ottla.client.producer import Producer
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.runtime.progress import Progress
 from ottla.streams.runtime.retries import Retries
+from ottla.streams.tasks.lanes import without_writer
 from ottla.streams.tasks.task import StreamTask
 
 
@@ -73,7 +74,7 @@ class DeadLetterReplays(ReplayTarget):
             return []
         replay = self._waiting.pop(0)
         self.started.setdefault(task, []).append(replay)
-        return [replay.record]
+        return [without_writer(replay.record)]  # a letter without content is read from its origin
 
     async def write_receipts(self, producer: Producer) -> None:
         for replays in self.started.values():

@@ -98,6 +98,10 @@ _SAME_ID: Final = (
     "Another process of %s has the same id as this one, for example on a clone of this machine. This process "
     "continues with a new id."
 )
+_NOT_WAITING: Final = (
+    "With max_task_idle_ms=-1, no task waits for older records. Whenever the application is behind, windows "
+    "drop records as late, and joins miss matches."
+)
 _OLD_VERSION: Final = (
     "Processes of another version have the tasks. This one takes over when they have stopped."
 )
@@ -214,7 +218,8 @@ class Runner:
 
     def _obstacle(self, membership: Membership, manager: TaskManager) -> str:
         restoring = "A task restores its state." if manager.is_restoring else ""
-        return membership.obstacle or self._outputs.obstacle or restoring
+        held = self._executor.order_checks.obstacle(self._settings.stall_timeout_ms) if self._executor else ""
+        return membership.obstacle or self._outputs.obstacle or restoring or held
 
     def _outage(self, membership: Membership, manager: TaskManager) -> str:
         if not membership.is_connected:
@@ -242,6 +247,8 @@ class Runner:
             raise TopologyError(
                 f"{self._topology.application_id} reads no topic. Begin with `app.stream(topic)`."
             )
+        if not self._topology.waits_for_inputs:
+            _log.warning(_NOT_WAITING)
         description = self._describe_member()
         async with AsyncExitStack() as stack:
             stack.push(self._on_end)
@@ -276,7 +283,7 @@ class Runner:
                 await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
             stack.push(self._on_end)  # also before the stores are closed
             while not self.stopped.is_set():
-                await self._try_process(consumer, membership, offsets_cluster.view)
+                await self._try_process(consumer, membership, offsets_cluster)
                 if self.failure is not None:  # a background task has ended, which no retry can undo
                     raise self.failure
 
@@ -388,10 +395,12 @@ class Runner:
             stopping.cancel()
             await asyncio.gather(working, stopping, return_exceptions=True)
 
-    async def _try_process(self, consumer: RawConsumer, membership: Membership, view: ClusterView) -> None:
+    async def _try_process(
+        self, consumer: RawConsumer, membership: Membership, offsets_cluster: Cluster
+    ) -> None:
         """Process records until `stopped` is set. After an aborted transaction, restore the state.
 
-        New partitions of the inputs appear in `view`.
+        New partitions of the inputs appear in the view of `offsets_cluster`.
         """
         assert self._manager is not None, "set before"
         transactional_id = f"{self._topology.application_id}-{self._member_id}"
@@ -408,6 +417,7 @@ class Runner:
                     self._settings,
                     consumer=consumer,
                     producer=producer,
+                    offsets_cluster=offsets_cluster,
                     metrics=self.metrics,
                     retries=self._retries,
                     replays=self.replays,
@@ -417,7 +427,7 @@ class Runner:
                     background=background,
                     follows_abort=self._executor is not None,
                 )
-                await self._process(membership, self._executor, view)
+                await self._process(membership, self._executor, offsets_cluster.view)
         except asyncio.CancelledError as error:
             if (running := asyncio.current_task()) is not None and running.cancelling():
                 raise

@@ -3,12 +3,11 @@
 import asyncio
 import logging
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
-from itertools import groupby
 from typing import Final
 
-from ottla.client.connecting.cluster import cluster_of
+from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets
 from ottla.client.core.call import raise_error
@@ -24,7 +23,9 @@ from ottla.streams.runtime.async_calls import Supervision, finish_calls
 from ottla.streams.runtime.changelog_buffer import ChangelogBuffer
 from ottla.streams.runtime.idle_checks import IdleChecks
 from ottla.streams.runtime.input_ends import InputEnds
+from ottla.streams.runtime.input_reader import InputReader
 from ottla.streams.runtime.metrics import StreamsMetrics
+from ottla.streams.runtime.order_checks import OrderChecks
 from ottla.streams.runtime.replay_queue import DeadLetterReplays
 from ottla.streams.runtime.retries import Retries
 from ottla.streams.runtime.task_feeder import TaskFeeder
@@ -32,20 +33,16 @@ from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.tasks.record_cache import RECORD_CACHE
 from ottla.streams.tasks.task import StreamTask
-from ottla.streams.tasks.waiting_records import WaitingRecords, partition_of
 from ottla.streams.topics.partitioner_check import PartitionerCheck
 from ottla.streams.topology.failures import is_timer, place_of, position_of
 from ottla.streams.topology.graph import Topology
 
 _WAITING_POLL_MS: Final = 10
 """Poll timeout while records wait for other partitions, or while idle checks run."""
+_SHORT_WAIT_S: Final = 1
+"""Records that have waited longer need no short poll timeout any more."""
 _BACKLOG_POLL_S: Final = 1
 """The poll interval while one task has a backlog, so that the other tasks still get records."""
-_WAITING_RECORDS_MAX: Final = 20_000
-"""The number of buffered records above which a partition is paused.
-
-The limit is high, because a pause discards the rest of a fetch.
-"""
 _DEFERRING_TRANSACTIONS: Final = 100
 """How many transactions after an abort or a failed step defer their writes until just before the commit.
 
@@ -80,6 +77,7 @@ class TaskExecutor:
         *,
         consumer: Consumer[bytes | None, bytes | None],
         producer: Producer,
+        offsets_cluster: Cluster,
         metrics: StreamsMetrics,
         retries: Retries,
         replays: DeadLetterReplays,
@@ -87,8 +85,10 @@ class TaskExecutor:
         background: Background,
         follows_abort: bool,
     ) -> None:
-        """`follows_abort` says that the previous transaction of this process was aborted."""
-        self._topology = topology
+        """No fetch may wait on the connections of `offsets_cluster`.
+
+        `follows_abort` says that the previous transaction of this process was aborted.
+        """
         self._consumer = consumer
         self._producer = producer
         self._settings = settings
@@ -101,12 +101,14 @@ class TaskExecutor:
         self._progress = supervision.progress
         self._polled_s = self._now_s()
         self._ends = InputEnds(consumer, background)
-        self._idle_checks = IdleChecks(topology, cluster_of(consumer), background)
+        self._is_at_end = self._ends.is_at_end if topology.waits_for_inputs else lambda _: True
+        self._reader = InputReader(consumer)
+        self._idle_checks = IdleChecks(topology, offsets_cluster, background)
+        self.order_checks = OrderChecks(topology, offsets_cluster, background, self._reader.known_end)
         self._partitioners = PartitionerCheck(topology, cluster_of(consumer).view)
         self._feeders: dict[StreamTask, TaskFeeder] = {}
         self._turns: deque[TaskFeeder] = deque()
         """The feeders in round-robin order."""
-        self._by_input: Mapping[TopicPartition, WaitingRecords] = {}
         self._outputs: dict[StreamTask, list[EncodedRecord]] = {}
         """The results that have not been passed to the producer yet."""
         self._writing_tasks: set[StreamTask] = set()
@@ -126,9 +128,6 @@ class TaskExecutor:
         before = self._feeders
         self._feeders = {task: before.get(task) or TaskFeeder(task, self._supervision) for task in tasks}
         self._turns = deque(self._feeders.values())
-        self._by_input = {
-            partition: feeder.waiting for feeder in self._turns for partition in feeder.task.inputs()
-        }
         self._changed_tasks = {task: None for task in self._changed_tasks if task in self._feeders}
         self._changed_tasks |= {
             task: None for task in self._feeders if task.must_commit and task not in before
@@ -144,13 +143,15 @@ class TaskExecutor:
         self._retries.end_back_offs(self._may_start, self._now_s())
         feeders = self._free_feeders()
         self._idle_checks.update([feeder.task for feeder in feeders], self._now_ms())
+        self.order_checks.update(feeders)
         if self._ends.has_news or self._replays:
             return True
         if any(feeder.has_backlog for feeder in feeders):
             if all(feeder.waiting for feeder in feeders) or self._now_s() < self._polled_s + _BACKLOG_POLL_S:
                 return True  # more records would only need memory
             timeout_ms = 0
-        if any(feeder.waiting for feeder in feeders) or self._idle_checks.is_checking:
+        is_waiting = any(feeder.waiting and feeder.held_s < _SHORT_WAIT_S for feeder in feeders)
+        if is_waiting or self._idle_checks.is_checking:
             timeout_ms = min(timeout_ms, _WAITING_POLL_MS)
         began_s = self._polled_s = self._now_s()
         records = await self._consumer.poll(
@@ -159,12 +160,7 @@ class TaskExecutor:
         self._metrics.measure("poll", self._now_s() - began_s)
         self._ends.after_poll(self._feeders)
         self._partitioners.check(records)
-        for name, new in groupby(records, partition_of):
-            partition = TopicPartition(*name)
-            self._by_input[partition].add(partition, new)
-        if self._topology.has_idle_timers:
-            self._skip_markers()
-        self._limit_waiting_records()
+        self._changed_tasks |= dict.fromkeys(self._reader.distribute(records, self._feeders))
         return self._has_work()
 
     def _may_start(self, task_id: str) -> bool:
@@ -185,18 +181,6 @@ class TaskExecutor:
     def _has_work(self) -> bool:
         has_records = any(feeder.waiting for feeder in self._free_feeders()) or bool(self._changed_tasks)
         return has_records or self._next_timer_ms() == 0 or self._idle_checks.has_result
-
-    def _skip_markers(self) -> None:
-        """Advance offsets past the markers and aborted records of transactions, as Kafka Streams does.
-
-        Otherwise, the committed offsets would never reach the ends for which `IdleChecks` wait.
-        """
-        for task, feeder in self._feeders.items():
-            for partition in task.inputs():
-                position = self._consumer.position(partition) or 0
-                if position > task.offsets.get(partition, 0) and not feeder.waiting.count(partition):
-                    task.offsets[partition] = position
-                    self._changed_tasks[task] = None
 
     def _now_ms(self) -> int:
         return int(self._wall_s() * 1000)
@@ -260,10 +244,11 @@ class TaskExecutor:
             feeder.uncommitted = 0
             task.repeats.after_commit()
         self._replays.after_commit()
+        if self._changed_tasks:
+            self._deferring_transactions = max(0, self._deferring_transactions - 1)
         self._changed_tasks.clear()
         self._writing_tasks.clear()
         self._changelogs.end_offsets.clear()
-        self._deferring_transactions = max(0, self._deferring_transactions - 1)
         self._is_in_transaction = False
 
     @asynccontextmanager
@@ -301,12 +286,15 @@ class TaskExecutor:
         """
         offsets = {}
         for task in self._changed_tasks:
-            text, is_complete = task.offset_metadata().encode()
-            if not is_complete and task.subtopology.id not in self._warned_subtopologies:
-                self._warned_subtopologies.add(task.subtopology.id)
-                _log.warning(_TOO_MANY_STORES, task.id)
-            for partition, offset in task.offsets.items():
-                offsets[partition] = CommittedOffset(offset, metadata=text)
+            metadata = task.offset_metadata()
+            shared = metadata.encode()
+            for partition, lanes in task.lanes.items():
+                own = {partition.topic: lanes.offsets} if len(set(lanes.offsets)) > 1 else {}
+                text, is_complete = metadata._replace(lanes=own).encode() if own else shared
+                offsets[partition] = CommittedOffset(lanes.offset, metadata=text)
+                if not is_complete and task.subtopology.id not in self._warned_subtopologies:
+                    self._warned_subtopologies.add(task.subtopology.id)
+                    _log.warning(_TOO_MANY_STORES, task.id)
         return offsets
 
     async def _process(self, ends_s: float) -> None:
@@ -324,7 +312,6 @@ class TaskExecutor:
                 await self._write_outputs()
             if self._failed_tasks or (has_worked and self._now_s() >= ends_s):
                 break
-        self._limit_waiting_records()
 
     @contextmanager
     def _running_steps(self, task: StreamTask) -> Iterator[None]:
@@ -378,15 +365,17 @@ class TaskExecutor:
         cache_bytes = 0 if self._deferring_transactions else self._settings.statestore_cache_max_bytes
         task.cache.bytes_max = cache_bytes // len(self._feeders)
         records: Sequence[RawRecord] = self._replays.pop(task)
-        if first := (records[0] if records else feeder.waiting.first()):
-            self._progress.begin(task, first)
         if records:
+            self._progress.begin(task, records[0])
             feeder.uncommitted += len(records)
             task.process(records, self._now_ms())
             await finish_calls(task, self._supervision)
         else:
-            records = await feeder.feed(self._ends.is_at_end, self._now_ms(), ends_s, self._room_of(feeder))
+            records = await feeder.feed(self._is_at_end, self._now_ms(), ends_s, self._room_of(feeder))
         if records:
+            self._reader.after_batch(task)
+            if failed := self._retries.successes.keys():  # a lane can pass them before the task's offset does
+                task.repeats.passed |= failed & map(position_of, records)
             self._metrics.measure("process", self._now_s() - began_s, len(records))
         _warn_of_drops(task, dropped)
         has_closed_windows = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
@@ -417,16 +406,6 @@ class TaskExecutor:
         self._writing_tasks.update(by_task)
         for outputs in by_task.values():
             await self._producer.enqueue_all(outputs)
-
-    def _limit_waiting_records(self) -> None:
-        """Pause partitions that are far ahead of the other inputs of their task, until these catch up."""
-        paused = self._consumer.paused()
-        for partition, waiting in self._by_input.items():
-            count = waiting.count(partition)
-            if count > _WAITING_RECORDS_MAX and partition not in paused:
-                self._consumer.pause([partition])
-            elif count < _WAITING_RECORDS_MAX // 2 and partition in paused:
-                self._consumer.resume([partition])
 
 
 def _warn_of_drops(task: StreamTask, before: int) -> None:

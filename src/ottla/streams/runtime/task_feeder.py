@@ -35,11 +35,14 @@ class TaskFeeder:
     def __init__(self, task: StreamTask, supervision: Supervision | None = None) -> None:
         self._supervision = supervision
         self.task = task
-        self.waiting = WaitingRecords(task.inputs(), task.timestamp_of)
+        self.waiting = WaitingRecords(task.lanes, task.timestamp_of)
         self._now_s = asyncio.get_running_loop().time
         self._records_max = 1 if task.pipeline.concurrency else _BATCH_RECORDS_MAX
         self.has_backlog = False
         """Whether the last batch ended before it had processed all ready records."""
+        self.held_s = 0.0
+        """For how long records have waited without a batch."""
+        self._fed_s = self._now_s()
         self.uncommitted = 0
         """How many records were begun in the open transaction. The executor resets it."""
 
@@ -58,6 +61,10 @@ class TaskFeeder:
         records_max = min(records_max, self._records_max)
         ready = self.waiting.ready(is_at_end, records_max)
         began_s = self._now_s()
+        if ready or not self.waiting:
+            self._fed_s = began_s
+        self.held_s = began_s - self._fed_s
+        self._report_first(is_held=not ready and self.waiting.needs_check)
         remaining = iter(ready)
         try:
             self.task.process(_until(ends_s, self._now_s, remaining), now_ms)
@@ -65,11 +72,21 @@ class TaskFeeder:
             batch = ready[: len(ready) - length_hint(remaining)]
             self.uncommitted += len(batch)
         latency_s = await finish_calls(self.task, self._supervision)
-        self.task.offsets |= self.waiting.remove(batch)  # after the calls: queries wait for these offsets
+        if batch:  # after the calls: queries wait for these offsets
+            self.task.offsets |= self.waiting.remove(batch)
         self.has_backlog = len(batch) < len(ready) or len(ready) == records_max
         if batch and self.task.pipeline.can_overlap:
             self._adapt(len(batch), self._now_s() - began_s, latency_s)
         return batch
+
+    def _report_first(self, *, is_held: bool) -> None:
+        """Report the next record, unless it waits for an earlier task. That task reports its own record."""
+        if self._supervision is None or self.waiting.first is None:
+            return
+        if not is_held:
+            self._supervision.progress.begin(self.task, self.waiting.first)
+        elif not self.uncommitted:
+            self._supervision.progress.hold(self.task)
 
     def _adapt(self, records: int, duration_s: float, latency_s: float) -> None:
         """Choose the number of concurrent records for the next batch, based on the last batch's duration."""

@@ -17,6 +17,7 @@ from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.disk import DiskState
 from ottla.streams.state.rocksdb import RocksState
 from ottla.streams.state.task_state import MemoryState, TaskState
+from ottla.streams.tasks.lanes import Lanes
 from ottla.streams.tasks.repeats import Successes
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.start_offsets import TaskStart
@@ -193,6 +194,11 @@ class TaskManager:
             successes=self._successes,
         )
         task.offsets.update(start.offsets)
+        task.lanes = {
+            partition: Lanes(start.lanes[partition], start.writers.get(partition.topic, 0))
+            for partition in task.lanes
+            if partition in start.lanes
+        }
         task.must_commit = start.must_commit
         task.absent_inputs = copy.absent
         return task

@@ -11,12 +11,17 @@ from ottla.protocol.murmur2 import key_hash
 from ottla.protocol.records.records import Header
 from ottla.streams.state.subscriptions import Response
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
+from ottla.streams.tasks.lanes import writer_header
 from ottla.streams.topology.failures import InvalidResult
 from ottla.streams.topology.graph import ChoosingSink, Partitioner, RecordHandler, Sink, Topology
+from ottla.streams.topology.ordering import ordered_topics
 from ottla.streams.topology.types import check_is_topic
 
 
 class _CurrentRecord(Protocol):
+    @property
+    def partition(self) -> int: ...
+
     @property
     def headers(self) -> Sequence[Header]: ...
 
@@ -35,6 +40,8 @@ def start_sink(
     topic = topology.topic(sink.topic)
     partitioner = _partitioner(sink, is_output=topic == sink.topic)
     schemas = TopicSchemas(topic, sink.key, sink.value)
+    if topic != sink.topic and topic in ordered_topics(topology):
+        add = partial(_add_with_header, writer_header(current.partition), add)
     if schemas.id_headers:
         add = partial(_add_with_id_headers, schemas, add)
 
@@ -53,6 +60,11 @@ def start_sink(
         add((topic, partition_hash, key_bytes, value_bytes, timestamp, current.headers))
 
     return write
+
+
+def _add_with_header(header: Header, add: Callable[[EncodedRecord], None], record: EncodedRecord) -> None:
+    name, partition_hash, key, value, timestamp, headers = record
+    add((name, partition_hash, key, value, timestamp, (*headers, header)))
 
 
 def _add_with_id_headers(

@@ -19,6 +19,7 @@ from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.journal import Journal, Reloadable
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.task_state import TaskState
+from ottla.streams.tasks.lanes import Lanes
 from ottla.streams.tasks.pipeline import Pipeline, QueuedWork
 from ottla.streams.tasks.record_cache import RECORD_CACHE, RecordCache
 from ottla.streams.tasks.repeats import Repeats, Successes
@@ -33,6 +34,7 @@ from ottla.streams.tasks.task_context import TaskContext
 from ottla.streams.topology.failures import (
     IN_EVENT_LOOP,
     Failure,
+    LateRecord,
     Position,
     SkipPolicy,
     place_of,
@@ -115,6 +117,8 @@ class StreamTask:
         """The last error that this task has raised, with its record."""
         self.dropped_records = 0
         """How many records were late, lacked a key or value, or were skipped after an error."""
+        self.lost_records = 0
+        """How many records were late for a step that neither keeps them nor says `late="drop"`."""
         self._skipper = skipper
         self.state = state if skipper is None else Journal(state)
         self.offsets: dict[TopicPartition, int] = {}
@@ -132,6 +136,7 @@ class StreamTask:
         self.global_stores = global_stores
         self._started: dict[str, RecordHandler] = {}
         self._sources = self._start_sources()
+        self.lanes = {TopicPartition(topic, partition): Lanes() for topic in self._sources}
         self.is_global = subtopology.is_global
         self._decoded_tables = topology.decoded_tables(subtopology)
         extracting = {topic: source for topic, source in subtopology.sources.items() if source.timestamp}
@@ -432,16 +437,15 @@ class StreamTask:
             return ReplayObstacle.PARTLY_PROCESSED
         return None
 
-    def write_dead_letter(self, error: Exception) -> None:
-        """See `ProcessorContext.write_dead_letter`."""
-        assert self._skipper is not None, "an application with a dead-letter topic can skip records"
+    def report_late(self, step: str) -> None:
+        """Make a dead letter of the current record, or count it as lost. Its other results stand."""
+        if self._skipper is None or not self.topology.has_dead_letter_topic:
+            self.lost_records += 1
+            return
+        failure = Failure(self.record, LateRecord(f"The record is too late for {step}."))
+        obstacle = ReplayObstacle.PARTLY_PROCESSED
         self._write_dead_letters(
-            self._skipper.report(
-                Failure(self.record, error),
-                self.now_ms,
-                is_global=False,
-                obstacle=ReplayObstacle.PARTLY_PROCESSED,
-            )
+            self._skipper.report(failure, self.now_ms, is_global=False, obstacle=obstacle)
         )
 
     def _write_dead_letters(self, letters: Sequence[EncodedRecord]) -> None:

@@ -39,9 +39,12 @@ class TaskContext:
         self.shared_stores = [name for name in node.stores if name in task.topology.stores_after(node.name)]
         self.record = lambda: task.record
         late_steps = task.children(node, for_late_records=True)
-        self.pass_late = self._connect(late_steps)
-        self.has_late_step = bool(late_steps)
-        self.write_dead_letter = task.write_dead_letter
+        is_reported = node.name in task.topology.reports_late
+        self.pass_late = self._report_late if is_reported else self._connect(late_steps)
+        self.wants_late = is_reported or bool(late_steps)
+
+    def _report_late(self, key: Any, value: Any, timestamp: int) -> None:
+        self._task.report_late(self._task.topology.reports_late[self._node.name])
 
     def isolate(self, release: ReleaseHandler) -> ReleaseHandler:
         return self._task.isolate(self._name, self._without_repeats(release))

@@ -1,7 +1,6 @@
 """The records that a task processes next."""
 
-from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from heapq import merge
 from itertools import islice
 from operator import attrgetter, itemgetter
@@ -9,6 +8,7 @@ from typing import Final
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.tasks.lanes import Hold, Lanes
 
 partition_of: Final = itemgetter(0, 1)
 """Returns the topic and partition of a record."""
@@ -18,57 +18,68 @@ class WaitingRecords:
     """Fetched records of the partitions that one task reads. The task processes the oldest one first."""
 
     def __init__(
-        self, partitions: Iterable[TopicPartition], timestamp_of: Callable[[RawRecord], int] | None = None
+        self, lanes: Mapping[TopicPartition, Lanes], timestamp_of: Callable[[RawRecord], int] | None = None
     ) -> None:
+        self.lanes = lanes
         self._timestamp_of = timestamp_of or attrgetter("timestamp")
-        self._waiting: dict[TopicPartition, list[RawRecord]] = {partition: [] for partition in partitions}
+        self._covered = {partition.topic: 0 for partition in lanes}
+        """By topic, the offset before which the last check covers the records."""
+        self.first: RawRecord | None = None
+        """The oldest record at the last call of `ready`, whether or not it was ready."""
+        self.needs_check = False
+        """Whether the last result of `ready` has ended before a record that no check covers."""
 
     def __bool__(self) -> bool:
-        return any(self._waiting.values())
-
-    def add(self, partition: TopicPartition, records: Iterable[RawRecord]) -> None:
-        self._waiting[partition] += records
-
-    def first(self) -> RawRecord | None:
-        """Return the first record of any partition, whether or not it is ready."""
-        return next((records[0] for records in self._waiting.values() if records), None)
+        return any(lanes.count for lanes in self.lanes.values())
 
     def ready(self, is_at_end: Callable[[TopicPartition], bool], count_max: int) -> Sequence[RawRecord]:
         """Return up to `count_max` records that can be processed now, the oldest first.
 
         A partition can have older records that were not fetched yet. Until they are fetched, the records of
         the other partitions wait (KIP-695). `is_at_end` returns whether all records of a partition were
-        fetched.
+        fetched. In the same way, records wait for the empty lane of a writer.
         """
-        if any(not records and not is_at_end(partition) for partition, records in self._waiting.items()):
+        self.first = None
+        self.needs_check = False
+        if not self:
             return []
-        filled = {partition: records for partition, records in self._waiting.items() if records}
-        if len(filled) == 1:  # the usual case needs no work for each record
-            return next(iter(filled.values()))[:count_max]
-        last_known = {id(records[-1]) for partition, records in filled.items() if not is_at_end(partition)}
+        hold = Hold.NOTHING
+        filled = []
+        holds_after = {}
+        for partition, lanes in self.lanes.items():
+            for records, when_empty in lanes.queues(count_max, is_at_end=is_at_end(partition)):
+                if records:
+                    filled.append(records)
+                    holds_after[id(records[-1])] = when_empty
+                else:
+                    hold |= when_empty
+        if len(filled) == 1 and not hold:  # the usual case needs no work for each record
+            self.first = filled[0][0]
+            return filled[0][:count_max]
         ready: list[RawRecord] = []
-        for record in islice(merge(*filled.values(), key=self._timestamp_of), count_max):
-            ready.append(record)
-            if id(record) in last_known:
+        for record in islice(merge(*filled, key=self._timestamp_of), count_max):
+            self.first = self.first or record
+            if hold and self._must_wait(record, hold):
                 break
+            ready.append(record)
+            if id(record) in holds_after:
+                hold |= holds_after[id(record)]
         return ready
 
+    def _must_wait(self, record: RawRecord, hold: Hold) -> bool:
+        if record.offset >= self._covered[record.topic] and Hold.CHECK in hold:
+            self.needs_check = True
+            return True
+        return hold is not Hold.CHECK
+
+    def cover(self, ends: Mapping[TopicPartition, int]) -> None:
+        """Note the result of a check: the ends that the inputs had when it began."""
+        self._covered |= {partition.topic: end for partition, end in ends.items()}
+        self.needs_check = False
+
     def remove(self, processed: Sequence[RawRecord]) -> dict[TopicPartition, int]:
-        """Remove `processed`, a prefix of the result of `ready`.
-
-        Returns the next offset of each affected partition.
-        """
-        if processed and len(self._waiting) == 1:
-            counts = {partition_of(processed[0]): len(processed)}
-        else:
-            counts = Counter(map(partition_of, processed))
-        offsets = {}
-        for name, count in counts.items():
-            partition = TopicPartition(*name)
-            offsets[partition] = self._waiting[partition][count - 1].offset + 1
-            del self._waiting[partition][:count]
-        return offsets
-
-    def count(self, partition: TopicPartition) -> int:
-        """Return how many records of a partition wait."""
-        return len(self._waiting[partition])
+        """Remove `processed`, a prefix of the result of `ready`. Returns the offsets to commit."""
+        ids = set(map(id, processed))
+        for lanes in self.lanes.values():
+            lanes.remove(ids)
+        return {partition: lanes.offset for partition, lanes in self.lanes.items()}

@@ -23,6 +23,7 @@ from ottla.streams.runtime.async_calls import finish_calls, has_running_loop
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.state.task_state import MemoryState
 from ottla.streams.state.window_definitions import milliseconds
+from ottla.streams.tasks.lanes import without_writer
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import ChoosingSink, Sink
 from ottla.streams.topology.results import Output
@@ -235,8 +236,8 @@ class TopologyTestDriver(Driver):
         record: RawRecord = ConsumerRecord(
             output.topic, 0, len(log), output.timestamp, output.key, output.value, tuple(output.headers)
         )
-        log.append(record)
-        return record
+        log.append(without_writer(record))
+        return log[-1]
 
 
 @contextmanager

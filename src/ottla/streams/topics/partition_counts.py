@@ -16,7 +16,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.cluster_view import ClusterView
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
-from ottla.streams.topology.graph import Topology
+from ottla.streams.topology.graph import Subtopology, Topology
 
 _REFRESH_S: Final = 5
 _log = logging.getLogger("ottla.streams")
@@ -24,6 +24,12 @@ _log = logging.getLogger("ottla.streams")
 
 def exists(view: ClusterView, partition: TopicPartition) -> bool:
     return partition.partition < len(view.partitions_of(partition.topic))
+
+
+def count_tasks(view: ClusterView, topology: Topology, subtopology: Subtopology) -> int:
+    """Return the number of tasks of a sub-topology, or 0 if `view` lacks one of its topics."""
+    counts = [len(view.partitions_of(topology.topic(topic))) for topic in subtopology.topics]
+    return max(counts) if all(counts) else 0
 
 
 async def find_absent(

@@ -2,8 +2,11 @@
 
 import logging
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from itertools import count
 from typing import Final, NamedTuple
 
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
@@ -13,9 +16,12 @@ from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import TaskId
 from ottla.streams.settings import OffsetReset
 from ottla.streams.state.window_definitions import milliseconds
+from ottla.streams.tasks.lanes import WRITERS_MAX
 from ottla.streams.topics.offset_ranges import OffsetRange, find_offset_ranges, wait_for_offsets
+from ottla.streams.topics.partition_counts import count_tasks
 from ottla.streams.topology.graph import Topology, TopologyError
 from ottla.streams.topology.offset_metadata import OffsetMetadata, decode_metadata, short_id
+from ottla.streams.topology.ordering import ordered_topics
 
 _RECREATED: Final = (
     "The topic of %s was deleted and created again. Task %s reads it from its start. Its unread records are "
@@ -30,6 +36,11 @@ _KEYS_MOVED: Final = (
     "The topic {} has {} partitions, but had {} when the table {} began. Keys have moved to other "
     "partitions, so the table would have them twice. Write the current values to a new topic, and read it as "
     "a new table. Or delete the old records, stop all processes and run `reset`."
+)
+_TOO_MANY_WRITERS: Final = (
+    "The topic {} is written by {} tasks. Its readers can merge at most {} by timestamp, because they commit "
+    "an offset for each. Use fewer partitions before this repartition, or accept late records with "
+    "max_task_idle_ms=-1."
 )
 _EXPIRED: Final = (
     "Offsets %d to %d of %s were deleted before task %s has read them, so their records are lost. Increase "
@@ -48,6 +59,10 @@ class TaskStart(NamedTuple):
 
     offsets: Mapping[TopicPartition, int]
     """The next offset to process, for each input."""
+    lanes: Mapping[TopicPartition, Sequence[int]]
+    """For each input, the next offset of each of its lanes. The lowest is that of `offsets`."""
+    writers: Mapping[str, int]
+    """For each ordered input topic, the number of tasks that write it."""
     committed: Mapping[TopicPartition, int]
     """The committed offsets, except those from before their topic was deleted and recreated."""
     metadata: OffsetMetadata
@@ -79,6 +94,7 @@ class StartOffsets:
         self._reset = reset
         self._stores = {subtopology.id: subtopology.stores for subtopology in topology.subtopologies()}
         self._former_inputs = _former_inputs(topology, committed)
+        self._writers = ordered_topics(topology)
         self._seen_ids: dict[TopicPartition, int] = {}
         """The topic ids seen at earlier task starts.
 
@@ -126,14 +142,40 @@ class StartOffsets:
             partition: _within(offset_ranges[partition], offset, partition, task)
             for partition, offset in committed.items()
         }
+        offsets = {partition: offset_ranges[partition].start for partition in inputs} | kept | chosen
+        lanes = {
+            partition: [
+                _clamp(offset, offset_ranges[partition]) for offset in _lanes_of(found[partition], partition)
+            ]
+            for partition in committed
+        }
         return TaskStart(
-            offsets={partition: offset_ranges[partition].start for partition in inputs} | kept | chosen,
+            offsets=offsets,
+            lanes={partition: lanes.get(partition, [offset]) for partition, offset in offsets.items()},
+            writers={
+                topic: await self._count_writers(topic) for topic, _ in inputs if topic in self._writers
+            },
             committed=committed,
-            metadata=metadata._replace(topic_ids=ids, first_counts={**metadata.first_counts, **counts}),
+            metadata=metadata._replace(
+                topic_ids=ids, first_counts={**metadata.first_counts, **counts}, lanes={}
+            ),
             offset_ranges=offset_ranges,
             must_commit=bool(recreated or chosen) or kept != committed,
             is_continued=bool(committed or metadata.times) or task in self._former_inputs,
         )
+
+    async def _count_writers(self, topic: str) -> int:
+        """Return how many tasks write an ordered topic. Raises TopologyError if there are too many."""
+        writer = self._writers[topic]
+        for failures in count(1):
+            with suppress(CallTimedOut):
+                view = await self._cluster.refresh([self._topology.topic(name) for name in writer.topics])
+                if writers := count_tasks(view, self._topology, writer):
+                    break
+            await self._cluster.back_off(failures)
+        if writers > WRITERS_MAX:
+            raise TopologyError(_TOO_MANY_WRITERS.format(topic, writers, WRITERS_MAX))
+        return writers
 
     async def _with_moved_times(self, task: TaskId, metadata: OffsetMetadata) -> OffsetMetadata:
         """Add the saved times that the steps committed while they read other input topics.
@@ -285,4 +327,14 @@ def _within(offset_range: OffsetRange, committed: int, partition: TopicPartition
         _log.warning(_EXPIRED, committed, offset_range.start - 1, partition, task)
     elif committed > offset_range.end:
         _log.warning(_TRUNCATED, partition, offset_range.end, task, committed)
-    return min(max(committed, offset_range.start), offset_range.end)
+    return _clamp(committed, offset_range)
+
+
+def _clamp(offset: int, offset_range: OffsetRange) -> int:
+    return min(max(offset, offset_range.start), offset_range.end)
+
+
+def _lanes_of(commit: CommittedOffset, partition: TopicPartition) -> Sequence[int]:
+    """Return the committed offset of each lane. A tool or Java can keep the metadata, but move the offset."""
+    lanes = decode_metadata([commit.metadata]).lanes.get(partition.topic)
+    return lanes if lanes and min(lanes) == commit.offset else [commit.offset]

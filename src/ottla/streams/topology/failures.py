@@ -39,7 +39,7 @@ class BufferFull(Exception):
 
 
 class LateRecord(Exception):
-    """The error in the dead letter of a record that was too late for a step with `late="dead_letter"`."""
+    """The error in the dead letter of a record that was too late for a step."""
 
 
 class Failure(NamedTuple):

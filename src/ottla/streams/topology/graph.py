@@ -53,11 +53,11 @@ class ProcessorContext(Protocol):
     partition: int
     """The partition of the task."""
     pass_late: RecordHandler
-    """Passes a late record to the child that handles late records, if the processor has such a child."""
+    """Does with a late record what the step's argument `late` says."""
     only_writes: bool
     """Whether `forward` encodes each record at once, so that no other step gets its objects."""
-    has_late_step: bool
-    """Whether the processor has a child for late records."""
+    wants_late: bool
+    """Whether `pass_late` has any effect."""
     shared_stores: list[str]
     """The stores of the processor that a later step uses too."""
 
@@ -85,12 +85,6 @@ class ProcessorContext(Protocol):
 
     def drop(self) -> None:
         """Count a record that the processor can't use, because it is late or lacks a key or value."""
-
-    def write_dead_letter(self, error: Exception) -> None:
-        """Write the current input record to the dead-letter topic.
-
-        The record's other results are still written.
-        """
 
     def record(self) -> RawRecord:
         """Return the input record that is being processed. In a timer, its offset is -1."""
@@ -273,7 +267,10 @@ class Topology:
     """The serdes of key and value, for each step that forwards the changes of a table with a store."""
     subscribing_steps: set[str] = field(default_factory=set)
     """The steps that send the subscriptions of joins by foreign key."""
-    has_idle_timers: bool = False
+    reports_late: dict[str, str] = field(default_factory=dict)
+    """The steps whose late records become dead letters or count as lost, each with the user's name for it."""
+    waits_for_inputs: bool = True
+    """Whether a task waits for inputs that may have older records. False with `max_task_idle_ms=-1`."""
     is_running: bool = False
     _index: int = 0
 

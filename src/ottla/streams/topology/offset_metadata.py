@@ -6,7 +6,7 @@ and Python. This is the Base64 text of a version, the stream time, and a map fro
 
 import zlib
 from base64 import b64decode, b64encode
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import product
 from struct import Struct, error
 from typing import Final, NamedTuple
@@ -17,6 +17,7 @@ _METADATA_MAX: Final = 4096
 """The default of `offset.metadata.max.bytes`."""
 _ID_SUFFIX: Final = "@id"
 _COUNT_SUFFIX: Final = "@partitions"
+_LANES: Final = "@lanes:"
 _VERSION: Final = 2
 _COMPRESSED: Final = b"\x7f"
 """Replaces the version byte in compressed metadata. Java ignores versions that it does not know."""
@@ -41,6 +42,8 @@ class OffsetMetadata(NamedTuple):
 
     An entry named `store/topic` holds the topic's partition count from when that table first started.
     """
+    lanes: Mapping[str, Sequence[int]] = {}
+    """By topic, the first unprocessed offset of each lane, if these differ. See `tasks/lanes.py`."""
 
     @property
     def all_formats(self) -> dict[str, str]:
@@ -68,16 +71,20 @@ class OffsetMetadata(NamedTuple):
         """Return the string to commit, and whether it is complete.
 
         A string that is too long for a broker is compressed. If this is not enough, formats and ids are left
-        out, because results only depend on the times.
+        out, because results only depend on the times and the lanes.
         """
         ids = {f"{topic}{_ID_SUFFIX}": id_ for topic, id_ in self.topic_ids.items()}
         counts = {f"{topic}{_COUNT_SUFFIX}": count for topic, count in self.first_counts.items()}
+        lanes = {
+            f"{topic}{_LANES}{','.join(str(offset - min(offsets)) for offset in offsets)}": min(offsets)
+            for topic, offsets in self.lanes.items()
+        }
         contents: list[tuple[Mapping[str, str], Mapping[str, int]]]
         contents = [(self.all_formats, ids), (self.formats, ids), (self.formats, {}), ({}, {})]
         for (formats, numbers), is_compressed in product(contents, (False, True)):
             # The values of the map are numbers, so each format is stored as a name, `store=format`.
             names = {f"{store}={format_}": 0 for store, format_ in formats.items()}
-            data = _encode({**self.times, **counts, **names, **numbers})
+            data = _encode({**self.times, **counts, **lanes, **names, **numbers})
             text = b64encode(_COMPRESSED + zlib.compress(data) if is_compressed else data).decode()
             if len(text) <= _METADATA_MAX:
                 break
@@ -95,11 +102,15 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
     times: dict[str, int] = {}
     topic_ids: dict[str, int] = {}
     counts: dict[str, int] = {}
+    lanes: dict[str, Sequence[int]] = {}
     for text in texts:
         for name, number in _decode(text).items():
             store, is_format, format_ = name.partition("=")
             if is_format:
                 formats[store] = format_
+            elif _LANES in name:
+                topic, _, distances = name.partition(_LANES)
+                lanes[topic] = [number + int(distance) for distance in distances.split(",")]
             elif name.endswith(_ID_SUFFIX):
                 topic_ids[name.removesuffix(_ID_SUFFIX)] = number
             elif name.endswith(_COUNT_SUFFIX):
@@ -107,7 +118,7 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
                 counts[topic] = min(number, counts.get(topic, number))
             else:
                 times[name] = max(number, times.get(name, number))
-    return OffsetMetadata(formats, {}, times, topic_ids, counts)
+    return OffsetMetadata(formats, {}, times, topic_ids, counts, lanes)
 
 
 def _encode(numbers: dict[str, int]) -> bytes:

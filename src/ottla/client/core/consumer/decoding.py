@@ -8,8 +8,8 @@ from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import LOG_APPEND_TIME, BatchHeader
 from ottla.protocol.records.invalid_record import InvalidRecord
-from ottla.protocol.records.record_spans import RecordSpan, read_spans
-from ottla.protocol.records.records import count_headers, in_lists, read_headers
+from ottla.protocol.records.record_spans import RecordSpan, count_headers, read_headers, read_spans
+from ottla.protocol.records.records import in_lists
 
 _RECORD: Final[Any] = ConsumerRecord
 """A faster alias: compiled code looks up an imported name at each use, but not a `Final` name."""

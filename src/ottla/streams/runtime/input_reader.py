@@ -1,0 +1,59 @@
+"""Passes polled records to the lanes of the tasks, and moves the consumer to where the lanes have room."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from itertools import groupby
+
+from ottla.client.consumer import Consumer
+from ottla.client.consuming.assigned_partitions import positions_of
+from ottla.client.core.consumer.record import RawRecord
+from ottla.protocol.ids import TopicPartition
+from ottla.streams.tasks.lanes import Lanes
+from ottla.streams.tasks.task import StreamTask
+from ottla.streams.tasks.waiting_records import partition_of
+
+
+class InputReader:
+    """The consumer of the inputs, as the tasks of a process use it."""
+
+    def __init__(self, consumer: Consumer[bytes | None, bytes | None]) -> None:
+        self._consumer = consumer
+
+    def distribute(self, records: Sequence[RawRecord], tasks: Iterable[StreamTask]) -> list[StreamTask]:
+        """Queue the records of a poll. Returns the tasks whose offsets have moved without processing.
+
+        Offsets move past the markers and aborted records of transactions, as in Kafka Streams. Otherwise, the
+        committed offsets would never reach the ends for which checks wait.
+        """
+        by_partition = defaultdict[tuple[str, int], list[RawRecord]](list)
+        for name, run in groupby(records, partition_of):
+            by_partition[name] += run
+        positions = positions_of(self._consumer)
+        moved = []
+        for task in tasks:
+            for partition, lanes in task.lanes.items():
+                if (position := positions.get(partition, lanes.position)) != lanes.position:
+                    lanes.add(by_partition[partition], position)
+                    self._steer(partition, lanes)
+                    if (offset := lanes.offset) != task.offsets[partition]:
+                        task.offsets[partition] = offset
+                        moved.append(task)
+        return moved
+
+    def after_batch(self, task: StreamTask) -> None:
+        """Fetch for the lanes that have room again."""
+        for partition, lanes in task.lanes.items():
+            self._steer(partition, lanes)
+
+    def _steer(self, partition: TopicPartition, lanes: Lanes) -> None:
+        position = lanes.wanted_position()
+        if (position is None) != lanes.is_paused:
+            lanes.is_paused = position is None
+            (self._consumer.pause if lanes.is_paused else self._consumer.resume)([partition])
+        if position is not None and position != lanes.position:
+            lanes.position = position
+            self._consumer.seek(partition, position)
+
+    def known_end(self, partition: TopicPartition) -> int:
+        """Return the end of a partition at the last fetch."""
+        return (self._consumer.position(partition) or 0) + (self._consumer.current_lag(partition) or 0)

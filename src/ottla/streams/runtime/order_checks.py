@@ -1,0 +1,90 @@
+"""Finds out that the writers of an ordered topic have no older record on its way, so that a task can go on.
+
+A check has three steps, whose order matters:
+
+1. Note the known ends of the task's inputs. The check *covers* the records before them.
+2. Wait until each earlier sub-topology has committed the records that it has now.
+3. Look up the ends of the task's ordered partitions.
+
+A record that is older than a covered one was in the inputs before step 1, so it lies before the ends of
+step 3. A lane that is read up to there and is empty has no such record.
+"""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Callable, Collection, Sequence
+from functools import partial
+
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.runtime.background import Background
+from ottla.protocol.ids import TopicPartition
+from ottla.streams.runtime.task_feeder import TaskFeeder
+from ottla.streams.runtime.upstream import Upstream, repeat_until_checked
+from ottla.streams.topics.offset_ranges import find_offset_ranges
+from ottla.streams.topics.partition_counts import count_tasks
+from ottla.streams.topology.graph import Topology
+from ottla.streams.topology.ordering import ordered_topics, ordered_writers
+
+
+class OrderChecks:
+    """The checks of one process. The tasks of a sub-topology share one check at a time."""
+
+    def __init__(
+        self,
+        topology: Topology,
+        cluster: Cluster,
+        background: Background,
+        known_end: Callable[[TopicPartition], int],
+    ) -> None:
+        """`known_end` returns the end of an input at the last fetch."""
+        self._topology = topology
+        self._cluster = cluster
+        self._background = background
+        self._known_end = known_end
+        self._now_s = asyncio.get_running_loop().time
+        self._writers = ordered_topics(topology)
+        self._earlier = {reader.id: ordered_writers(topology, reader) for reader in topology.subtopologies()}
+        self._checks: dict[int, tuple[Upstream, asyncio.Task[None]]] = {}
+        """By the id of the sub-topology."""
+
+    def update(self, feeders: Collection[TaskFeeder]) -> None:
+        """Start the checks that tasks wait for, and cancel those that no task needs any more."""
+        needing = defaultdict[int, list[TaskFeeder]](list)
+        for feeder in feeders:
+            if feeder.waiting.needs_check:
+                needing[feeder.task.subtopology.id].append(feeder)
+        for id_, (_, check) in list(self._checks.items()):
+            if check.done() or id_ not in needing:
+                self._checks.pop(id_)[1].cancel()
+        for id_ in needing.keys() - self._checks.keys():
+            upstream = Upstream(self._topology, self._cluster)
+            ends = {
+                partition: self._known_end(partition)
+                for feeder in needing[id_]
+                for partition in feeder.waiting.lanes
+            }
+            check = repeat_until_checked(partial(self._check, upstream, needing[id_], ends))
+            self._checks[id_] = upstream, self._background.start(check)
+
+    async def _check(
+        self, upstream: Upstream, feeders: Sequence[TaskFeeder], covered: dict[TopicPartition, int]
+    ) -> None:
+        await upstream.wait_for(self._earlier[feeders[0].task.subtopology.id])
+        ordered = [partition for partition in covered if partition.topic in self._writers]
+        ranges = await find_offset_ranges(self._cluster, ordered)
+        for feeder in feeders:
+            inputs = feeder.waiting.lanes
+            for partition in inputs.keys() & ranges.keys():
+                writers = count_tasks(self._cluster.view, self._topology, self._writers[partition.topic])
+                inputs[partition].expect(writers, ranges[partition].end)
+            feeder.waiting.cover({partition: covered[partition] for partition in inputs})
+
+    def obstacle(self, stall_timeout_ms: int) -> str:
+        """Name the record that has held up a check for this time. Empty if there is none. For any thread."""
+        for upstream, _ in self._checks.copy().values():
+            if (found := upstream.standstill) and self._now_s() - found.since_s >= stall_timeout_ms / 1000:
+                return (
+                    f"The steps after a repartition wait until offset {found.offset} of {found.partition} is "
+                    "processed, because it may be older than their records."
+                )
+        return ""

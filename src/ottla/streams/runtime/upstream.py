@@ -1,0 +1,84 @@
+"""Waits until the application has processed the records that are now in some of its topics.
+
+The evidence is the offsets that the group has committed. So a task that lags, retries or was killed never
+looks idle.
+"""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Final, NamedTuple, TypeVar
+
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.protocol.errors import KafkaError
+from ottla.protocol.ids import TopicPartition
+from ottla.streams.topics.offset_ranges import find_offset_ranges
+from ottla.streams.topology.graph import Subtopology, Topology
+
+_FIRST_DELAY_S: Final = 0.02
+_DELAY_S_MAX: Final = 1.0
+"""Longest back-off between two requests for the committed offsets."""
+_log = logging.getLogger("ottla.streams")
+
+Result = TypeVar("Result")
+
+
+class Standstill(NamedTuple):
+    """The first unprocessed record of a partition, and since when it is the first, in monotonic seconds."""
+
+    since_s: float
+    partition: TopicPartition
+    offset: int
+
+
+class Upstream:
+    """The waits of one check. No fetch may wait on the connections of `cluster`."""
+
+    def __init__(self, topology: Topology, cluster: Cluster) -> None:
+        self._topology = topology
+        self._cluster = cluster
+        self.standstill: Standstill | None = None
+        """Among the partitions that the check waits for, the one that has not moved for the longest time."""
+
+    async def wait_for(self, subtopologies: Sequence[Subtopology]) -> None:
+        """Wait until these sub-topologies have processed their current inputs, one after the other."""
+        for subtopology in subtopologies:
+            topics = [self._topology.topic(topic) for topic in subtopology.topics]
+            view = await self._cluster.refresh(topics)
+            await self.wait_until_committed(
+                [TopicPartition(topic, index) for topic in topics for index in view.partitions_of(topic)]
+            )
+
+    async def wait_until_committed(self, partitions: Sequence[TopicPartition]) -> None:
+        """Wait until the application has processed the current records, also those of open transactions."""
+        ranges = await find_offset_ranges(self._cluster, partitions)
+        ends = {partition: offset_range.end for partition, offset_range in ranges.items()}
+        behind: dict[TopicPartition, Standstill] = {}
+        delay_s = _FIRST_DELAY_S
+        while ends:
+            committed = await self._cluster.call(fetch_offsets(self._topology.application_id, list(ends)))
+            for partition, end in list(ends.items()):
+                start, present_end = ranges[partition][1:]  # records can expire, and topics can be replaced
+                offset = max(start, committed[partition].offset if partition in committed else 0)
+                if offset >= min(end, present_end):
+                    del ends[partition]
+                elif partition not in behind or behind[partition].offset != offset:
+                    behind[partition] = Standstill(asyncio.get_running_loop().time(), partition, offset)
+            self.standstill = min((behind[partition] for partition in ends), default=None)
+            if ends:
+                await asyncio.sleep(delay_s)
+                if (delay_s := min(1.5 * delay_s, _DELAY_S_MAX)) == _DELAY_S_MAX:
+                    ranges = await find_offset_ranges(self._cluster, ends)
+
+
+async def repeat_until_checked(check: Callable[[], Awaitable[Result]]) -> Result:
+    """Return the result of a check. It begins again after an error of the brokers."""
+    while True:
+        try:
+            return await check()
+        except KafkaError as error:
+            _log.warning(
+                "Can't find out how far the application has processed its inputs. Trying again: %s", error
+            )
+            await asyncio.sleep(_DELAY_S_MAX)

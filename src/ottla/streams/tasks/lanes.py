@@ -1,0 +1,226 @@
+"""The fetched records of one input partition, in one FIFO queue for each task that has written them.
+
+Each writer of an ordered repartition topic adds a header with its partition number. The reader keeps a *lane*
+for each writer, and one for records without that header. Any other input has only this last lane.
+
+Lanes are bounded, because the topic is the buffer: a full lane ignores further records, and the consumer
+fetches them again when the lane is empty.
+
+Example: the offsets 0 to 3 have the writers A, B, A, B, and the task has processed the records of B. It
+commits the offset 0, and that B is at 4. After a restart, the lane of B ignores the offsets 1 and 3.
+"""
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Container, Sequence
+from dataclasses import dataclass, field
+from enum import IntFlag
+from heapq import merge
+from itertools import takewhile
+from operator import attrgetter, itemgetter
+from typing import Final, NamedTuple
+
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.protocol.records.records import Header
+
+WRITERS_MAX: Final = 400
+"""The offsets of more lanes might not fit into the metadata of a commit (`offset.metadata.max.bytes`)."""
+_WRITER: Final = "__writer"
+_LANE_OF_HEADER: Final = {(_WRITER, b"%d" % writer): 1 + writer for writer in range(WRITERS_MAX)}
+_ORDERED_RECORDS_MAX = 100_000
+"""The lanes of an ordered partition share this limit."""
+_UNORDERED_RECORDS_MAX: Final = 20_000
+"""The limit is high, because a pause discards the rest of a fetch."""
+_BYTES_MAX: Final = 32 * 2**20
+"""The lanes of a partition share this limit for the size of their values."""
+_offset_of: Final = attrgetter("offset")
+
+
+class Hold(IntFlag):
+    """What the records of other queues must wait for while one queue is empty."""
+
+    NOTHING = 0
+    FETCH = 1
+    """The partition has more records, which may be older."""
+    CHECK = 2
+    """The writer may still write an older record, unless a check has ruled that out (`order_checks.py`)."""
+
+
+class Queue(NamedTuple):
+    """Records that must be processed in this order."""
+
+    records: Sequence[RawRecord]
+    when_empty: Hold
+
+
+@dataclass(slots=True)
+class _Lane:
+    read_to: int
+    """The lane's records before this offset are queued or processed."""
+    records: list[RawRecord] = field(default_factory=list)
+    size_bytes: int = 0
+    is_full: bool = False
+
+    @property
+    def first_unprocessed(self) -> int:
+        return self.records[0].offset if self.records else self.read_to
+
+
+def writer_header(partition: int) -> Header:
+    """Return the header that the task of this partition adds to its records in an ordered topic."""
+    return _WRITER, b"%d" % partition
+
+
+def without_writer(record: RawRecord) -> RawRecord:
+    """Return a record as the steps get it."""
+    has_writer = record.headers and record.headers[-1] in _LANE_OF_HEADER
+    return record._replace(headers=record.headers[:-1]) if has_writer else record
+
+
+class Lanes:
+    """The lanes of one partition. The consumer must start at `offset`, and then follow `wanted_position`."""
+
+    def __init__(self, offsets: Sequence[int] = (0,), writers: int = 0) -> None:
+        """`offsets` are those of the last commit. `writers` is 0 unless the topic is ordered."""
+        self._lanes = [_Lane(offset) for offset in offsets]
+        """First the lane for records without a header, then one lane for each writer."""
+        self._writers = 0
+        self.position = min(offsets)
+        """The position of the consumer."""
+        self.is_paused = False
+        """Whether the consumer has paused the partition."""
+        self.count = 0
+        """How many records are queued."""
+        self._checked_end = 0
+        """The end of the partition after the last check."""
+        self.expect(writers, 0)
+
+    @property
+    def is_ordered(self) -> bool:
+        return self._writers > 0
+
+    @property
+    def offsets(self) -> tuple[int, ...]:
+        """The first unprocessed offset of each lane."""
+        return tuple(lane.first_unprocessed for lane in self._lanes)
+
+    @property
+    def offset(self) -> int:
+        """The first unprocessed offset of the partition."""
+        return min(self.offsets)
+
+    def expect(self, writers: int, end: int) -> None:
+        """Note the result of a check: the number of writers, and the end of the partition."""
+        self._writers = max(self._writers, writers)
+        self._checked_end = end
+        self._grow(1 + writers)
+
+    def _grow(self, count: int) -> None:
+        # No record of a new writer has been read yet, so its lane is as far as the lane without a writer.
+        self._lanes += [_Lane(self._lanes[0].read_to) for _ in range(count - len(self._lanes))]
+
+    def add(self, records: Sequence[RawRecord], position: int) -> None:
+        """Queue the records of a poll. `position` is that of the consumer afterwards."""
+        by_lane = _split(records)
+        self._grow(1 + max(by_lane, default=0))
+        for index, lane in enumerate(self._lanes):
+            if lane.is_full or lane.read_to < self.position:
+                continue
+            if own := by_lane.get(index):
+                new = own[bisect_left(own, lane.read_to, key=_offset_of) :]
+                lane.records += new
+                lane.size_bytes += _size_of(new)
+                self.count += len(new)
+                lane.is_full = self._fill_level(lane) >= 1
+            lane.read_to = max(lane.read_to, position)
+        self.position = position
+
+    def remove(self, processed: Container[int]) -> None:
+        """Remove the records whose `id` is in `processed`. They are at the front of their lanes."""
+        for lane in self._lanes:
+            if count := bisect_left(lane.records, True, key=lambda record: id(record) not in processed):
+                lane.size_bytes -= _size_of(lane.records[:count])
+                del lane.records[:count]
+                self.count -= count
+                lane.is_full &= self._fill_level(lane) >= 0.5
+
+    def _fill_level(self, lane: _Lane) -> float:
+        share = self._writers or 1
+        records_max = _ORDERED_RECORDS_MAX if self._writers else _UNORDERED_RECORDS_MAX
+        return share * max(len(lane.records) / records_max, lane.size_bytes / _BYTES_MAX)
+
+    def wanted_position(self) -> int | None:
+        """Return the offset from which the consumer must fetch, or None if it must pause.
+
+        The consumer goes back only for an empty lane, so that it fetches records again as rarely as possible.
+        """
+        lanes = self._lanes[1:] if self._is_merging and self._is_read(self._lanes[0]) else self._lanes
+        return min(
+            (
+                lane.read_to
+                for lane in lanes
+                if not lane.is_full and (lane.read_to >= self.position or not lane.records)
+            ),
+            default=None,
+        )
+
+    @property
+    def _is_merging(self) -> bool:
+        """Whether the lanes are merged by timestamp. Records without a header must go first."""
+        return self.is_ordered and not self._lanes[0].records
+
+    def _is_read(self, lane: _Lane) -> bool:
+        """Return whether no other lane has read further."""
+        return all(lane.read_to >= other.read_to for other in self._lanes)
+
+    def queues(self, count_max: int, *, is_at_end: bool) -> list[Queue]:
+        """Return the queues that the task merges by timestamp, with at least their first `count_max` records.
+
+        `is_at_end` says whether the consumer has returned all records of the partition.
+        """
+        if self._is_merging:
+            return [Queue(lane.records, self._hold_of(index)) for index, lane in enumerate(self._lanes)]
+        if len(self._lanes) == 1:
+            lane = self._lanes[0]
+            return [
+                Queue(
+                    lane.records, Hold.NOTHING if is_at_end and lane.read_to >= self.position else Hold.FETCH
+                )
+            ]
+        return [self._in_offset_order(count_max, is_at_end=is_at_end)]
+
+    def _hold_of(self, index: int) -> Hold:
+        lane = self._lanes[index]
+        if 1 <= index <= self._writers:
+            return Hold.CHECK if lane.read_to >= self._checked_end else Hold.CHECK | Hold.FETCH
+        return Hold.NOTHING if self._is_read(lane) else Hold.FETCH
+
+    def _in_offset_order(self, count_max: int, *, is_at_end: bool) -> Queue:
+        """Return one queue for all lanes, after another version of the application has written the topic."""
+        end = min(lane.read_to for lane in self._lanes)
+        if self.is_ordered:
+            end = min(end, self._lanes[0].records[-1].offset + 1)
+        fronts = merge(*(lane.records[:count_max] for lane in self._lanes), key=_offset_of)
+        records = list(takewhile(lambda record: record.offset < end, fronts))
+        is_complete = (
+            is_at_end and not self.is_ordered and end >= self.position and len(records) == self.count
+        )
+        return Queue(records, Hold.NOTHING if is_complete else Hold.FETCH)
+
+
+def _split(records: Sequence[RawRecord]) -> dict[int, Sequence[RawRecord]]:
+    """Return the records by the index of their lane, without the header of their writer."""
+    if not any(map(itemgetter(6), records)):  # the usual case needs no work for each record
+        return {0: records}
+    by_lane = defaultdict[int, list[RawRecord]](list)
+    for record in records:
+        headers = record.headers
+        if headers and (index := _LANE_OF_HEADER.get(headers[-1])):
+            by_lane[index].append(tuple.__new__(ConsumerRecord, (*record[:6], headers[:-1], *record[7:])))
+        else:
+            by_lane[0].append(record)
+    return dict(by_lane)
+
+
+def _size_of(records: Sequence[RawRecord]) -> int:
+    return sum(map(len, filter(None, map(itemgetter(5), records))))

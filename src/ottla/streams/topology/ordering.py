@@ -1,0 +1,75 @@
+"""Decides which repartition topics are ordered: their readers merge the writers' records by timestamp."""
+
+from collections.abc import Iterator, Mapping
+from functools import partial
+
+from ottla.streams.state.key_value import KeyValueStore
+from ottla.streams.topology.graph import Sink, Store, Subtopology, Topology
+
+
+def ordered_topics(topology: Topology) -> dict[str, Subtopology]:
+    """Return the sub-topology that writes each ordered topic, by the topic's full name.
+
+    A topic is ordered if the results of its reader depend on time, or if that reader writes an ordered topic.
+    A topic in a loop, as in a join by foreign key, is not ordered: its reader would wait for itself.
+    """
+    if not topology.waits_for_inputs:
+        return {}
+    subtopologies = topology.subtopologies()
+    readers = {topic: reader for reader in subtopologies for topic in reader.topics}
+    writers = {
+        node.topic: writer
+        for writer in subtopologies
+        for node in writer.nodes
+        if isinstance(node, Sink) and node.topic in topology.repartition_topics
+    }
+    without_loops = {
+        topic: writer
+        for topic, writer in writers.items()
+        if readers[topic].id not in {earlier.id for earlier in _with_writers(writer, writers, set())}
+    }
+    needing_order = {
+        earlier.id
+        for reader in subtopologies
+        if _depends_on_time(topology, reader)
+        for earlier in _with_writers(reader, without_loops, set())
+    }
+    return {
+        topology.topic(topic): writer
+        for topic, writer in without_loops.items()
+        if readers[topic].id in needing_order
+    }
+
+
+def ordered_writers(topology: Topology, reader: Subtopology) -> list[Subtopology]:
+    """Return the sub-topologies that reach `reader` through ordered topics, the most upstream first."""
+    ordered = ordered_topics(topology)
+    writers = {
+        name: ordered[full]
+        for name in topology.repartition_topics
+        if (full := topology.topic(name)) in ordered
+    }
+    return list(_with_writers(reader, writers, set()))[:-1]
+
+
+def _with_writers(
+    reader: Subtopology, writers: Mapping[str, Subtopology], visited: set[int]
+) -> Iterator[Subtopology]:
+    """Yield the sub-topologies that reach `reader` through the topics of `writers`, and then `reader`."""
+    visited.add(reader.id)
+    for topic in reader.topics:
+        if topic in writers and writers[topic].id not in visited:
+            yield from _with_writers(writers[topic], writers, visited)
+    yield reader
+
+
+def _depends_on_time(topology: Topology, subtopology: Subtopology) -> bool:
+    return (
+        len(subtopology.topics) > 1
+        or any(node.name in topology.timed_steps for node in subtopology.nodes)
+        or not all(_is_plain(topology.stores[name]) for name in subtopology.stores)
+    )
+
+
+def _is_plain(store: Store) -> bool:
+    return isinstance(store.create, partial) and store.create.func is KeyValueStore

@@ -1,0 +1,1 @@
+"""Windows, joins and timers after a repartition."""

@@ -1,0 +1,300 @@
+"""What a task does after a repartition if records are late, wait, or come from another version."""
+
+import asyncio
+import logging
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any
+from uuid import uuid4
+
+import pytest
+
+from ottla.client import Admin, Consumer, Producer
+from ottla.client.connecting.cluster import cluster_of
+from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets, fetch_offsets
+from ottla.protocol.ids import TopicPartition
+from ottla.sim.streams.process import SimProcess
+from ottla.streams import App, TimeWindows, Topic, TopologyError, TopologyTestDriver, windowed
+from ottla.streams.tasks.lanes import WRITERS_MAX, writer_header
+from ottla.streams.topics import start_offsets
+from ottla.streams.topology.offset_metadata import OffsetMetadata
+from ottla.streams.topology.ordering import ordered_topics
+from tests.client.running import run
+from tests.overview.letters import operating
+from tests.streams.event_time.topologies import BEDS, DOSES, ward_of
+from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
+
+MINUTE = timedelta(minutes=1)
+COUNTS = Topic("counts", key=windowed(str, MINUTE), value=int)
+SEEN = Topic("seen", key=str, value=int)
+REPARTITION = Topic("ward-wards-repartition", key=str, value=int)
+FIRST = TopicPartition(REPARTITION.name, 0)
+KEPT = {"log.retention.ms": "-1"}
+
+
+def counting(call: Callable[[int], int] = int, late: Any = None, **settings: Any) -> App:
+    """Count all doses per minute. `SEEN` gets them in the order in which the counting task does."""
+    app = App("ward", bootstrap_servers=SERVERS, state_store="memory", **settings)
+    doses = app.stream(DOSES).map_values(call).select_key(lambda _: "icu", key=str)
+    doses = doses.repartition("wards", partitions=1)
+    doses.group_by_key().windowed_by(TimeWindows(MINUTE), late=late).count("counts").to(COUNTS)
+    doses.to(SEEN)
+    return app
+
+
+async def write(node: SimulatedNode, *doses: tuple[int, int]) -> None:
+    """Write doses, each given by its partition and its minute, which is also its value."""
+    for partition, minute in doses:
+        await node.producer.send(DOSES, minute, key="ana", partition=partition, timestamp_ms=60_000 * minute)
+
+
+async def seen(node: SimulatedNode) -> list[int]:
+    return [minute for _, minute in await node.read(SEEN)]
+
+
+async def counted(node: SimulatedNode) -> int:
+    return sum(dict(await node.read(COUNTS)).values())
+
+
+def lost(process: SimProcess) -> float:
+    metrics = process.runner.metrics.values().items()
+    return sum(value for key, value in metrics if key.name == "late-records-lost-total")
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("late", "reported"), [(None, 1), ("drop", 0)])
+def test_a_record_that_is_written_after_its_window_has_closed_is_late(late: Any, reported: int) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(DOSES.name, partitions=2)
+        await write(node, (0, 5))
+        process = await node.start(counting(late=late))
+        await write(node, (1, 1))
+        assert (await counted(node), lost(process)) == (1, reported)
+
+    with_a_node(check, KEPT)
+
+
+@pytest.mark.integration
+def test_a_timestamp_in_the_future_holds_its_lane_until_the_others_are_at_their_end() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(DOSES.name, partitions=2)
+        await write(node, (0, 999), (0, 1), (1, 2), (1, 3))
+        await node.start(counting())
+        assert await seen(node) == [2, 3, 999, 1]
+
+    with_a_node(check, KEPT)
+
+
+def refuse_minute_2(minute: int) -> int:
+    if minute == 2:
+        raise ConnectionRefusedError
+    return minute
+
+
+@pytest.mark.integration
+def test_a_held_task_is_waiting_and_names_the_record_that_only_its_writer_lists() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(DOSES.name, partitions=2)
+        app = counting(refuse_minute_2, stall_timeout_ms=5_000)
+        processes = [await node.start(app) for _ in range(3)]
+        await write(node, (0, 1))
+        await node.settle()
+        await write(node, (0, 2), (1, 3))
+        await asyncio.sleep(10)
+        health = {task.id: process.runner.health for process in processes for task in process.runner.tasks}
+        assert [record[:2] for record in health["0_0"].waiting_records] == [(("doses", 0), 1)]
+        assert (health["1_0"].status, health["1_0"].waiting_records) == ("waiting", ())
+        assert "wait until offset 1 of doses-0 is processed" in health["1_0"].reason
+
+    with_a_node(check, KEPT)
+
+
+@pytest.mark.integration
+def test_a_task_that_is_held_for_long_polls_as_rarely_as_an_idle_one() -> None:
+    async def check(node: SimulatedNode) -> None:
+        def polls() -> float:
+            return sum(n for key, n in process.runner.metrics.values().items() if key.name == "poll-total")
+
+        await node.create(DOSES.name, partitions=2)
+        await write(node, (0, 2), (1, 3))
+        process = await node.start(counting(refuse_minute_2))
+        before = polls()
+        await asyncio.sleep(10)
+        assert polls() - before < 250
+
+    with_a_node(check, KEPT)
+
+
+@pytest.mark.integration
+def test_without_idling_no_task_waits_and_the_start_warns(caplog: pytest.LogCaptureFixture) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(DOSES.name, partitions=2)
+        await write(node, (0, 2), (1, 3))
+        await node.start(counting(refuse_minute_2, properties={"max.task.idle.ms": "-1"}))
+        assert await seen(node) == [3]
+
+    with caplog.at_level(logging.WARNING, "ottla.streams"):
+        with_a_node(check, KEPT)
+    assert "max_task_idle_ms=-1" in caplog.text
+    assert "ignores" not in caplog.text
+
+
+def test_a_positive_idle_time_is_refused() -> None:
+    with pytest.raises(ValueError, match="must be 0 or -1"):
+        App("ward", max_task_idle_ms=100)
+
+
+async def prepare_repartition(
+    node: SimulatedNode, *records: tuple[int | None, int], partitions: int = 2
+) -> None:
+    """Write to the repartition topic as an earlier version has, each record by its writer and its minute."""
+    await node.create(DOSES.name, partitions=partitions)
+    await node.create(REPARTITION.name)
+    for writer, minute in records:
+        headers = [] if writer is None else [writer_header(writer)]
+        await node.producer.send(
+            REPARTITION, minute, key="icu", timestamp_ms=60_000 * minute, headers=headers
+        )
+
+
+async def commit(node: SimulatedNode, offset: int, lanes: list[int]) -> None:
+    text, _ = OffsetMetadata(lanes={REPARTITION.name: lanes}).encode()
+    await cluster_of(node.producer).call(
+        commit_offsets("ward", {FIRST: CommittedOffset(offset, metadata=text)})
+    )
+
+
+@pytest.mark.integration
+def test_records_without_a_writer_go_first_in_the_order_of_their_offsets() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await prepare_repartition(node, (None, 9), (None, 8), (0, 7), (1, 6))
+        await node.start(counting())
+        assert await seen(node) == [9, 8, 6, 7]
+
+    with_a_node(check, KEPT)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("settings", [{}, {"max_task_idle_ms": -1}], ids=["fewer writers", "not ordered"])
+def test_a_new_version_does_not_process_again_what_a_lane_was_ahead(settings: dict[str, int]) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await prepare_repartition(node, (2, 3), (0, 1), (2, 4), (0, 2), (0, 5), partitions=1)
+        await commit(node, 0, [5, 4, 5, 0])
+        await node.start(counting(**settings))
+        await write(node, (0, 6))
+        assert await seen(node) == [3, 4, 5, 6]
+        assert (await cluster_of(node.producer).call(fetch_offsets("ward")))[FIRST].offset == 7
+
+    with_a_node(check, KEPT)
+
+
+@pytest.mark.integration
+def test_the_lanes_do_not_apply_after_a_tool_has_moved_the_offset() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await prepare_repartition(node, (0, 1), (1, 2), (0, 3))
+        await commit(node, 0, [3, 3, 1])
+        await node.start(counting())
+        assert await seen(node) == [1, 2, 3]
+
+    with_a_node(check, KEPT)
+
+
+def test_the_lanes_of_the_most_writers_fit_into_the_metadata_of_a_commit() -> None:
+    offsets = [10**12 + 7**number % 10**9 for number in range(1 + WRITERS_MAX)]
+    text, is_complete = OffsetMetadata({"counts": "x" * 100}, lanes={"a" * 249: offsets}).encode()
+    assert (len(text) <= 4096, is_complete) == (True, True)
+
+
+@pytest.mark.integration
+def test_too_many_writers_are_refused_at_the_start(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(DOSES.name, partitions=3)
+        with pytest.raises(TopologyError, match=r"written by 3 tasks.* at most 2"):
+            await node.start(counting())
+
+    monkeypatch.setattr(start_offsets, "WRITERS_MAX", 2)
+    with_a_node(check, KEPT)
+
+
+@pytest.mark.integration
+def test_a_dead_letter_that_is_replayed_after_its_window_has_closed_is_a_late_record() -> None:
+    errors = [LookupError()]
+
+    def fail_once(minute: int) -> int:
+        if errors:
+            raise errors.pop()
+        return minute
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(DOSES.name, partitions=2)
+        await write(node, (0, 1), (0, 5))
+        await node.start(counting(fail_once, dead_letter_topic="failed", retry_delays_ms=[]))
+        async with operating(SERVERS, "failed") as operator:
+            await operator.until_open(1)
+            await operator.replay_all()
+            [letter] = await operator.until(
+                lambda letters: [each.error_class for each in letters] == ["LateRecord"]
+            )
+        assert not letter.can_replay
+
+    with_a_node(check, KEPT)
+
+
+def _plain_count(app: App) -> None:
+    app.stream(DOSES).group_by(ward_of).count("wards")
+
+
+def _foreign_key_join(app: App) -> None:
+    app.table(DOSES).join(app.table(BEDS), max, on=ward_of, name="wards", value=int)
+
+
+def _join_with_its_own_repartition(app: App) -> None:
+    doses = app.stream(DOSES)
+    doses.join(doses.select_key(ward_of), max, within=MINUTE, name="wards")
+
+
+@pytest.mark.parametrize("add_steps", [_plain_count, _foreign_key_join, _join_with_its_own_repartition])
+def test_loops_and_aggregations_without_windows_are_not_ordered(add_steps: Callable[[App], None]) -> None:
+    app = App("ward")
+    add_steps(app)
+    assert (bool(app.topology.repartition_topics), ordered_topics(app.topology)) == (True, {})
+
+
+def test_the_test_driver_shows_no_header() -> None:
+    driver = TopologyTestDriver(counting())
+    driver.send(DOSES, 1, key="ana")
+    assert [record.headers for topic in (REPARTITION, SEEN) for record in driver.read_records(topic)] == [
+        (),
+        (),
+    ]
+
+
+@pytest.mark.integration
+def test_each_record_of_a_backlog_is_counted(bootstrap: str) -> None:
+    name = f"ward-{uuid4().hex}"
+    doses = Topic(name, key=str, value=int)
+    app = App(name, bootstrap_servers=bootstrap)
+    counts = app.stream(doses).group_by(ward_of).windowed_by(TimeWindows(MINUTE)).count("counts")
+    counts.to(results := Topic(f"{name}-out", key=windowed(str, MINUTE), value=int))
+
+    async def work() -> None:
+        async with (
+            Admin(bootstrap_servers=bootstrap) as admin,
+            Producer(bootstrap_servers=bootstrap) as producer,
+        ):
+            await admin.create_topic(name, 4)
+            await admin.create_topic(results.name, 1)
+            for number in range(2_400):
+                partition, second = divmod(number, 600)
+                await producer.enqueue(
+                    doses, number, key="ana", partition=partition, timestamp_ms=1000 * second
+                )
+        found = {}
+        reading: dict[str, Any] = {"auto_offset_reset": "earliest", "isolation_level": "read_committed"}
+        async with app, Consumer(results, bootstrap_servers=bootstrap, **reading) as consumer:
+            async for record in consumer:
+                found[record.key] = record.value
+                if sum(found.values()) == 2_400:
+                    break
+
+    run(work)
