@@ -71,7 +71,7 @@ def _run(bootstrap: str, library: str, step: str, backlog: _Backlog) -> tuple[in
     offsets.close()
     counts = {}
     results = Topic(f"{name}-out", value=int)
-    with Consumer(results, bootstrap_servers=bootstrap, auto_offset_reset="earliest") as consumer:
+    with Consumer(results, bootstrap_servers=bootstrap) as consumer:
         while records := consumer.poll(timeout_ms=3_000):
             counts |= {record.key: record.value for record in records}
     return sum(counts.values()), cpu_s

@@ -274,7 +274,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $labels.reader }} {{ if $labels.offset }}waits at offset {{ $labels.offset }} of
+            {{ $labels.reader }} {{ if $labels.offset }}waits at
+            {{ if eq $labels.offset "-1" }}a timer or a held-back result{{ else }}offset {{ $labels.offset }}{{ end }} of
             {{ $labels.topic }}-{{ $labels.partition }} since {{ $value | humanizeTimestamp }}, after
             {{ or $labels.error_class "a call that has not ended" }}{{ else }}is stalled{{ end }}.
           description: >-
@@ -282,7 +283,7 @@ groups:
             Later records of its key or its partition wait too. Correct the cause, and the reader goes on. If the
             reader has a dead-letter topic, you can skip the record instead. Use the console, or run
             `ottla readers skip '{{ reReplaceAll "'" "'\\''" $labels.reader }}'
-            --at={{ $labels.topic }}-{{ $labels.partition }}@{{ $labels.offset }}`.
+            --at={{ $labels.topic }}-{{ $labels.partition }}{{ if ne $labels.offset "-1" }}@{{ $labels.offset }}{{ end }}`.
             {{- else -}}
             It has work, and makes no progress. For a connector, `ottla connect` says what it waits for. For a
             Streams application, read its log or `app.health`. Correct the cause, and the reader goes on.

@@ -41,7 +41,7 @@ _SECTIONS: Final = {
     "Stores of processors": "StateStore VersionedStateStore WindowStateStore DuplicateWindowStateStore "
     "SessionStateStore",
     "Queries and monitoring": "StoreView Version RestoreProgress",
-    "Errors": "Failure log_and_continue TopologyError QueryFailed BufferFull LateRecord",
+    "Errors": "Failure TimerCall HeldResult log_and_continue TopologyError QueryFailed BufferFull LateRecord",
     "Tests": "Driver TopologyTestDriver MockContext MockValuesContext",
 }
 _NOT_EXPORTED: Final[dict[str, list[type]]] = {

@@ -14,6 +14,7 @@ from ottla.client.administering.offsets import find_offsets
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.dead_letter import LetterId, group_of
+from ottla.client.core.health import NO_OFFSET, position_text
 from ottla.client.dead_letters.reader_entries import Resend, ResendEnd, SkipRequest
 from ottla.client.dead_letters.states import StateRecord, States
 from ottla.client.runtime.ports import current_ports, wall_ms
@@ -94,11 +95,13 @@ async def plan_skip(readers: Readers, reader: str, partition: TopicPartition, of
     for report in waits:
         if (report.record.partition, report.record.offset) == (partition, offset):
             return SkipRequest(reader, partition, offset, report.at_ms, replays)
-    if not replays and not (offset >= 0 and await _is_unread(readers.cluster, reader, partition, offset)):
+    if not replays and not (
+        offset != NO_OFFSET and await _is_unread(readers.cluster, reader, partition, offset)
+    ):
         text = Text(
             "{reader} has finished the message at {position}, or does not read it. Nothing was changed.",
             reader=reader,
-            position=f"{partition}@{offset}",
+            position=position_text(partition, offset),
         )
         raise NotFound(joined(text, *map(wait_text, waits)))
     return SkipRequest(reader, partition, offset, wall_ms(), replays)
@@ -148,7 +151,7 @@ async def skip(readers: Readers, request: SkipRequest, timeout_s: float) -> Skip
                 topic=topic.name,
             )
             return Skipped(topic.name, max(new), text)
-        if has_ended and request.offset >= 0:
+        if has_ended and request.offset != NO_OFFSET:
             text = Text("{reader} had finished the message already, and has not skipped it.", reader=reader)
             return Skipped(topic.name, None, text)
     text = Text(

@@ -8,6 +8,7 @@ from typing import Final, Literal, NamedTuple
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupListing, GroupType
 from ottla.client.core.dead_letter import SINK_GROUP_PREFIX, ReplayObstacle, group_of, reader_name
+from ottla.client.core.health import NO_OFFSET, position_text
 from ottla.client.dead_letters.reader_entries import Registration, Resend, ResendEnd, SkipRequest, WaitReport
 from ottla.client.dead_letters.states import SUFFIX, States
 from ottla.client.runtime.ports import wall_ms
@@ -164,13 +165,15 @@ def unread_text(topic: str, reason: str) -> Text:
 def wait_text(report: WaitReport) -> Text:
     """Say at which offset a reader waits, since when, and after which class of error."""
     record = report.record
-    place = Text(
-        "{reader} waits at offset {offset} of {partition} since {since}.",
-        reader=report.reader,
-        offset=str(record.offset),
-        partition=str(record.partition),
-        since=f"{datetime.fromtimestamp(record.since_ms // 1000, UTC):%Y-%m-%d %H:%M:%S} UTC",
-    )
+    since = f"{datetime.fromtimestamp(record.since_ms // 1000, UTC):%Y-%m-%d %H:%M:%S} UTC"
+    names = {"reader": report.reader, "partition": str(record.partition), "since": since}
+    place = Text("{reader} waits at a timer or a held-back result of {partition} since {since}.", **names)
+    if record.offset != NO_OFFSET:
+        place = Text(
+            "{reader} waits at offset {offset} of {partition} since {since}.",
+            offset=str(record.offset),
+            **names,
+        )
     cause = Text("Its call has not ended.")
     if record.error_class:
         cause = Text("The last error is {error}.", error=record.error_class)
@@ -181,7 +184,7 @@ def wait_text(report: WaitReport) -> Text:
 def wait_finding(report: WaitReport, bootstrap: str) -> Finding:
     """Describe a wait, with the command that skips its record."""
     record = report.record
-    position = f"{record.partition}@{record.offset}"
+    position = position_text(record.partition, record.offset)
     skip = Suggestion(
         Text("Correct the cause, and the reader goes on. To make the message a dead letter instead:"),
         ("readers", "skip", report.reader, f"--at={position}", "--bootstrap-server", bootstrap),

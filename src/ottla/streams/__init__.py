@@ -31,6 +31,7 @@ with needs_extra("streams"):
     from ottla.streams.topology.failures import BufferFull, Failure, LateRecord, log_and_continue
     from ottla.streams.topology.graph import TopologyError
     from ottla.streams.topology.timers import Timer
+    from ottla.streams.topology.work import HeldResult, TimerCall
 
 __all__ = [
     "App",
@@ -40,6 +41,7 @@ __all__ = [
     "DuplicateWindowStateStore",
     "Failure",
     "GlobalTable",
+    "HeldResult",
     "JoinWindows",
     "LateRecord",
     "MockContext",
@@ -57,6 +59,7 @@ __all__ = [
     "TableReader",
     "TimeWindows",
     "Timer",
+    "TimerCall",
     "Topic",
     "TopologyError",
     "TopologyTestDriver",

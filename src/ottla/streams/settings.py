@@ -7,7 +7,7 @@ from inspect import iscoroutinefunction
 from typing import Any, Final, Literal, get_args
 
 from ottla.client.core.consumer.settings import ConsumerSettings
-from ottla.client.core.failure_policy import ErrorClasses, FailurePolicy, OutageErrors
+from ottla.client.core.failure_policy import RETRY_DELAYS_MS, ErrorClasses, FailurePolicy, OutageErrors
 from ottla.client.core.producer.settings import Compression, ProducerSettings
 from ottla.client.core.progress_watch import STALL_TIMEOUT_MS
 from ottla.client.core.settings import ClientSettings, check_choice, read_address
@@ -64,7 +64,7 @@ class StreamsSettings(ClientSettings):
     """
     error_handler: ErrorHandler | None = None
     """Decides whether to skip a record that fails. The default skips it if there is a dead-letter topic."""
-    retry_delays_ms: Sequence[int] = ()
+    retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS
     """The delays before the retries of a record whose step has failed. Its task waits meanwhile."""
     outage_errors: OutageErrors = ()
     """Error classes that mean an outage, besides connection errors. Or a function that decides instead.

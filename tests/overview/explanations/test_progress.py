@@ -83,5 +83,7 @@ def test_a_repartition_topic_that_stands_still_names_the_input_record_that_holds
         movements = moved(movements, GroupsState([group], is_one=True, now_ms=now_ms), LONG_WATCH_MS)
     facts = GroupFacts(group, 60_000, "a:9092", movements["ward"], frozenset(), (), {}, None)
     held, cause = explain_progress(facts)
-    assert held.answer.startswith("The steps that read ward-counts-repartition-2 wait for offset 1 of orders-0.")
+    assert held.answer.startswith(
+        "The steps that read ward-counts-repartition-2 wait for offset 1 of orders-0."
+    )
     assert "has orders-0, but commits nothing" in cause.answer

@@ -103,7 +103,7 @@ def _former_members_can_commit() -> Plant:
 
 def _aborted_records_are_read() -> Plant:
     def create(self: Runner) -> RawConsumer:
-        return Consumer((), **self._settings.client_settings, auto_offset_reset="earliest")
+        return Consumer((), **self._settings.client_settings, isolation_level="read_uncommitted")
 
     return instead(Runner, "_create_consumer", create)
 

@@ -49,7 +49,7 @@ class RarelyCommittingDriver(TopologyTestDriver):
         self._finish_calls(task)
         task.evict(0 if self._random.random() < self.commit_chance else task.cache.bytes_max)
         self._finish_calls(task)
-        self._on_their_way += map(Output._make, task.take_results()[0])
+        self._on_their_way += map(Output._make, task.effects.take()[0])
         if self._random.random() >= self.arrival_chance:
             return []
         arrived, self._on_their_way = self._on_their_way, []

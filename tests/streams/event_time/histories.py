@@ -163,11 +163,9 @@ async def _wait_until_committed(ward: SimulatedWard, app: App) -> None:
 
 
 async def _read_results(ward: SimulatedWard) -> dict[str, int]:
-    found = {}
+    found: dict[str, int] = {}
     settings = ward.members.settings("judge")
-    async with Consumer(
-        RESULTS, auto_offset_reset="earliest", isolation_level="read_committed", **settings
-    ) as consumer:
+    async with Consumer(RESULTS, **settings) as consumer:
         while records := await consumer.poll(timeout_ms=3_000):
             must(not any(record.headers for record in records), NO_HEADER)
             found |= {record.key: record.value for record in records}

@@ -176,7 +176,7 @@ def test_records_without_a_writer_go_first_in_the_order_of_their_offsets() -> No
 
 @pytest.mark.integration
 @pytest.mark.parametrize("settings", [{}, {"max_task_idle_ms": -1}], ids=["fewer writers", "not ordered"])
-def test_a_new_version_does_not_process_again_what_a_lane_was_ahead(settings: dict[str, int]) -> None:
+def test_a_new_version_does_not_process_again_what_a_lane_was_ahead(settings: Any) -> None:
     async def check(node: SimulatedNode) -> None:
         await prepare_repartition(node, (2, 3), (0, 1), (2, 4), (0, 2), (0, 5), partitions=1)
         await commit(node, 0, [5, 4, 5, 0])
@@ -290,8 +290,7 @@ def test_each_record_of_a_backlog_is_counted(bootstrap: str) -> None:
                     doses, number, key="ana", partition=partition, timestamp_ms=1000 * second
                 )
         found = {}
-        reading: dict[str, Any] = {"auto_offset_reset": "earliest", "isolation_level": "read_committed"}
-        async with app, Consumer(results, bootstrap_servers=bootstrap, **reading) as consumer:
+        async with app, Consumer(results, bootstrap_servers=bootstrap) as consumer:
             async for record in consumer:
                 found[record.key] = record.value
                 if sum(found.values()) == 2_400:

@@ -71,7 +71,7 @@ def the_first_link_of_a_chain_is_not_ordered(patch: pytest.MonkeyPatch) -> None:
         patch.setattr(module, "ordered_topics", without_first)
 
 
-_FIRST_SEEDS = {
+_FIRST_SEEDS: dict[Callable[[pytest.MonkeyPatch], None], int] = {
     an_empty_lane_holds_nothing: 16,
     the_ends_are_looked_up_before_the_writers_have_committed: 6,
     a_check_covers_later_records: 2,
@@ -82,6 +82,7 @@ _FIRST_SEEDS = {
 """A seed that finds the bug only saves time."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("plant", _FIRST_SEEDS)
 def test_the_histories_find_a_planted_bug(
     plant: Callable[[pytest.MonkeyPatch], None], monkeypatch: pytest.MonkeyPatch

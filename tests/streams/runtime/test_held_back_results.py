@@ -153,10 +153,58 @@ def test_the_calls_for_the_parts_of_one_record_pass_a_rate_limit() -> None:
     with_a_node(check)
 
 
+def test_a_failed_call_is_retried_in_place_without_the_steps_before_it() -> None:
+    service = RateLimit()
+    splits = Counter[int]()
+
+    def split(pulse: int) -> list[Callable[[], int]]:
+        splits[pulse] += 1
+        return [lambda number=number: number for number in range(40)]  # type: ignore[misc]
+
+    async def call(part: Callable[[], int]) -> int:
+        return service.call(part())
+
+    app = new_app()
+    app.stream(PULSES).flat_map_values(split).map_values_async(call).to(OUT)
+
+    async def check(node: SimulatedNode) -> None:
+        await prepare(node, [1])
+        await node.start(app)
+        await asyncio.sleep(20)
+        assert await values(node) == list(range(40))
+        assert (splits[1], max(service.accepted.values())) == (1, 1)
+
+    with_a_node(check)
+
+
+def test_a_task_that_moves_while_its_call_waits_leaves_no_trace_of_that_record() -> None:
+    outage = [ConnectionRefusedError]
+
+    def service(count: int) -> int:
+        if outage:
+            raise outage[0]
+        return count
+
+    app = new_app()
+    calling(app, service, True, app.stream(PULSES).group_by_key().count("counts").to_stream()).to(OUT)
+
+    async def check(node: SimulatedNode) -> None:
+        await prepare(node, [7], [8])
+        await node.start(app)
+        second = await node.start(app)
+        await asyncio.sleep(10)
+        await second.stop()
+        outage.clear()
+        await asyncio.sleep(10)
+        assert await values(node) == [1, 1]
+
+    with_a_node(check, {"group.streams.num.standby.replicas": "1"})
+
+
 @with_each_kind_of_step
 def test_invalid_results_do_not_use_up_a_rate_limit_again_and_again(is_async: bool) -> None:
     service = RateLimit(range(20).index)
-    app = new_app(**DEAD_LETTERS)
+    app = new_app(permanent_errors=[ValueError], **DEAD_LETTERS)
     calling(app, service.call, is_async, closed(app)).to(OUT)
 
     async def check(node: SimulatedNode) -> None:
@@ -205,8 +253,7 @@ def test_a_retry_repeats_the_call_whose_response_a_later_step_has_refused() -> N
     with_a_node(check)
 
 
-@with_each_kind_of_step
-def test_calls_whose_arguments_differ_in_each_attempt_do_not_shorten_the_back_off(is_async: bool) -> None:
+def test_calls_whose_arguments_differ_in_each_attempt_do_not_shorten_the_back_off() -> None:
     numbers = count()
 
     class Number:
@@ -218,7 +265,7 @@ def test_calls_whose_arguments_differ_in_each_attempt_do_not_shorten_the_back_of
             self.context.forward(key, pulse)
 
     app = new_app()
-    calling(app, refuse_negative, is_async, app.stream(PULSES).process(Number)).to(OUT)
+    calling(app, refuse_negative, False, app.stream(PULSES).process(Number)).to(OUT)
 
     async def check(node: SimulatedNode) -> None:
         await prepare(node, [-1])

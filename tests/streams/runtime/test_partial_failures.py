@@ -10,8 +10,11 @@ import pytest
 
 from ottla.client import Admin, MetricName
 from ottla.client.admin import Acl, Operation, PatternType, PermissionType, ResourceType
+from ottla.client.connecting.cluster import cluster_of
+from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.failure_policy import CallOverdue
 from ottla.client.serdes.serde import RegistryError
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
@@ -257,7 +260,7 @@ def test_an_overdue_call_is_a_failed_attempt(guarantee: str, timeout: str) -> No
 
 @pytest.mark.parametrize("settings", [{}, {"error_handler": lambda _: "fail"}])
 def test_an_overdue_call_that_is_not_skipped_ends_the_application(settings: Any) -> None:
-    app = new_app(handler_timeout_ms=1_000, **settings)
+    app = new_app(handler_timeout_ms=1_000, retry_delays_ms=[], **settings)
     app.stream(PULSES).map_values_async(hang_for_negative).to(OUT)
 
     async def check(node: SimulatedNode) -> None:
@@ -552,7 +555,7 @@ def test_a_record_whose_step_is_cancelled_or_panics_becomes_a_dead_letter(
             raise error
         return pulse
 
-    app = new_app(**DEAD_LETTERS)
+    app = new_app(retry_delays_ms=[], **DEAD_LETTERS)
     calling(app, service, is_async).to(OUT)
 
     async def check(node: SimulatedNode) -> None:
@@ -562,3 +565,26 @@ def test_a_record_whose_step_is_cancelled_or_panics_becomes_a_dead_letter(
         assert await values(node, FAILED) == [-2]
 
     with_a_node(check)
+
+
+@with_each_kind_of_step
+def test_by_default_a_record_gets_three_retries_and_then_a_topic_that_keeps_30_days(is_async: bool) -> None:
+    calls: list[int] = []
+
+    def service(pulse: int) -> int:
+        calls.append(pulse)
+        return 6 // pulse
+
+    app = new_app(dead_letter_topic="new-dead-letters")
+    calling(app, service, is_async).to(OUT)
+
+    async def check(node: SimulatedNode) -> None:
+        await prepare(node, [0, 3])
+        await node.start(app)
+        await asyncio.sleep(12)
+        assert (await values(node), calls.count(0)) == ([2], 4)
+        topic = ConfigResource(ConfigResourceType.TOPIC, "new-dead-letters")
+        configs = await cluster_of(node.producer).call(describe_configs([topic], names=["retention.ms"]))
+        assert [entry.value for entry in configs[topic]] == [str(30 * 86_400_000)]
+
+    with_a_node(check, {"auto.create.topics.enable": "false"})

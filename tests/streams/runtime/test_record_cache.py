@@ -13,6 +13,7 @@ from ottla.client.serdes.serde import serde_for
 from ottla.streams import App, SessionWindows, Topic, TopologyTestDriver, windowed
 from ottla.streams.tasks.record_cache import RecordCache
 from ottla.streams.topology.user_function import discard
+from ottla.streams.topology.work import CacheFlush, Current
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
 PULSES = Topic("pulses", key=str, value=int)
@@ -114,7 +115,7 @@ def test_a_failing_step_after_the_cache_retries_and_skips_its_input_record(is_as
 
 
 def test_a_failing_step_after_the_cache_stops_an_application_that_can_not_skip() -> None:
-    app = cached_app()
+    app = cached_app(retry_delays_ms=[])
     sums(app).to_stream().map_values(lambda total: 1 // (total - 6)).to(OUT)
     with pytest.raises(ZeroDivisionError) as raised:
         results_of(app, OUT)
@@ -122,7 +123,7 @@ def test_a_failing_step_after_the_cache_stops_an_application_that_can_not_skip()
 
 
 def test_the_change_of_a_skipped_record_leaves_the_cache() -> None:
-    app = cached_app(dead_letter_topic=FAILED.name)
+    app = cached_app(dead_letter_topic=FAILED.name, retry_delays_ms=[])
     pulses = app.stream(PULSES)
     pulses.to_table("latest").to(OUT)
     pulses.map_values(lambda pulse: 1 // (pulse - 3))
@@ -143,12 +144,8 @@ def test_the_test_driver_commits_after_each_record() -> None:
     ]
 
 
-class _Current:
-    headers: Any = ()
-
-
 def test_the_cache_needs_no_more_memory_than_its_setting() -> None:
-    current = _Current()
+    current = Current(0, CacheFlush(0))
     cache = RecordCache(current)
     cache.bytes_max = 500_000
     hold = cache.holding_back(discard, serde_for(str), serde_for(int))

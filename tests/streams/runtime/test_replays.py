@@ -28,6 +28,7 @@ def test_a_replay_is_processed_once_and_moves_no_offset(bootstrap: str, guarante
             bootstrap_servers=bootstrap,
             processing_guarantee=guarantee,
             dead_letter_topic=f"{name}-dead",
+            retry_delays_ms=[],
         )
         app.stream(Topic(name)).map_values(check).to(Topic(f"{name}-out"))
         return app

@@ -492,7 +492,7 @@ def test_asynchronous_steps_run_at_the_same_time(bootstrap: str) -> None:
 def test_a_task_continues_with_a_topic_that_was_paused_because_it_was_far_ahead(
     ottla_servers: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("ottla.streams.runtime.task_executor._WAITING_RECORDS_MAX", 100)
+    monkeypatch.setattr("ottla.streams.tasks.lanes._UNORDERED_RECORDS_MAX", 100)
 
     async def work() -> None:
         words = WordCount(ottla_servers)

@@ -89,7 +89,7 @@ def test_the_handler_gets_each_kind_of_failure_and_decides() -> None:
 
     def handle(failure: Failure) -> Literal["continue", "fail"]:
         kinds.append(failure.kind)
-        return "fail" if failure.record.key == b"important" else "continue"
+        return "fail" if failure.record and failure.record.key == b"important" else "continue"
 
     app = app_with_dead_letters(error_handler=handle)
     app.stream(NUMBERS).map_values(text_of).to(TEXTS)

@@ -11,6 +11,7 @@ from ottla.streams import (
     App,
     Context,
     Failure,
+    HeldResult,
     StateStore,
     Stream,
     TimeWindows,
@@ -96,12 +97,13 @@ def test_the_handler_gets_a_held_back_result_once_and_can_end_the_application() 
     records = []
 
     def handle(failure: Failure) -> Literal["fail"]:
-        records.append((failure.record.topic, failure.record.offset, failure.record.key))
+        assert isinstance(failure.work, HeldResult)
+        records.append((failure.work.step, failure.record, failure.work.key))
         return "fail"
 
     with pytest.raises(ZeroDivisionError):
         run(App("app", error_handler=handle), suppressed)
-    assert records == [("slow-store", -1, b"a")]
+    assert records == [("slow-store", None, b"a")]
 
 
 def test_a_key_expires_although_a_later_step_fails_for_its_deletion() -> None:

@@ -35,7 +35,7 @@ def test_a_record_without_a_timestamp_fails() -> None:
 def test_the_dead_letter_of_a_record_without_a_timestamp_has_the_current_time() -> None:
     task = counting_task(dead_letter_topic="failed")
     task.process([WITHOUT_TIMESTAMP], now_ms=9)
-    outputs, changes = task.take_results()
+    outputs, changes = task.effects.take()
     assert ([output[:5] for output in outputs], changes) == ([("failed", None, b"ana", b"well", 9)], [])
 
 

@@ -64,7 +64,7 @@ def test_an_aggregate_that_would_not_read_back_fails_only_its_record(type_: Any,
     driver = TopologyTestDriver(app)
     for pulse in (1, 0, 1):
         driver.send(PULSES, pulse, key="ana")
-    assert [each.record.offset for each in failures] == [1]
+    assert [each.record and each.record.offset for each in failures] == [1]
     assert driver.query(totals)["ana"] == good
 
 

@@ -16,6 +16,7 @@ from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, printable, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.cli.toolkit.waits import wait_json, wait_lines
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.health import NO_OFFSET, position_text
 from ottla.client.dead_letters.reader_entries import SkipRequest, WaitReport
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview import reader_requests
@@ -90,13 +91,15 @@ def skip(
     as_json: bool,
 ) -> int:
     """Make a record that holds up or crashes READER a dead letter, so that READER goes on."""
-    if (parts := re.fullmatch(r"(.+)-(\d{1,9})@(-1|\d{1,18})", at)) is None:
-        raise click.UsageError("--at must be TOPIC-PARTITION@OFFSET, such as orders-0@17.")
+    if (parts := re.fullmatch(r"(.+)-(\d{1,9})(?:@(\d{1,18}))?", at)) is None:
+        raise click.UsageError(
+            "--at must be TOPIC-PARTITION@OFFSET, such as orders-0@17, or a step such as sums-0."
+        )
     partition = TopicPartition(parts[1], int(parts[2]))
 
     async def work(cluster: Cluster) -> int:
         readers = Readers(cluster)
-        request = await reader_requests.plan_skip(readers, reader, partition, int(parts[3]))
+        request = await reader_requests.plan_skip(readers, reader, partition, int(parts[3] or NO_OFFSET))
         _ask(f"Skip {at} for {reader}?", reader_requests.SKIP_WARNING, is_agreed=yes)
         await audit_request(readers, reader, audit_topic, "reader.skip", {"origin": at})
         topic, letter, text = await reader_requests.skip(readers, request, timeout_s)
@@ -193,7 +196,9 @@ def _screen(listing: _Listing, target: TargetCluster) -> Screen:
     if not rows:
         screen = [f"No reader takes requests. {NEEDS_DEAD_LETTERS}"]
     screen += wait_lines(listing.waits, target)
-    if skips := [(request.reader, f"{request.partition}@{request.offset}") for request in listing.skips]:
+    if skips := [
+        (request.reader, position_text(request.partition, request.offset)) for request in listing.skips
+    ]:
         screen += ["", table(("READER", "SKIPS UNTIL IT IS COMMITTED"), skips)]
     if listing.resends:
         resends = [

@@ -2,9 +2,17 @@
 
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from ottla.protocol.ids import TopicPartition
+
+NO_OFFSET: Final = -1
+"""The offset of the timers and held-back results of a Streams step. The step's name is their topic."""
+
+
+def position_text(partition: TopicPartition, offset: int) -> str:
+    """Return the argument of `ottla readers skip --at`: `orders-0@17`, or `sums-0` for a Streams step."""
+    return str(partition) if offset == NO_OFFSET else f"{partition}@{offset}"
 
 
 class WaitingRecord(NamedTuple):
@@ -29,7 +37,8 @@ class WaitingRecord(NamedTuple):
     def __str__(self) -> str:
         since = datetime.fromtimestamp(self.since_ms // 1000, UTC)
         cause = f"after {self.error_class}" if self.error_class else "for a call that has not ended"
-        return f"{self.partition} waits at offset {self.offset} since {since:%Y-%m-%d %H:%M:%S} UTC, {cause}."
+        place = "a timer or a held-back result" if self.offset == NO_OFFSET else f"offset {self.offset}"
+        return f"{self.partition} waits at {place} since {since:%Y-%m-%d %H:%M:%S} UTC, {cause}."
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.admin.share_groups import fetch_share_offsets
 from ottla.client.core.dead_letter import group_of, reader_name
+from ottla.client.core.health import NO_OFFSET
 from ottla.client.dead_letters.reader_entries import Entry, SkipRequest, WaitReport
 from ottla.client.dead_letters.requests import Place, Requests
 from ottla.client.dead_letters.states import States
@@ -33,7 +34,7 @@ class Skips:
         for place in self.known:
             self._requests.skips.pop(place, None)
         stored = self._states.entries.skips(self._reader)
-        self.known = {request.place: request for request in stored if request.offset >= 0}
+        self.known = {request.place: request for request in stored if request.offset != NO_OFFSET}
         self._requests.skips |= self.known
 
     async def remove_finished(self) -> None:

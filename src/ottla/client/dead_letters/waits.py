@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from ottla.client.core.health import WaitingRecord
+from ottla.client.core.health import NO_OFFSET, WaitingRecord
 from ottla.client.dead_letters.reader_entries import REPORT_LIFETIME_MS, Entry, SkipRequest, WaitReport
 from ottla.client.dead_letters.states import StateRecord, States
 from ottla.client.runtime.ports import wall_ms
@@ -32,7 +32,7 @@ class WaitReporter:
         current = {report.key: report for report in reports}
         for key, report in current.items():
             # Such a position has no record, so a skip is for the wait that the operator saw.
-            request = states.entries.of(SkipRequest).get(key) if report.record.offset < 0 else None
+            request = states.entries.of(SkipRequest).get(key) if report.record.offset == NO_OFFSET else None
             if request and report.record.since_ms <= request.at_ms:
                 self._skip(report.record.partition, report.record.offset)
         changes = [states.entry(report) for report in current.values() if self._is_news(report)]
@@ -58,7 +58,7 @@ class WaitReporter:
             if report.reader == self._reader and report.has_expired(now_ms)
         }
         ended = {key: report for key, report in (expired | self._published).items() if key not in current}
-        skips = [skip for skip in self._states.entries.skips(self._reader) if skip.offset < 0]
+        skips = [skip for skip in self._states.entries.skips(self._reader) if skip.offset == NO_OFFSET]
         entries: list[Entry] = [
             *ended.values(),
             *(skip for skip in skips if skip.key not in stored or skip.key in ended),

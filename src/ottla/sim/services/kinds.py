@@ -41,9 +41,7 @@ class Kind(NamedTuple):
         return [defect for defect in Defect if applies.get(defect, True)]
 
 
-_STREAMS: Final = Kind(
-    "Streams", readers.Streams, partition_of, has_retries=False, has_output=True, works_in_batches=True
-)
+_STREAMS: Final = Kind("Streams", readers.Streams, partition_of, has_output=True, works_in_batches=True)
 _SINK: Final = Kind(
     "a sink", sinks.SinkTask, key_of, has_retries=False, works_in_batches=True, outlasts_hung_calls=False
 )

@@ -81,6 +81,8 @@ class Deployment:
             dead_letter_topic=settings.dead_letter_topic,
             state_store=settings.state_store,
             statestore_cache_max_bytes=settings.statestore_cache_max_bytes,
+            retry_delays_ms=(),  # like `TopologyTestDriver`
+            max_task_idle_ms=settings.max_task_idle_ms,
             error_handler=settings.error_handler,
             group_instance_id=settings.group_instance_id,
             transaction_timeout_ms=settings.transaction_timeout_ms,

@@ -45,7 +45,7 @@ class _TaskAccess(Protocol):
     @property
     def shared_stores(self) -> Sequence[str]: ...
 
-    def record(self) -> RawRecord: ...
+    def record(self) -> RawRecord | None: ...
 
     def store(self, name: str) -> Any: ...
 
@@ -97,7 +97,8 @@ class BaseContext:
     @property
     def topic(self) -> str | None:
         """The topic from which the task has read the current record. None if `offset` is None."""
-        return None if self.offset is None else self._task.record().topic
+        record = self._record()
+        return None if record is None else record.topic
 
     @property
     def partition(self) -> int:
@@ -111,8 +112,11 @@ class BaseContext:
         If an earlier step has buffered the current record, the offset is None or that of the input record
         that caused its release.
         """
-        offset = self._task.record().offset
-        return None if offset < 0 or self._is_in_timer else offset
+        record = self._record()
+        return None if record is None else record.offset
+
+    def _record(self) -> RawRecord | None:
+        return None if self._is_in_timer else self._task.record()
 
     @property
     def headers(self) -> Sequence[Header]:

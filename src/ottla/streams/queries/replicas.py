@@ -20,7 +20,7 @@ class Replica(NamedTuple):
 
     @classmethod
     def of_task(cls, task: StreamTask, store: str) -> "Replica":
-        return cls(task.stores[store], None if task.is_global else task.partition, task.offsets)
+        return cls(task.stores[store], None if task.subtopology.is_global else task.partition, task.offsets)
 
     def has_partition(self, partition: int | None) -> bool:
         return self.partition in (None, partition)

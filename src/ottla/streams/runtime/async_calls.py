@@ -2,16 +2,13 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
-from functools import partial
 from inspect import isawaitable
 from typing import Any, Final, NamedTuple
 
 from ottla.client.core.failure_policy import CallOverdue, SkippedByOperator
 from ottla.client.runtime.timed_call import TimedCall
-from ottla.streams.processors.copying import copy_of
 from ottla.streams.runtime.progress import Progress
 from ottla.streams.tasks.pipeline import Call
-from ottla.streams.tasks.repeats import Slot
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.failures import Failure
 
@@ -38,7 +35,7 @@ async def finish_calls(task: StreamTask, supervision: Supervision | None = None)
     """Run the calls and later stages of a task, until all started records are processed.
 
     Returns the latency of one record in seconds: the sum of the longest call of each stage. Raises like
-    `StreamTask.process`, and CallsAbandoned.
+    `StreamTask.process`, and CallsAbandoned. If the pipeline is then halted, a further call continues it.
     """
     latency_s = 0.0
     while task.pipeline.queue:
@@ -46,7 +43,7 @@ async def finish_calls(task: StreamTask, supervision: Supervision | None = None)
             latency_s += await _StageCalls(task, calls, supervision).run()
         if supervision is not None:
             supervision.progress.enter_step(task)
-        task.run_next_stage()
+        task.pipeline.run_next_stage(task.runner.run)
     return latency_s
 
 
@@ -54,6 +51,7 @@ class _StageCalls:
     """The calls of one stage. They run concurrently, but in order for each key.
 
     A failed call whose record can't be skipped halts the stage: the calls of later records are cancelled.
+    The results of the calls that have ended stay, so that the next attempt makes only the missing calls.
     """
 
     def __init__(self, task: StreamTask, calls: Sequence[Call], supervision: Supervision | None) -> None:
@@ -64,9 +62,9 @@ class _StageCalls:
         self._now_s = asyncio.get_running_loop().time
         self._longest_s = 0.0
         self._started: list[asyncio.Task[Any]] = []
-        self._errors: dict[int, Exception] = {}
-        """By the index of the call."""
         self._halted_at = len(calls)
+        self._failure: Failure | None = None
+        """That of the call at `_halted_at`."""
         self._running: dict[int, tuple[float, TimedCall[Any]]] = {}
         """By the index of the call, its start time and the call."""
         self._cancelled: list[TimedCall[Any]] = []
@@ -80,9 +78,7 @@ class _StageCalls:
         for at, call in enumerate(self._calls):
             key = repr(call.key)  # not all keys have a hash
             previous = None if call.key is None else last_of_key.get(key)
-            slot = self._task.repeats.slot(call.record, call.step, call.function.args)
-            last_of_key[key] = started = asyncio.create_task(self._call(at, previous, slot))
-            call.result = partial(self._result_of, at)
+            last_of_key[key] = started = asyncio.create_task(self._call(at, previous))
             self._started.append(started)
         try:
             while awaited := self._awaited():
@@ -90,34 +86,32 @@ class _StageCalls:
                     self._check()
         finally:
             await self._cancel_the_rest()
-        if self._halted_at < len(self._calls):
-            self._task.fail(self._calls[self._halted_at].record, self._errors[self._halted_at])
+        pipeline = self._task.pipeline
+        has_progressed = pipeline.is_halted and any(call.has_ended for call in self._calls)
+        pipeline.is_halted = self._failure is not None
+        pipeline.has_progressed = has_progressed and pipeline.is_halted
+        if self._failure is not None:
+            self._task.runner.fail(*self._failure)
         return self._longest_s
 
     def _awaited(self) -> list[asyncio.Task[Any]]:
-        started = enumerate(self._started[: self._halted_at])
-        return [call for at, call in started if not call.done() and at not in self._errors]
+        return [call for call in self._started[: self._halted_at] if not call.done()]
 
-    async def _call(self, at: int, previous: asyncio.Task[Any] | None, remembered: Slot | None) -> Any:
+    async def _call(self, at: int, previous: asyncio.Task[Any] | None) -> None:
         call = self._calls[at]
         if previous is not None:
             await asyncio.wait([previous])
-        if remembered is not None and remembered.id in remembered.results:
-            return copy_of(remembered.results[remembered.id])  # later steps may change it
         async with self._slots[call.step]:
             began_s = self._now_s()
             if self._supervision is not None and not self._running:
-                self._supervision.progress.enter_step(self._task, call.record)
+                self._supervision.progress.enter_step(self._task, call.work)
             timed = TimedCall(lambda: _awaitable(call.function()), self._timeout_ms, self._overdue)
             self._running[at] = began_s, timed
             try:
-                result = await timed.result()
-                if remembered is not None:
-                    remembered.results[remembered.id] = copy_of(result)
-            except Exception as error:  # noqa: BLE001  # raised by `run` or by the call's `result`
+                call.result = await timed.result()
+                call.has_ended = True
+            except Exception as error:  # noqa: BLE001  # raised by `run` or by the call's `outcome`
                 self._fail(at, error)
-            else:
-                return result
             finally:
                 del self._running[at]
                 if not timed.has_ended:
@@ -128,9 +122,13 @@ class _StageCalls:
         return CallOverdue(f"A call has not ended within handler_timeout_ms={self._timeout_ms}.")
 
     def _fail(self, at: int, error: Exception) -> None:
-        failure = Failure(self._calls[at].record, self._errors.setdefault(at, error))
-        if not self._task.give_up(failure) and at < self._halted_at:
+        call = self._calls[at]
+        if self._task.runner.give_up(failure := Failure(call.work, error)):
+            call.error = error
+            call.has_ended = True
+        elif at < self._halted_at:
             self._halted_at = at
+            self._failure = failure
             for later in self._started[at + 1 :]:
                 later.cancel()
 
@@ -144,9 +142,9 @@ class _StageCalls:
             raise CallsAbandoned(f"Calls of task {self._task.id} have not ended within {_STOPPING_MS} ms.")
         keep_membership()
         for at, (began_s, timed) in reversed(self._running.items()):
-            record = self._calls[at].record
-            progress.enter_step(self._task, record, self._now_s() - began_s)
-            if self._task.given_up(record) is not None:
+            work = self._calls[at].work
+            progress.enter_step(self._task, work, self._now_s() - began_s)
+            if self._task.runner.given_up(work) is not None:
                 timed.give_up(SkippedByOperator())
 
     async def _cancel_the_rest(self) -> None:
@@ -159,11 +157,6 @@ class _StageCalls:
             if not await timed.ends_soon() and self._supervision is not None:
                 self._supervision.progress.hung_calls[timed.task] = self._task.id
                 timed.task.add_done_callback(self._supervision.progress.hung_calls.pop)
-
-    def _result_of(self, at: int) -> Any:
-        if at in self._errors:
-            raise self._errors[at]
-        return self._started[at].result()
 
 
 def _awaitable(result: object) -> Awaitable[Any]:

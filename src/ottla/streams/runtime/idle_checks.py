@@ -42,7 +42,7 @@ class IdleChecks:
         for task in [task for task in self._checks if task not in tasks]:
             self._checks.pop(task)[1].cancel()
         for task in tasks:
-            if task.idle_timers.next_ms <= now_ms and task not in self._checks:
+            if task.clock.idle_timers.next_ms <= now_ms and task not in self._checks:
                 check = repeat_until_checked(partial(self._check, task))
                 self._checks[task] = now_ms, self._background.start(check)
 

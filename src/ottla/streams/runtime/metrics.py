@@ -84,7 +84,7 @@ class StreamsMetrics:
         self._counted_drops = {task: self._counted_drops.get(task, (0, 0)) for task in tasks}
         for task in created:
             self._count_drops(task)
-            for timers in task.timers.values():
+            for timers in (task.clock.wall_timers, task.clock.stream_timers):
                 timers.call = partial(self._punctuate, task)
 
     def update(self, assigned: Tasks, *, is_paused: bool) -> None:
@@ -160,11 +160,11 @@ class StreamsMetrics:
 
     def _count_drops(self, task: StreamTask) -> None:
         dropped, lost = self._counted_drops[task]
-        self._counted_drops[task] = task.dropped_records, task.lost_records
+        self._counted_drops[task] = task.runner.dropped_records, task.runner.lost_records
         self._by_task[task.id].totals[MetricName("dropped-records", _TASK, task.id)] += (
-            task.dropped_records - dropped
+            task.runner.dropped_records - dropped
         )
-        self._process_sensors.totals[_LATE_RECORDS_LOST] += task.lost_records - lost
+        self._process_sensors.totals[_LATE_RECORDS_LOST] += task.runner.lost_records - lost
 
     def _count(self, operation: str, count: int) -> None:
         self._process_sensors.totals[MetricName(operation, _THREAD)] += count

@@ -63,8 +63,8 @@ class OrderChecks:
                 for feeder in needing[id_]
                 for partition in feeder.waiting.lanes
             }
-            check = repeat_until_checked(partial(self._check, upstream, needing[id_], ends))
-            self._checks[id_] = upstream, self._background.start(check)
+            work = repeat_until_checked(partial(self._check, upstream, needing[id_], ends))
+            self._checks[id_] = upstream, self._background.start(work)
 
     async def _check(
         self, upstream: Upstream, feeders: Sequence[TaskFeeder], covered: dict[TopicPartition, int]

@@ -6,19 +6,21 @@ from math import inf
 from typing import Any, Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.health import Health, WaitingRecord
+from ottla.client.core.health import NO_OFFSET, Health, WaitingRecord
 from ottla.client.core.progress_watch import ProgressWatch
 from ottla.client.runtime.ports import current_ports
 from ottla.client.runtime.timed_call import CANCELLING_MS
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.tasks.task import StreamTask
-from ottla.streams.topology.failures import (
-    Failure,
+from ottla.streams.topology.failures import Failure
+from ottla.streams.topology.work import (
     Identity,
     Position,
+    TimerCall,
+    Work,
     identity_of,
-    is_timer,
+    is_replay,
     place_of,
     position_of,
 )
@@ -34,20 +36,20 @@ class _Step(NamedTuple):
     """The code of the application that runs now."""
 
     task: StreamTask
-    call_record: RawRecord | None
-    """The record of an asynchronous call. The task itself knows the record of a plain step."""
+    call_work: Work | None
+    """The work of an asynchronous call. The task itself knows the work of a plain step."""
     began_ms: int
     responded_ms: int
     """When the event loop was last known to run."""
 
     @property
-    def record(self) -> RawRecord:
-        return self.call_record or self.task.record
+    def work(self) -> Work:
+        return self.call_work or self.task.current.work
 
 
 class _Failed(NamedTuple):
     task_id: str
-    record: RawRecord
+    work: Work
     expires_ms: int | None
 
 
@@ -76,7 +78,7 @@ class Progress:
         waiting = self.waiting_records()
         step = self._step
         if step is not None and self._now_ms() - step.responded_ms > self._hung_after_ms:
-            return Health("hung", f"A step blocks the event loop at {place_of(step.record)}.", waiting)
+            return Health("hung", f"A step blocks the event loop at {place_of(step.work)}.", waiting)
         if task_ids := list(self.hung_calls.values()):
             return Health("hung", f"A call of task {task_ids[0]} can't be cancelled.", waiting)
         return Health.of_reader(waiting)
@@ -89,7 +91,7 @@ class Progress:
             return found
         # The other records of the open transaction only wait for this step.
         failed = {record.partition: record for record in found if record.error_class}
-        partition, offset = position_of(step.record)
+        partition, offset = position_of(step.work)
         is_known = partition in failed and failed[partition].offset == offset
         if not is_known and (running_ms := now_ms - step.began_ms) >= self._stall_timeout_ms:
             failed[partition] = WaitingRecord(
@@ -102,11 +104,11 @@ class Progress:
         failed = self._failed.get(position)
         step = self._step
         task_id = None if failed is None else failed.task_id
-        if step is not None and position_of(step.record) == position:
+        if step is not None and position_of(step.work) == position:
             is_slow = self._now_ms() - step.began_ms >= self._stall_timeout_ms
             if is_slow or failed is None:
-                return task_id, identity_of(step.record)
-        return task_id, (position, None, None) if failed is None else identity_of(failed.record)
+                return task_id, identity_of(step.work)
+        return task_id, (position, None, None) if failed is None else identity_of(failed.work)
 
     def begin_again(self, position: Position) -> None:
         """Start a new wait at a position, to which earlier requests of operators do not apply."""
@@ -116,12 +118,10 @@ class Progress:
     def is_unfinished(self, position: Position) -> bool:
         return self._watch.is_unfinished(*position)
 
-    def enter_step(
-        self, task: StreamTask, call_record: RawRecord | None = None, running_s: float = 0
-    ) -> None:
+    def enter_step(self, task: StreamTask, call_work: Work | None = None, running_s: float = 0) -> None:
         """Called before the steps of a task run, and regularly while a call has run for `running_s`."""
         now_ms = self._now_ms()
-        self._step = _Step(task, call_record, now_ms - int(running_s * 1000), now_ms)
+        self._step = _Step(task, call_work, now_ms - int(running_s * 1000), now_ms)
 
     def leave_step(self) -> None:
         self._step = None
@@ -140,11 +140,11 @@ class Progress:
     def fail(self, task: StreamTask, failure: Failure) -> None:
         """Called while a step runs, if it has failed and its task must start again."""
         self._first.pop(task.id, None)
-        record, error = failure
-        position = position_of(record)
+        work, error = failure
+        position = position_of(work)
         now_ms = self._now_ms()
-        expires_ms = now_ms + _EXPIRY_MS if record.is_replay or is_timer(record) else None
-        self._failed[position] = _Failed(task.id, record, expires_ms)
+        expires_ms = now_ms + _EXPIRY_MS if is_replay(work) or isinstance(work, TimerCall) else None
+        self._failed[position] = _Failed(task.id, work, expires_ms)
         self._forget_others()
         self._watch.begin(*position, now_ms if self._step is None else self._step.began_ms)
         self._watch.fail(*position, error)
@@ -178,6 +178,9 @@ class Progress:
             elif expires_ms is None and _is_before(position, offsets):
                 self._finish(position)
         self._forget_others()
+        assert self._step is None, "no step runs between transactions"
+        assert all(self.is_unfinished(position) for position in self._failed), "health knows each failure"
+        assert all(failed.task_id in assigned for failed in self._failed.values()), "only own tasks wait"
 
     def _finish(self, position: Position) -> None:
         self._failed.pop(position, None)
@@ -193,4 +196,4 @@ class Progress:
 
 def _is_before(position: Position, offsets: dict[TopicPartition, int]) -> bool:
     partition, offset = position
-    return 0 <= offset < offsets.get(partition, 0)
+    return offset != NO_OFFSET and offset < offsets.get(partition, 0)

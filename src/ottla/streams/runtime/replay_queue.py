@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
-from ottla.client.core.health import WaitingRecord
+from ottla.client.core.health import NO_OFFSET, WaitingRecord
 from ottla.client.dead_letters.replays import ReplayTarget
 from ottla.client.dead_letters.requests import Replay
 from ottla.client.producer import Producer
@@ -49,7 +49,9 @@ class DeadLetterReplays(ReplayTarget):
     def skip(self, partition: TopicPartition, offset: int) -> None:
         if any(record[:2] == (partition, offset) for record in self.waiting_records()):
             self._retries.skip(*self._progress.identify((partition, offset)))
-            if offset < 0:  # all held-back results of a step share this position, and a skip is for one
+            if (
+                offset == NO_OFFSET
+            ):  # all held-back results of a step share this position, and a skip is for one
                 self._progress.begin_again((partition, offset))
 
     async def replay(self, replays: Sequence[Replay]) -> None:

@@ -1,8 +1,9 @@
 """Applies the clients' failure policy to steps: wait during an outage, and retry other errors.
 
 All keys of a task share its stores and its stream time, so no record may overtake one that waits. The task
-therefore discards its work since the last commit, backs off, and continues from that commit. The other tasks
-go on. Timers and held-back results have attempts like input records.
+backs off, and the other tasks go on. If an asynchronous call has failed and the task has nothing else to
+commit, the task then repeats only that call. Otherwise it discards its work since the last commit, and
+continues from that commit record by record. Timers and held-back results have attempts like input records.
 """
 
 import asyncio
@@ -15,7 +16,6 @@ from typing import Final, TypeVar
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.batch_sizes import BatchSizes
-from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import (
     NOT_FAILED,
     Action,
@@ -29,12 +29,15 @@ from ottla.client.core.shared_backoff import SharedBackoff
 from ottla.client.dead_letters.requests import Requests
 from ottla.client.serdes.serde import RegistryError
 from ottla.streams.tasks.repeats import Successes
-from ottla.streams.topology.failures import (
-    Failure,
+from ottla.streams.topology.failures import Failure, is_fatal
+from ottla.streams.topology.work import (
+    HeldResult,
     Identity,
     Position,
+    StepWork,
+    Work,
     identity_of,
-    is_timer,
+    is_replay,
     position_of,
 )
 
@@ -74,10 +77,10 @@ class Retries:
 
     def decide(self, failure: Failure) -> Decision:
         """Return what to do after a failure. This does not count as an attempt."""
-        record, error = failure
-        previous = self._decisions.get(identity_of(record), NOT_FAILED)
-        is_given_up = error is self.given_up(record)
-        is_permanent = is_given_up or record.is_replay or failure.kind != "processing"
+        work, error = failure
+        previous = self._decisions.get(identity_of(work), NOT_FAILED)
+        is_given_up = error is self.given_up(work)
+        is_permanent = is_given_up or is_replay(work) or failure.kind != "processing" or is_fatal(error)
         decision = self._policy.decide(error, previous, is_permanent=is_permanent)
         if decision.action is not Action.GIVE_UP or not self._can_skip:
             return decision
@@ -90,23 +93,23 @@ class Retries:
 
     def give_up(self, failure: Failure) -> bool:
         """Return whether a record has no attempt left."""
-        record, error = failure
+        work, error = failure
         is_given_up = self.decide(failure).action is Action.GIVE_UP
-        if (
-            is_given_up
-            and record.offset < 0
-            and not is_timer(record)
-            and position_of(record) in self.successes
-        ):
-            self._given_up.setdefault(identity_of(record), error)  # a later result may need more attempts
+        if is_given_up and isinstance(work, HeldResult) and position_of(work) in self.successes:
+            self._given_up.setdefault(identity_of(work), error)  # a later result may need more attempts
         return is_given_up
 
-    def count_attempt(self, task_id: str, failure: Failure, discarded: int, now_s: float) -> Decision:
-        """Count a failure after which a task has `discarded` this number of records. Returns what to do."""
-        identity = identity_of(failure.record)
-        successes = self.successes.setdefault(position_of(failure.record), Successes())
+    def count_attempt(
+        self, task_id: str, failure: Failure, discarded: int, now_s: float, *, has_progressed: bool
+    ) -> Decision:
+        """Count a failure after which a task has `discarded` this number of records. Returns what to do.
+
+        `has_progressed` says that other calls of the same attempt have succeeded for the first time.
+        """
+        identity = identity_of(failure.work)
+        successes = self.successes.setdefault(position_of(failure.work), Successes())
         previous = self._decisions.get(identity, NOT_FAILED)
-        if successes.has_grown():  # the other system responds, so its back-off starts again
+        if successes.has_grown() or has_progressed:  # the other system responds, so its back-off starts again
             self._decisions[identity] = previous._replace(outages=0)
             self._end_outage(now_s)
         decision = self._decisions[identity] = self.decide(failure)
@@ -123,13 +126,14 @@ class Retries:
         self._recoveries[task_id] = _Recovery(now_s + decision.delay_ms / 1000, is_outage, sizes)
         if not isinstance(failure.error, SkippedByOperator):
             self.held.add(task_id)
+        self._check_invariants()
         return decision
 
-    def given_up(self, record: RawRecord) -> Exception | None:
-        """Return the error with which a record must be skipped, without another call of its steps."""
-        if self.requests.skips and self.requests.is_skipped(record):
-            return self._given_up.setdefault(identity_of(record), SkippedByOperator())
-        return self._given_up.get(identity_of(record)) if self._given_up else None
+    def given_up(self, work: Work) -> Exception | None:
+        """Return the error with which work must be skipped, without another call of its steps."""
+        if self.requests.skips and not isinstance(work, StepWork) and self.requests.is_skipped(work):
+            return self._given_up.setdefault(identity_of(work), SkippedByOperator())
+        return self._given_up.get(identity_of(work)) if self._given_up else None
 
     def skip(self, task_id: str | None, identity: Identity) -> None:
         """Give up a record at the request of an operator, and end the back-off of its task."""
@@ -155,6 +159,7 @@ class Retries:
         """Called when a transaction with this number of records of a task is committed."""
         if (recovery := self._recoveries.get(task_id)) is None:
             return
+        assert task_id not in self.held, "a task that backs off commits no work"
         if recovery.is_outage:
             recovery.is_outage = False
             self._end_outage(now_s)
@@ -172,6 +177,14 @@ class Retries:
             del self.successes[position]
         self._recoveries = {id_: recovery for id_, recovery in self._recoveries.items() if id_ in assigned}
         self.held &= self._recoveries.keys()
+        self._check_invariants()
+
+    def _check_invariants(self) -> None:
+        assert self.held <= self._recoveries.keys(), (
+            "each task that backs off has a time for its next attempt"
+        )
+        failed = {position for position, _, _ in self._decisions}
+        assert failed <= self.successes.keys(), "the attempts and the successes at a position end together"
 
 
 async def outlast_outages(work: Callable[[], Awaitable[None]]) -> None:

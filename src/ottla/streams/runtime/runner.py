@@ -17,6 +17,7 @@ from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_off
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.dead_letter import reader_name
 from ottla.client.core.health import Health
+from ottla.client.dead_letters.creation import create_dead_letter_topic
 from ottla.client.dead_letters.replays import follow_requests
 from ottla.client.diagnostics.telemetry import Telemetry
 from ottla.client.producer import Producer
@@ -365,6 +366,8 @@ class Runner:
         self._removed_repartitions = removed_repartitions(self._topology, committed)
         if self._path is not None and self._settings.state_cleanup_dir_max_age_ms is not None:
             await delete_unused_state(self._path, self._settings.state_cleanup_dir_max_age_ms)
+        if topic := self._settings.dead_letter_topic:
+            await create_dead_letter_topic(cluster_of(consumers[0]), topic)
         stack.callback(self.global_tables.close)
         await self.global_tables.restore(consumers[-1])
         return consumers, committed

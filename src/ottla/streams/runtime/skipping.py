@@ -3,8 +3,8 @@
 import logging
 from collections.abc import Iterable
 from functools import partial
-from typing import Final
 
+from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.dead_letter import (
     STREAMS,
     ReplayObstacle,
@@ -13,28 +13,24 @@ from ottla.client.core.dead_letter import (
     reader_name,
 )
 from ottla.client.core.failure_policy import FailurePolicy, SkippedByOperator
+from ottla.client.core.health import NO_OFFSET
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.serdes.invalid_data import frames_of, text_of
 from ottla.client.serdes.serde import RegistryError
 from ottla.streams.runtime.retries import Retries
 from ottla.streams.runtime.topic_limits import Limits
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.state.task_state import StateFailed
 from ottla.streams.topology.failures import (
-    BufferFull,
     Failure,
     InvalidResult,
+    is_fatal,
     log_and_continue,
     loggable_traceback,
-    place_of,
-    refuses_event_loop,
 )
 from ottla.streams.topology.graph import Topology, TopologyError
 from ottla.streams.topology.results import ChangelogEntry, Output
-from ottla.streams.topology.stored_types import UnreadableState
+from ottla.streams.topology.work import HeldResult, StepWork, Work, place_of
 
-_NOT_SKIPPED: Final = (BufferFull, RegistryError, UnreadableState, StateFailed)
-"""Errors that are never skipped, because the record has not caused them."""
 _log = logging.getLogger("ottla.streams")
 
 
@@ -74,7 +70,7 @@ class Skipper:
 
     def give_up(self, failure: Failure) -> bool:
         """Return whether a record has no attempt left, and is the cause of its error."""
-        if isinstance(failure.error, _NOT_SKIPPED) or refuses_event_loop(failure.error):
+        if isinstance(failure.error, RegistryError) or is_fatal(failure.error):
             return False
         return self._retries.give_up(failure)
 
@@ -106,13 +102,14 @@ class Skipper:
 
         Global tables have no dead letters, because every process would write the same dead letter (KIP-1270).
         """
-        record, error = failure
+        work, error = failure
+        record = _as_record(work, now_ms)
         if self.topic is None or is_global:
-            _log.warning("Skipped %s: %s", place_of(record), loggable_traceback(error))
+            _log.warning("Skipped %s: %s", place_of(work), loggable_traceback(error))
             return []
         _log.warning(
             "Skipped %s, because of %s. See the topic %s.%s",
-            place_of(record),
+            place_of(work),
             type(error).__name__,
             self.topic,
             f"\n{frames_of(error)}".rstrip(),
@@ -120,7 +117,7 @@ class Skipper:
         headers_after = partial(
             letter_headers,
             prefix=STREAMS,
-            context=_context(failure),
+            context=_context(record, error),
             reader=self._reader,
             attempts=record.attempt - 1 + self._retries.decide(failure).attempts,
             now_ms=now_ms,
@@ -128,7 +125,7 @@ class Skipper:
             obstacle=obstacle,
         )
         limits = self._limits_of(self.topic)
-        no_key = place_of(record).encode() if limits.needs_key else None
+        no_key = place_of(work).encode() if limits.needs_key else None
         key = no_key if record.key is None else record.key
         headers = headers_after(record.headers, is_key_added=key != record.key)
         if limits.violation(key, record.value, now_ms, headers, now_ms):
@@ -139,8 +136,18 @@ class Skipper:
         return self.limits.get(topic, self._default_limits)
 
 
-def _context(failure: Failure) -> dict[str, object]:
-    record, error = failure
+def _as_record(work: Work, now_ms: int) -> RawRecord:
+    """Return what the dead letter has of some work. A step takes the place of the topic."""
+    if isinstance(work, HeldResult):
+        return ConsumerRecord(
+            work.step, work.partition, NO_OFFSET, now_ms, work.key, work.value, work.headers
+        )
+    if isinstance(work, StepWork):
+        return ConsumerRecord(work.step, work.partition, NO_OFFSET, now_ms, None, None)
+    return work
+
+
+def _context(record: RawRecord, error: Exception) -> dict[str, object]:
     return {
         "exception": type(error).__qualname__,
         "message": text_of(error),

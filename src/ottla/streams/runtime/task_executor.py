@@ -31,11 +31,11 @@ from ottla.streams.runtime.retries import Retries
 from ottla.streams.runtime.task_feeder import TaskFeeder
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.tasks.record_cache import RECORD_CACHE
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.partitioner_check import PartitionerCheck
-from ottla.streams.topology.failures import is_timer, place_of, position_of
+from ottla.streams.topology.failures import Failure
 from ottla.streams.topology.graph import Topology
+from ottla.streams.topology.work import CacheFlush, TimerCall, place_of, position_of
 
 _WAITING_POLL_MS: Final = 10
 """Poll timeout while records wait for other partitions, or while idle checks run."""
@@ -115,6 +115,8 @@ class TaskExecutor:
         """The tasks whose results the producer has got since the last commit."""
         self._failed_tasks: list[StreamTask] = []
         """The tasks whose work in this transaction is discarded."""
+        self._has_failure = False
+        """Whether a task has failed in this transaction, also if it waits in place."""
         self._deferring_transactions = _DEFERRING_TRANSACTIONS if follows_abort else 0
         """How many more transactions defer their writes."""
         self._changed_tasks: dict[StreamTask, None] = {}
@@ -144,7 +146,7 @@ class TaskExecutor:
         feeders = self._free_feeders()
         self._idle_checks.update([feeder.task for feeder in feeders], self._now_ms())
         self.order_checks.update(feeders)
-        if self._ends.has_news or self._replays:
+        if self._ends.has_news or self._replays or any(feeder.task.pipeline.is_halted for feeder in feeders):
             return True
         if any(feeder.has_backlog for feeder in feeders):
             if all(feeder.waiting for feeder in feeders) or self._now_s() < self._polled_s + _BACKLOG_POLL_S:
@@ -160,7 +162,8 @@ class TaskExecutor:
         self._metrics.measure("poll", self._now_s() - began_s)
         self._ends.after_poll(self._feeders)
         self._partitioners.check(records)
-        self._changed_tasks |= dict.fromkeys(self._reader.distribute(records, self._feeders))
+        moved = self._reader.distribute(records, self._feeders)
+        self._changed_tasks |= {task: None for task in moved if not task.pipeline.is_halted}
         return self._has_work()
 
     def _may_start(self, task_id: str) -> bool:
@@ -175,7 +178,7 @@ class TaskExecutor:
     @property
     def is_idle(self) -> bool:
         """Whether all results are committed, no records wait, and no timer is due."""
-        has_due_timer = any(task.idle_timers.next_ms <= self._now_ms() for task in self._feeders)
+        has_due_timer = any(task.clock.idle_timers.next_ms <= self._now_ms() for task in self._feeders)
         return not (self._is_in_transaction or self._has_work() or has_due_timer or self._retries.held)
 
     def _has_work(self) -> bool:
@@ -188,7 +191,7 @@ class TaskExecutor:
     def _next_timer_ms(self) -> int:
         """Return how long to wait for the next timer, or a large value if there is no timer."""
         tasks = (feeder.task for feeder in self._free_feeders())
-        next_ms = min((task.timers["wall"].next_ms for task in tasks), default=TIME_MAX)
+        next_ms = min((task.clock.wall_timers.next_ms for task in tasks), default=TIME_MAX)
         return max(0, next_ms - self._now_ms())
 
     async def run_transaction(
@@ -202,6 +205,7 @@ class TaskExecutor:
         ends_s = self._now_s() + self._settings.commit_interval_ms / 1000
         self._is_in_transaction = True
         self._failed_tasks = []
+        self._has_failure = False
         async with self._committing(membership):
             await self._process(ends_s)
             while (left_ms := int((ends_s - self._now_s()) * 1000)) > 0 and not self._must_end():
@@ -231,13 +235,16 @@ class TaskExecutor:
 
     def _must_end(self) -> bool:
         """Return whether a task has failed, or has as many records in the transaction as it may have."""
-        return bool(self._failed_tasks) or any(self._room_of(feeder) <= 0 for feeder in self._turns)
+        is_full = any(self._room_of(feeder) <= 0 for feeder in self._free_feeders())
+        return self._has_failure or is_full
 
     def _room_of(self, feeder: TaskFeeder) -> int:
         return self._retries.records_max(feeder.task.id) - feeder.uncommitted
 
     def _after_commit(self) -> None:
         for task, feeder in self._feeders.items():
+            if task.pipeline.is_halted:
+                continue
             if (feeder.uncommitted or task.repeats.passed) and task not in self._failed_tasks:
                 self._progress.commit(task, (replay.record for replay in self._replays.started.get(task, ())))
                 self._retries.commit(task.id, feeder.uncommitted, self._now_s())
@@ -310,61 +317,82 @@ class TaskExecutor:
                 has_worked = await self._process_batch(feeder, ends_s)
             if not self._deferring_transactions:
                 await self._write_outputs()
-            if self._failed_tasks or (has_worked and self._now_s() >= ends_s):
+            if self._has_failure or (has_worked and self._now_s() >= ends_s):
                 break
 
     @contextmanager
     def _running_steps(self, task: StreamTask) -> Iterator[None]:
-        """Watch the steps of a task. If they fail and get another attempt, discard the work of the task."""
+        """Watch the steps of a task. Before another attempt, the task waits in place or discards its work."""
         self._progress.enter_step(task)
         try:
             yield
         except Exception as error:
-            if task.failure is None or task.failure.error is not error or not self._count_attempt(task):
+            failure = task.runner.failure
+            if failure is None or failure.error is not error or not self._count_attempt(task, failure):
                 raise
-            if task in self._writing_tasks and self._producer.has_transactions:
-                raise MustAbort from None
-            self._discard(task)
+            self._has_failure = True
+            self._deferring_transactions = _DEFERRING_TRANSACTIONS
+            if self._can_wait_in_place(task, failure):
+                self._changed_tasks.pop(task, None)
+            else:
+                self._discard(task)
         finally:
             self._progress.leave_step()
 
-    def _count_attempt(self, task: StreamTask) -> bool:
-        """Count the failure of a task. Returns whether its record gets another attempt."""
-        assert task.failure is not None, "checked before"
-        record, error = task.failure
-        if record.topic == RECORD_CACHE:
+    def _can_wait_in_place(self, task: StreamTask, failure: Failure) -> bool:
+        """Return whether a task can keep its failed work out of the commits, until the call succeeds.
+
+        Earlier records must not wait with it. Work that is given up must start again, to have no effects.
+        """
+        has_results = task in self._outputs or task in self._writing_tasks
+        is_alone = not has_results and self._feeders[task].uncommitted <= 1
+        is_own = not isinstance(failure.work, CacheFlush) and task not in self._replays.started
+        return task.pipeline.is_halted and is_alone and is_own and task.runner.given_up(failure.work) is None
+
+    def _count_attempt(self, task: StreamTask, failure: Failure) -> bool:
+        """Count the failure of a task. Returns whether its work gets another attempt."""
+        work, error = failure
+        if isinstance(work, CacheFlush):
             _log.warning(_CACHED_CHANGE_FAILED, type(error).__name__)
             return True
         task.repeats.forget_unused()
         discarded = self._feeders[task].uncommitted
-        decision = self._retries.count_attempt(task.id, task.failure, discarded, self._now_s())
+        decision = self._retries.count_attempt(
+            task.id, failure, discarded, self._now_s(), has_progressed=task.pipeline.has_progressed
+        )
         if decision.action is Action.GIVE_UP:
             return False
-        if is_timer(record):
-            self._retries.successes[position_of(record)].timer_call = task.repeats.timer_calls.get(
-                record.topic
-            )
-        self._progress.fail(task, task.failure)
-        _log.warning(_RETRYING, type(error).__name__, place_of(record), task.id, decision.delay_ms)
+        if isinstance(work, TimerCall):
+            self._retries.successes[position_of(work)].timer_call = task.repeats.timer_calls.get(work.step)
+        self._progress.fail(task, failure)
+        _log.warning(_RETRYING, type(error).__name__, place_of(work), task.id, decision.delay_ms)
         return True
 
     def _discard(self, task: StreamTask) -> None:
-        """Leave the results, the changes and the offsets of a task out of the transaction."""
+        """Leave the results, changes and offsets of a task out of the transaction. Raises MustAbort."""
+        if task in self._writing_tasks and self._producer.has_transactions:
+            raise MustAbort from None
         self._failed_tasks.append(task)
         self._changed_tasks.pop(task, None)
         self._outputs.pop(task, None)
         self._replays.started.pop(task, None)
         self._changelogs.discard(task.changelogs())
-        self._deferring_transactions = _DEFERRING_TRANSACTIONS
 
     async def _process_batch(self, feeder: TaskFeeder, ends_s: float) -> bool:
         """Process records of one task, and call its timers that are due. Returns whether it had work."""
         task = feeder.task
         began_s = self._now_s()
-        dropped = task.dropped_records
-        cache_bytes = 0 if self._deferring_transactions else self._settings.statestore_cache_max_bytes
-        task.cache.bytes_max = cache_bytes // len(self._feeders)
-        records: Sequence[RawRecord] = self._replays.pop(task)
+        dropped = task.runner.dropped_records
+        was_halted = task.pipeline.is_halted
+        records: Sequence[RawRecord] = ()
+        if not was_halted:
+            cache_bytes = 0 if self._deferring_transactions else self._settings.statestore_cache_max_bytes
+            task.cache.bytes_max = cache_bytes // len(self._feeders)
+            records = self._replays.pop(task)
+        elif any(task.runner.given_up(call.work) is not None for call in task.pipeline.calls()):
+            self._has_failure = True
+            self._discard(task)  # an operator has skipped the work meanwhile
+            return False
         if records:
             self._progress.begin(task, records[0])
             feeder.uncommitted += len(records)
@@ -381,7 +409,7 @@ class TaskExecutor:
         has_closed_windows = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
         await finish_calls(task, self._supervision)
         await self._evict(task, task.cache.bytes_max)
-        if not (self._collect_results(task, records) or has_closed_windows):
+        if not (self._collect_results(task, records) or has_closed_windows or was_halted):
             return False
         self._changed_tasks[task] = None
         return True
@@ -392,7 +420,7 @@ class TaskExecutor:
 
     def _collect_results(self, task: StreamTask, records: Sequence[RawRecord]) -> bool:
         """Take the results of a task after it has processed `records`. Returns whether it had work."""
-        outputs, changes = task.take_results()
+        outputs, changes = task.effects.take()
         if not (records or outputs or changes):
             return False
         self._metrics.count_batch(task, records, outputs, changes)
@@ -410,10 +438,10 @@ class TaskExecutor:
 
 def _warn_of_drops(task: StreamTask, before: int) -> None:
     """Log when the number of dropped records reaches 1, 10, 100 and so on. `before` is the previous count."""
-    if task.dropped_records >= (10 ** len(str(before)) if before else 1):
+    if task.runner.dropped_records >= (10 ** len(str(before)) if before else 1):
         _log.warning(
             "Records that task %s has dropped: %d. They were too late for their window, lacked a key or "
             "value, or failed.",
             task.id,
-            task.dropped_records,
+            task.runner.dropped_records,
         )

@@ -35,9 +35,11 @@ class TaskFeeder:
     def __init__(self, task: StreamTask, supervision: Supervision | None = None) -> None:
         self._supervision = supervision
         self.task = task
-        self.waiting = WaitingRecords(task.lanes, task.timestamp_of)
+        self.waiting = WaitingRecords(task.lanes, task.timestamp_function())
         self._now_s = asyncio.get_running_loop().time
         self._records_max = 1 if task.pipeline.concurrency else _BATCH_RECORDS_MAX
+        self._batch: Sequence[RawRecord] = ()
+        """The records whose calls have not ended yet."""
         self.has_backlog = False
         """Whether the last batch ended before it had processed all ready records."""
         self.held_s = 0.0
@@ -56,28 +58,35 @@ class TaskFeeder:
         """Process one batch, and return its records. No further record starts after `ends_s`.
 
         `is_at_end` returns whether all records of a partition were fetched. `now_ms` is the time by the wall
-        clock, and `ends_s` a time of the event loop.
+        clock, and `ends_s` a time of the event loop. A halted task continues its batch instead.
         """
-        records_max = min(records_max, self._records_max)
-        ready = self.waiting.ready(is_at_end, records_max)
         began_s = self._now_s()
+        if not self.task.pipeline.is_halted:
+            self._begin_batch(is_at_end, now_ms, ends_s, min(records_max, self._records_max))
+        latency_s = await finish_calls(self.task, self._supervision)
+        batch = self._batch
+        self._batch = ()
+        if batch:  # after the calls: queries wait for these offsets
+            self.task.offsets |= self.waiting.remove(batch)
+        if batch and self.task.pipeline.can_overlap:
+            self._adapt(len(batch), self._now_s() - began_s, latency_s)
+        return batch
+
+    def _begin_batch(
+        self, is_at_end: Callable[[TopicPartition], bool], now_ms: int, ends_s: float, records_max: int
+    ) -> None:
+        ready = self.waiting.ready(is_at_end, records_max)
         if ready or not self.waiting:
-            self._fed_s = began_s
-        self.held_s = began_s - self._fed_s
+            self._fed_s = self._now_s()
+        self.held_s = self._now_s() - self._fed_s
         self._report_first(is_held=not ready and self.waiting.needs_check)
         remaining = iter(ready)
         try:
             self.task.process(_until(ends_s, self._now_s, remaining), now_ms)
         finally:
-            batch = ready[: len(ready) - length_hint(remaining)]
-            self.uncommitted += len(batch)
-        latency_s = await finish_calls(self.task, self._supervision)
-        if batch:  # after the calls: queries wait for these offsets
-            self.task.offsets |= self.waiting.remove(batch)
-        self.has_backlog = len(batch) < len(ready) or len(ready) == records_max
-        if batch and self.task.pipeline.can_overlap:
-            self._adapt(len(batch), self._now_s() - began_s, latency_s)
-        return batch
+            self._batch = ready[: len(ready) - length_hint(remaining)]
+            self.uncommitted += len(self._batch)
+        self.has_backlog = len(self._batch) < len(ready) or len(ready) == records_max
 
     def _report_first(self, *, is_held: bool) -> None:
         """Report the next record, unless it waits for an earlier task. That task reports its own record."""

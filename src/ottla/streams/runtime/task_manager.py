@@ -21,9 +21,9 @@ from ottla.streams.tasks.lanes import Lanes
 from ottla.streams.tasks.repeats import Successes
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.start_offsets import TaskStart
-from ottla.streams.topology.failures import Position
 from ottla.streams.topology.graph import Subtopology, Topology
 from ottla.streams.topology.stored_formats import committed_formats, disk_formats, kept_times
+from ottla.streams.topology.work import Position
 
 _log = logging.getLogger("ottla.streams")
 
@@ -86,7 +86,7 @@ class TaskManager:
     @property
     def absent_inputs(self) -> list[TopicPartition]:
         """The input partitions that do not exist, because their topic has fewer partitions than tasks."""
-        return [partition for task in self.tasks.values() for partition in task.absent_inputs]
+        return [partition for task in self.tasks.values() for partition in task.absent_inputs()]
 
     def progress(self) -> dict[TaskId, ChangelogProgress]:
         """Return the changelog progress of the running tasks and of the state copies.
@@ -160,13 +160,13 @@ class TaskManager:
             copy.state.close()
 
     def _stop(self, id_: TaskId) -> None:
-        """Stop a task whose changes are committed.
+        """Stop a task between transactions.
 
         Its state may still be needed for a standby or warm-up task.
         """
-        del self.tasks[id_]
+        is_committed = not self.tasks.pop(id_).pipeline.is_halted
         state = self._states.pop(id_)
-        if id_ in self.assigned.copied:
+        if id_ in self.assigned.copied and is_committed:
             self._restorer.add(self._copy(id_, state), becomes_active=False)
         else:
             state.close()
@@ -200,7 +200,6 @@ class TaskManager:
             if partition in start.lanes
         }
         task.must_commit = start.must_commit
-        task.absent_inputs = copy.absent
         return task
 
     def _read_inputs(self) -> None:

@@ -26,7 +26,9 @@ from ottla.protocol.records.records import Header
 WRITERS_MAX: Final = 400
 """The offsets of more lanes might not fit into the metadata of a commit (`offset.metadata.max.bytes`)."""
 _WRITER: Final = "__writer"
-_LANE_OF_HEADER: Final = {(_WRITER, b"%d" % writer): 1 + writer for writer in range(WRITERS_MAX)}
+_LANE_OF_HEADER: Final[dict[Header, int]] = {
+    (_WRITER, b"%d" % writer): 1 + writer for writer in range(WRITERS_MAX)
+}
 _ORDERED_RECORDS_MAX = 100_000
 """The lanes of an ordered partition share this limit."""
 _UNORDERED_RECORDS_MAX: Final = 20_000

@@ -10,14 +10,17 @@ the join, and also the table `beds`, because the join reads its store. For the b
 """
 
 from collections.abc import Awaitable, Callable, Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import partial
-from itertools import permutations
-from typing import Any, NamedTuple, Protocol
+from itertools import groupby, permutations
+from typing import Any, Final, NamedTuple
 
-from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.records.records import Header
 from ottla.streams.topology.graph import Source, Subtopology, Topology
+from ottla.streams.topology.work import Current, Work
+
+_NO_OWNER: Final = 0
+"""The steps of the final stage write dead letters, and belong to no work that could be skipped."""
 
 
 @dataclass(slots=True)
@@ -25,37 +28,38 @@ class Call:
     """A call of an asynchronous step."""
 
     step: str
-    record: RawRecord
+    work: Work
     key: Any
     function: partial[Awaitable[Any]]
-    result: Callable[[], Any] = field(init=False)
-    """Returns the result of the call, or raises its error. Set when the call has ended."""
+    result: Any = None
+    error: Exception | None = None
+    """The error with which the work is skipped."""
+    has_ended: bool = False
+    """False again after a failure that gets another attempt."""
+
+    def outcome(self) -> Any:
+        """Return the result, or raise the error."""
+        assert self.has_ended, "a stage runs after its calls"
+        if self.error is not None:
+            raise self.error
+        return self.result
 
 
-class QueuedWork(NamedTuple):
+class QueuedStep(NamedTuple):
     """A queued step call, which runs when the batch reaches the step's pipeline stage."""
 
     stage: int
-    record: RawRecord
-    """The record that has caused the work."""
+    work: Work
     headers: tuple[Header, ...]
     run: Callable[[], object]
     call: Call | None
     """The call that must end before `run` is called."""
 
 
-class _CurrentRecord(Protocol):
-    @property
-    def record(self) -> RawRecord: ...
-
-    @property
-    def headers(self) -> tuple[Header, ...]: ...
-
-
 class Pipeline:
     """A task's stages and their queue. A task without asynchronous steps has only stage 0."""
 
-    def __init__(self, topology: Topology, subtopology: Subtopology, current: _CurrentRecord) -> None:
+    def __init__(self, topology: Topology, subtopology: Subtopology, current: Current) -> None:
         names = [node.name for node in subtopology.nodes]
         self.concurrency = {
             name: topology.async_steps[name] for name in names if name in topology.async_steps
@@ -78,7 +82,11 @@ class Pipeline:
         )
         """Whether a record can change a store before an asynchronous call. Skipping does not undo that."""
         self._current = current
-        self.queue: list[QueuedWork] = []
+        self.queue: list[QueuedStep] = []
+        self.is_halted = False
+        """Whether a failed call waits for its next attempt. The queue and the other calls' results stay."""
+        self.has_progressed = False
+        """Whether a call has succeeded in the last attempt after a halt."""
 
     def stage_of_store(self, store: str) -> int:
         return self._store_stages[store]
@@ -90,23 +98,54 @@ class Pipeline:
         return lambda *arguments: self.enqueue(to_stage, partial(handler, *arguments))
 
     def enqueue(self, stage: int, run: Callable[[], object], call: Call | None = None) -> None:
-        """Queue `run` for `stage`, on behalf of the current record."""
-        self.queue.append(QueuedWork(stage, self._current.record, self._current.headers, run, call))
+        """Queue `run` for `stage`, on behalf of the current work."""
+        self.queue.append(QueuedStep(stage, self._current.work, self._current.headers, run, call))
 
     def call(
         self, step: str, key: Any, function: partial[Awaitable[Any]], finish: Callable[[Any], None]
     ) -> None:
         """See `ProcessorContext.call`."""
-        call = Call(step, self._current.record, key, function)
-        self.enqueue(self.stages[step], lambda: finish(call.result()), call)
+        call = Call(step, self._current.work, key, function)
+        self.enqueue(self.stages[step], lambda: finish(call.outcome()), call)
 
-    def next_stage(self) -> int:
-        """Return the lowest stage that has queued work. The queue must not be empty."""
-        return min(work.stage for work in self.queue)
+    def run_last(self, run: Callable[[], object]) -> None:
+        """Call `run` after all stages, even if the current work is skipped."""
+        if self.final_stage:
+            self.queue.append(QueuedStep(self.final_stage, self._current.work, (), run, None))
+        else:
+            run()
 
     def calls(self) -> list[Call]:
         """Return the calls that must end before the next stage continues."""
-        return [work.call for work in self.queue if work.call is not None]
+        return [step.call for step in self.queue if step.call is not None and not step.call.has_ended]
+
+    def run_next_stage(self, run: Callable[[Work, Callable[[], object]], bool]) -> None:
+        """Run the queued steps of the earliest stage, after its calls have ended.
+
+        `run` is that of `WorkRunner`. The later steps of skipped work are removed from the queue.
+        """
+        queue = self.queue
+        self.queue = []
+        stage = min(step.stage for step in queue)
+        skipped = set[int]()
+        for owner, group in groupby(queue, self._owner_of):
+            steps = list(group)
+            if owner == _NO_OWNER:
+                self._run(steps, stage)
+            elif owner not in skipped and not run(steps[0].work, partial(self._run, steps, stage)):
+                skipped.add(owner)
+        self.queue = [step for step in self.queue if self._owner_of(step) not in skipped]
+
+    def _owner_of(self, step: QueuedStep) -> int:
+        return _NO_OWNER if step.stage == self.final_stage else id(step.work)
+
+    def _run(self, steps: Iterable[QueuedStep], stage: int) -> None:
+        for step in steps:
+            if step.stage == stage:
+                self._current.headers = step.headers
+                step.run()
+            else:
+                self.queue.append(step)
 
 
 def _assign_stages(topology: Topology, subtopology: Subtopology) -> dict[str, int] | None:

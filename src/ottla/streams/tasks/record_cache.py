@@ -9,14 +9,13 @@ value 4.
 
 from collections import OrderedDict
 from collections.abc import Callable
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 from ottla.client.serdes.serde import Serde, nullable
 from ottla.protocol.records.records import Header
 from ottla.streams.topology.graph import RecordHandler
+from ottla.streams.topology.work import Current
 
-RECORD_CACHE: Final = "the record cache"
-"""The topic in the `Failure` of a change that the cache has forwarded. No real topic has such a name."""
 _ENTRY_BYTES: Final = 500
 """The memory of an entry on Python 3.14, which needs most, without the content of key, values and headers."""
 _HEADER_BYTES: Final = 200
@@ -30,14 +29,10 @@ _Entry = tuple[bytes | None, bytes | None, int, tuple[Header, ...], int]
 """The fields are: new value, old value, timestamp, headers, size in bytes."""
 
 
-class _CurrentRecord(Protocol):
-    headers: tuple[Header, ...]
-
-
 class RecordCache:
     """The changes that the tables of one task have not forwarded yet."""
 
-    def __init__(self, current: _CurrentRecord) -> None:
+    def __init__(self, current: Current) -> None:
         self._current = current
         self.bytes_max = 0
         """With 0, tables forward each change at once. Set it to 0 only while the cache is empty."""

@@ -1,9 +1,10 @@
-"""Remembers what has succeeded at the position where a task has failed, so that a retry does not repeat it.
+"""Remembers what plain steps have written for the work at which a task has failed, to spare a retry that.
 
-A task can only commit between input records. But one record can cause many calls, and so can a timer.
+A task can only commit between input records. But one record can release many results, and so can a timer.
+Unlike an asynchronous call, a plain step can't wait in place, so the task starts again at its last commit.
 
 Example: a record closes 30 windows, and a service accepts 10 calls a second. Each attempt closes all 30
-windows again, uses the remembered responses, and adds 10 more. The attempt that has all 30 is committed.
+windows again, uses the remembered results, and adds 10 more. The attempt that has all 30 is committed.
 """
 
 import pickle
@@ -12,14 +13,13 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from ottla.client.core.consumer.record import RawRecord
-from ottla.streams.topology.failures import Identity, Position, identity_of, position_of
+from ottla.streams.topology.work import Identity, Position, Work, identity_of, position_of
 
 _CallId = tuple[bytes, int]
 """The step with its arguments, and the number of such calls so far."""
 
 
-class TimerCall(NamedTuple):
+class WallTimerCall(NamedTuple):
     """A call of a wall-clock timer."""
 
     interval_ms: int
@@ -31,7 +31,7 @@ class Successes:
     """What the attempts at one position have achieved. It is kept until that position is passed."""
 
     results: dict[Identity, dict[_CallId, Any]] = field(default_factory=lambda: defaultdict(dict))
-    timer_call: TimerCall | None = None
+    timer_call: WallTimerCall | None = None
     """The call to repeat, if a wall-clock timer has failed."""
     _count: int = 0
 
@@ -57,22 +57,22 @@ class Repeats:
         """Only the positions at which a task waits. So the first attempt remembers nothing."""
         self.passed: set[Position] = set()
         """The positions of the timers and held-back results that have run since the last commit."""
-        self.timer_calls: dict[str, TimerCall] = {}
+        self.timer_calls: dict[str, WallTimerCall] = {}
         """By step, the last call since the last commit."""
         self._counts = Counter[tuple[Identity, bytes]]()
 
-    def slot(self, record: RawRecord, *call: object) -> Slot | None:
-        """Return the slot of the next call for `record`, or None if its result is not remembered.
+    def slot(self, work: Work, *call: object) -> Slot | None:
+        """Return the slot of the next call for `work`, or None if its result is not remembered.
 
         `call` is the step with its arguments. A call with other arguments never gets the same slot.
         """
-        if not self.successes or (successes := self.successes.get(position_of(record))) is None:
+        if not self.successes or (successes := self.successes.get(position_of(work))) is None:
             return None
         try:
             arguments = pickle.dumps(call)  # unlike the arguments, these bytes are hashable and never change
         except Exception:  # noqa: BLE001  # the user's classes can raise any error. The call is then repeated
             return None
-        identity = identity_of(record)
+        identity = identity_of(work)
         self._counts[identity, arguments] += 1
         return Slot(successes.results[identity], (arguments, self._counts[identity, arguments]))
 

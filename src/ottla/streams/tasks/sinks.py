@@ -1,8 +1,8 @@
 """Encodes the results of a task, and chooses their topics and partitions."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import partial
-from typing import Any, Protocol
+from typing import Any
 
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.serdes.invalid_data import describe_error
@@ -16,20 +16,13 @@ from ottla.streams.topology.failures import InvalidResult
 from ottla.streams.topology.graph import ChoosingSink, Partitioner, RecordHandler, Sink, Topology
 from ottla.streams.topology.ordering import ordered_topics
 from ottla.streams.topology.types import check_is_topic
-
-
-class _CurrentRecord(Protocol):
-    @property
-    def partition(self) -> int: ...
-
-    @property
-    def headers(self) -> Sequence[Header]: ...
+from ottla.streams.topology.work import Current
 
 
 def start_sink(
     sink: Sink | ChoosingSink,
     topology: Topology,
-    current: _CurrentRecord,
+    current: Current,
     add: Callable[[EncodedRecord], None],
 ) -> RecordHandler:
     """Return the function that encodes a record, with the `current` headers, and passes it to `add`."""

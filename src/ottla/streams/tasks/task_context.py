@@ -1,65 +1,142 @@
-"""Connects one step with its task."""
+"""Connects the steps of a task with each other, and with the task."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal
 
-from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
 from ottla.streams.processors.copying import with_copies
-from ottla.streams.tasks.repeats import TimerCall
-from ottla.streams.topology.graph import Node, RecordHandler, ReleaseHandler, Sink, Topology
+from ottla.streams.tasks.repeats import WallTimerCall
+from ottla.streams.tasks.sinks import start_sink
+from ottla.streams.topology.graph import (
+    ChoosingSink,
+    Node,
+    Processor,
+    RecordHandler,
+    ReleaseHandler,
+    Sink,
+    Source,
+    Topology,
+)
 from ottla.streams.topology.timers import Timer, TimerCallback
 from ottla.streams.topology.user_function import discard
+from ottla.streams.topology.work import HeldResult, StepWork, TimerCall, position_of
 
 if TYPE_CHECKING:
+    from ottla.client.core.consumer.record import RawRecord
     from ottla.streams.tasks.task import StreamTask
+
+
+class Steps:
+    """The started steps of a task. A step with several parents starts only once."""
+
+    def __init__(self, task: "StreamTask", global_stores: Mapping[str, Any]) -> None:
+        self.task = task
+        self.global_stores = global_stores
+        self._started: dict[str, RecordHandler] = {}
+
+    def handler(self, node: Node) -> RecordHandler:
+        """Return the function that processes the records of a node."""
+        if node.name not in self._started:
+            assert not isinstance(node, Source), "sources have no parents"
+            task = self.task
+            match node:
+                case Sink() | ChoosingSink():
+                    process = start_sink(node, task.topology, task.current, task.effects.outputs.append)
+                case Processor():
+                    process = node.start(TaskContext(self, node))
+            self._started[node.name] = process
+        return self._started[node.name]
 
 
 class TaskContext:
     """The `ProcessorContext` of one node."""
 
-    def __init__(self, task: "StreamTask", node: Node) -> None:
-        self._task = task
+    def __init__(self, steps: Steps, node: Node) -> None:
+        self._steps = steps
+        self._task = task = steps.task
         self._node = node
         self.partition = task.partition
         self.call = partial(task.pipeline.call, node.name)
-        self.saved_time = task.saved_time
+        self.saved_time = task.clock.saved_time
         self._name = next(iter(node.stores), node.name)
         """The name of this step in failure reports.
 
         The store name is preferred, because users do not know the generated step names.
         """
-        self.forward = self._connect(task.children(node))
+        children = task.topology.children(node.name)
+        late_steps = [child for child in children if isinstance(child, Processor) and child.gets_late_records]
+        self.forward = self._connect([child for child in children if child not in late_steps])
         if serdes := task.topology.cached_serdes(node.name):
             self.forward = task.cache.holding_back(self.forward, *serdes)
         if node.name in task.topology.timed_steps:
             self.forward = self._without_repeats(self.forward)
-        self.only_writes = all(map(partial(_is_plain_sink, task, node), task.topology.children(node.name)))
+        self.only_writes = all(map(partial(_is_plain_sink, task, node), children))
         self.shared_stores = [name for name in node.stores if name in task.topology.stores_after(node.name)]
-        self.record = lambda: task.record
-        late_steps = task.children(node, for_late_records=True)
         is_reported = node.name in task.topology.reports_late
         self.pass_late = self._report_late if is_reported else self._connect(late_steps)
         self.wants_late = is_reported or bool(late_steps)
 
+    def record(self) -> "RawRecord | None":
+        work = self._task.current.work
+        return None if isinstance(work, StepWork) else work
+
     def _report_late(self, key: Any, value: Any, timestamp: int) -> None:
-        self._task.report_late(self._task.topology.reports_late[self._node.name])
+        self._task.runner.report_late(self._task.topology.reports_late[self._node.name])
 
     def isolate(self, release: ReleaseHandler) -> ReleaseHandler:
-        return self._task.isolate(self._name, self._without_repeats(release))
+        release = self._without_repeats(release)
+
+        def isolated(key: bytes, value: bytes | None, *others: Any) -> None:
+            result = HeldResult(self._name, self.partition, key, value, self._task.current.headers)
+            self._run_alone(result, partial(release, key, value, *others))
+
+        return isolated
+
+    def _run_alone(self, work: TimerCall | HeldResult, steps: Callable[[], object]) -> None:
+        """Run work that is retried and skipped on its own, whichever record has caused it."""
+        self._task.repeats.passed.add(position_of(work))
+        self._task.runner.begin(work, steps)
 
     def _without_repeats(self, forward: Callable[..., None]) -> Callable[..., None]:
-        if _has_later_processor(self._task.topology, self._node):  # it can keep state in its attributes
+        """Wrap `forward`, so that a retry writes its earlier results instead of calling the later steps.
+
+        This needs steps that have no other effect in the task. The steps can read tables, so their results
+        only hold while the task's offsets are the same.
+        """
+        task = self._task
+        if _has_later_processor(task.topology, self._node):  # it can keep state in its attributes
             return forward
-        return self._task.without_repeats(self._node.name, forward)
+        repeats = task.repeats
+        effects = task.effects
+
+        def forward_once(*arguments: Any) -> None:
+            slot = None
+            if repeats.successes:
+                offsets = repr(sorted(task.offsets.items()))
+                slot = repeats.slot(
+                    task.current.work, self._node.name, offsets, task.current.headers, *arguments
+                )
+            if slot is None:
+                forward(*arguments)
+            elif slot.id in slot.results:
+                effects.outputs += slot.results[slot.id]
+            else:
+                before = effects.savepoint()
+                forward(*arguments)
+                if effects.savepoint()._replace(outputs=before.outputs) == before:
+                    slot.results[slot.id] = effects.outputs[before.outputs :]
+
+        return forward_once
 
     def child(self, name: str) -> RecordHandler:
-        return self._task.child(self._node, name)
+        pipeline = self._task.pipeline
+        handler = self._steps.handler(self._task.topology.nodes[name])
+        return pipeline.connect(pipeline.stages[self._node.name], pipeline.stages[name], handler)
 
     def store(self, name: str) -> Any:
-        if name in self._task.global_stores:
-            return self._task.global_stores[name]
+        if name in self._steps.global_stores:
+            return self._steps.global_stores[name]
         if name not in self._node.stores:
             raise ValueError(
                 f"{self._node.name} has no store {name!r}. Pass the store or its table to this step."
@@ -67,19 +144,21 @@ class TaskContext:
         return self._task.stores[name]
 
     def drop(self) -> None:
-        self._task.dropped_records += 1
+        self._task.runner.dropped_records += 1
 
     def headers(self) -> Sequence[Header]:
-        return self._task.headers
+        return self._task.current.headers
 
     def set_headers(self, headers: Sequence[Header]) -> None:
-        self._task.headers = tuple(headers)
+        self._task.current.headers = tuple(headers)
 
     def call_every(
         self, interval_ms: int, function: TimerCallback, clock: Literal["wall", "stream"]
     ) -> Timer:
-        call = partial(self._task.run_timer, self._name, function)
-        timers = self._task.timers[clock]
+        def call(now_ms: int) -> None:
+            self._run_alone(TimerCall(self._name, self.partition), partial(function, now_ms))
+
+        timers = self._task.clock.stream_timers
         if clock == "wall":
             return self._add_wall_timer(interval_ms, call)
         # The first multiple of the interval after the stream time before the current record.
@@ -88,20 +167,25 @@ class TaskContext:
     def _add_wall_timer(self, interval_ms: int, function: TimerCallback) -> Timer:
         """Add a timer. If its last call has failed, it first repeats that call, with the same time."""
         task = self._task
-        successes = task.repeats.successes.get((TopicPartition(self._name, task.partition), -1))
+        successes = task.repeats.successes.get(position_of(TimerCall(self._name, task.partition)))
         failed = successes.timer_call if successes else None
         repeated_ms = [failed.now_ms] if failed and failed.interval_ms == interval_ms else []
 
         def call(now_ms: int) -> None:
             now_ms = repeated_ms.pop() if repeated_ms else now_ms
-            task.repeats.timer_calls[self._name] = TimerCall(interval_ms, now_ms)
+            task.repeats.timer_calls[self._name] = WallTimerCall(interval_ms, now_ms)
             function(now_ms)
 
-        return task.timers["wall"].add(task.now_ms + (0 if repeated_ms else interval_ms), interval_ms, call)
+        return task.clock.wall_timers.add(
+            task.clock.now_ms + (0 if repeated_ms else interval_ms), interval_ms, call
+        )
 
     def call_when_caught_up(self, interval_ms: int, function: TimerCallback) -> None:
-        task = self._task
-        task.idle_timers.add(task.now_ms, interval_ms, partial(task.run_idle_timer, self._name, function))
+        def call(now_ms: int) -> None:  # the step's position is only passed when it releases its results
+            self._task.runner.run(TimerCall(self._name, self.partition), partial(function, now_ms))
+
+        clock = self._task.clock
+        clock.idle_timers.add(clock.now_ms, interval_ms, call)
 
     def _connect(self, children: Sequence[Node]) -> RecordHandler:
         """Return a function that passes a record to `children`. Branches that could change it get copies."""

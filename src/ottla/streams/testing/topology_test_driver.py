@@ -192,7 +192,7 @@ class TopologyTestDriver(Driver):
             if task.cache.bytes_max:
                 self._in_loop(partial(task.evict, 0))  # passes on all cached changes
                 self._finish_calls(task)  # these changes may have started further calls
-        outputs, changes = task.take_results()
+        outputs, changes = task.effects.take()
         task.state.commit({})
         changelog = [Output(partition.topic, 0, key, value, time) for partition, key, value, time in changes]
         return [*map(Output._make, outputs), *changelog]
@@ -247,6 +247,7 @@ def _discarding_results_on_error(task: StreamTask) -> Iterator[None]:
         yield
     except Exception:
         task.pipeline.queue.clear()
+        task.pipeline.is_halted = False
         task.cache.clear()
-        task.take_results()
+        task.effects.take()
         raise

@@ -11,23 +11,16 @@ from ottla.client.serdes.invalid_data import describe_error, text_of
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.errors import KafkaError
-from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.task_state import StateFailed
 from ottla.streams.topology.graph import TopologyError
 from ottla.streams.topology.results import ChangelogEntry, Output
+from ottla.streams.topology.stored_types import UnreadableState
+from ottla.streams.topology.work import StepWork, Work
 
 IN_EVENT_LOOP = (
     "Steps run in an event loop. Call Django's ORM in `map_values_async`, with methods such as `aget`, "
     "or as `map_values_async(sync_to_async(function))`."
 )
-
-Position = tuple[TopicPartition, int]
-"""The partition and the offset of a record.
-
-The timers and held-back results of a step share one position: the step's name, and the offset -1.
-"""
-Identity = tuple[Position, bytes | None, bytes | None]
-"""A position, with the key and the value that tell held-back results apart."""
 
 
 class InvalidResult(TypeError):
@@ -43,10 +36,9 @@ class LateRecord(Exception):
 
 
 class Failure(NamedTuple):
-    """An input record, with key and value as bytes, and the error that it has caused.
+    """An error, and the work that has caused it.
 
-    If a timer or a held-back result has failed, the record has the offset -1, and its topic is the name of
-    the step's store. Key and value are those of the held-back result, or None for a timer.
+    `work` is an input record with key and value as bytes, a `TimerCall` or a `HeldResult`.
 
     Example:
         ```
@@ -58,8 +50,13 @@ class Failure(NamedTuple):
         ```
     """
 
-    record: RawRecord
+    work: Work
     error: Exception
+
+    @property
+    def record(self) -> RawRecord | None:
+        """The input record, or None if a timer or a held-back result has failed."""
+        return None if isinstance(self.work, StepWork) else self.work
 
     @property
     def kind(self) -> Literal["deserialization", "processing", "production"]:
@@ -88,7 +85,7 @@ class SkipPolicy(Protocol):
         self, outputs: Iterable[EncodedRecord], changes: Iterable[ChangelogEntry], now_ms: int
     ) -> None: ...
 
-    def given_up(self, record: RawRecord) -> Exception | None: ...
+    def given_up(self, work: Work) -> Exception | None: ...
 
     def give_up(self, failure: Failure) -> bool: ...
 
@@ -104,6 +101,11 @@ def refuses_event_loop(error: BaseException) -> bool:
     return type(error).__name__ == "SynchronousOnlyOperation"
 
 
+def is_fatal(error: Exception) -> bool:
+    """Return whether an error ends the application, because no record has caused it and no retry helps."""
+    return isinstance(error, BufferFull | UnreadableState | StateFailed) or refuses_event_loop(error)
+
+
 def run_steps(work: Callable[[], object]) -> None:
     """Call plain steps. Raises RuntimeError instead of the errors of a step that are no `Exception`.
 
@@ -117,27 +119,6 @@ def run_steps(work: Callable[[], object]) -> None:
         if isinstance(error, Exception) or name not in ("CancelledError", "PanicException"):
             raise
         raise RuntimeError(f"A function of a step has raised {name}.") from error
-
-
-def position_of(record: RawRecord) -> Position:
-    return TopicPartition(record.topic, record.partition), record.offset
-
-
-def identity_of(record: RawRecord) -> Identity:
-    if record.offset < 0:
-        return position_of(record), record.key, record.value
-    return position_of(record), None, None
-
-
-def is_timer(record: RawRecord) -> bool:
-    return record.offset < 0 and record.key is None
-
-
-def place_of(record: RawRecord) -> str:
-    """Describe the origin of a record, for error messages."""
-    if record.offset < 0:
-        return f"a timer or held-back result of {record.topic}, partition {record.partition}"
-    return f"{record.topic}-{record.partition}, offset {record.offset}"
 
 
 def loggable_traceback(error: BaseException) -> str:

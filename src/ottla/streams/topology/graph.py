@@ -86,8 +86,8 @@ class ProcessorContext(Protocol):
     def drop(self) -> None:
         """Count a record that the processor can't use, because it is late or lacks a key or value."""
 
-    def record(self) -> RawRecord:
-        """Return the input record that is being processed. In a timer, its offset is -1."""
+    def record(self) -> RawRecord | None:
+        """Return the input record that is being processed, or None in a timer or for a held-back result."""
 
     def headers(self) -> Sequence[Header]:
         """Return the headers of the current record."""

@@ -1,0 +1,79 @@
+"""Collects what the work of a task changes, and undoes the changes since a savepoint."""
+
+from typing import Any, NamedTuple
+
+from ottla.client.core.producer.batch import EncodedRecord
+from ottla.protocol.ids import TopicPartition
+from ottla.streams.state.journal import Journal, Reloadable
+from ottla.streams.state.key_value import log_nothing
+from ottla.streams.state.task_state import TaskState
+from ottla.streams.tasks.clock import TaskClock
+from ottla.streams.tasks.pipeline import Pipeline
+from ottla.streams.tasks.record_cache import RecordCache
+from ottla.streams.topology.graph import Store
+from ottla.streams.topology.results import ChangelogEntry
+from ottla.streams.topology.stored_types import open_checked
+
+
+class Savepoint(NamedTuple):
+    """How many effects of each kind a task had at one moment, and its saved times."""
+
+    outputs: int
+    changes: int
+    queued: int
+    cached: int
+    stored: int
+    saved_ms: dict[str, int]
+
+
+class Effects:
+    """The results and the stores of a task. Only a task whose `state` is a `Journal` can undo."""
+
+    def __init__(self, state: TaskState, clock: TaskClock, pipeline: Pipeline, cache: RecordCache) -> None:
+        self.state = state
+        self._clock = clock
+        self._pipeline = pipeline
+        self._cache = cache
+        self.stores: dict[str, Any] = {}
+        self.outputs: list[EncodedRecord] = []
+        """Sinks append to this list, so it is only changed in place. The same holds for `changes`."""
+        self.changes: list[ChangelogEntry] = []
+
+    def open_store(self, store: Store, changelog: TopicPartition) -> None:
+        add = self.changes.append
+
+        def log(key: bytes, value: bytes | None, timestamp: int) -> None:
+            add((changelog, key, value, timestamp))
+
+        writer = log if store.source_topic is None else log_nothing
+        self.stores[store.name] = open_checked(store, self.state.storage(store.name), writer)
+
+    def take(self) -> tuple[list[EncodedRecord], list[ChangelogEntry]]:
+        """Return the records to write and the changes of stores since the last call of this method."""
+        results = self.outputs.copy(), self.changes.copy()
+        del self.outputs[:], self.changes[:]
+        return results
+
+    def savepoint(self) -> Savepoint:
+        """Return a savepoint, which is valid until the next `take`."""
+        return Savepoint(
+            outputs=len(self.outputs),
+            changes=len(self.changes),
+            queued=len(self._pipeline.queue),
+            cached=len(self._cache.added),
+            stored=self.state.savepoint() if isinstance(self.state, Journal) else 0,
+            saved_ms=self._clock.saved_ms(),
+        )
+
+    def undo(self, savepoint: Savepoint) -> None:
+        """Undo all effects since a savepoint."""
+        assert isinstance(self.state, Journal), "a task that can skip work has a journal"
+        del self.outputs[savepoint.outputs :]
+        del self.changes[savepoint.changes :]
+        del self._pipeline.queue[savepoint.queued :]
+        del self._cache.added[savepoint.cached :]
+        self.state.undo(savepoint.stored)
+        self._clock.restore(savepoint.saved_ms)
+        for store in self.stores.values():
+            if isinstance(store, Reloadable):
+                store.reload()
