@@ -113,6 +113,27 @@ def test_a_service_that_limits_its_rate_gives_all_results(
     with_a_node(check)
 
 
+@pytest.mark.parametrize("status", [503, 500])
+def test_a_retry_gets_the_value_without_the_changes_of_the_failed_call(status: int) -> None:
+    errors = [HttpError(status), HttpError(status)]
+
+    async def in_milligrams(dose: dict[str, int]) -> int:
+        dose["amount"] *= 1_000
+        if errors:
+            raise errors.pop()
+        return dose["amount"]
+
+    app = new_app()
+    app.stream(PULSES).map_values(lambda grams: {"amount": grams}).map_values_async(in_milligrams).to(OUT)
+
+    async def check(node: SimulatedNode) -> None:
+        await prepare(node, [2])
+        await node.start(app)
+        assert await values(node) == [2_000]
+
+    with_a_node(check)
+
+
 def test_transactions_grow_again_after_a_failure() -> None:
     errors = [HttpError(429)]
 

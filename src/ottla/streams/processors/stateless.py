@@ -5,7 +5,7 @@ from functools import partial
 from types import CoroutineType
 from typing import Any
 
-from ottla.streams.processors.copying import with_copies
+from ottla.streams.processors.copying import copy_of, with_copies
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.topology.user_function import UserFunction, check_has_run, holds
 
@@ -58,12 +58,16 @@ def map_values(function: UserFunction) -> ProcessorFactory:
 def map_values_async(function: UserFunction) -> ProcessorFactory:
     call, takes_key = function
 
+    def attempt(*arguments: Any) -> Any:
+        """Pass copies, because a call can change its arguments, fail, and be retried in place."""
+        return call(*map(copy_of, arguments))
+
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
         schedule = context.call
 
         def process(key: Any, value: Any, timestamp: int) -> None:
-            bound = partial(call, key, value) if takes_key else partial(call, value)
+            bound = partial(attempt, key, value) if takes_key else partial(attempt, value)
             schedule(key, bound, lambda result: forward(key, result, timestamp))
 
         return process
