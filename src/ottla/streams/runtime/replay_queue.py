@@ -39,6 +39,10 @@ class DeadLetterReplays(ReplayTarget):
     def _free_partitions(self) -> set[TopicPartition]:
         return {origin for origin, task in self._tasks.items() if task.id not in self._retries.held}
 
+    def _of_free_tasks(self, replays: Iterable[Replay]) -> list[Replay]:
+        free = self._free_partitions()
+        return [replay for replay in replays if replay.letter.origin in free]
+
     def obstacle(self, letter: DeadLetter) -> ReplayObstacle | None:
         task = self._tasks.get(letter.origin)
         return ReplayObstacle.TABLE if task and letter.origin in task.changelogs() else None
@@ -55,8 +59,7 @@ class DeadLetterReplays(ReplayTarget):
                 self._progress.begin_again((partition, offset))
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        free = self._free_partitions()
-        self._waiting = [replay for replay in replays if replay.letter.origin in free]
+        self._waiting = self._of_free_tasks(replays)
         if self._waiting:
             self._is_committed.clear()
             await self._is_committed.wait()
@@ -85,6 +88,8 @@ class DeadLetterReplays(ReplayTarget):
                 await producer.enqueue(topic, value, key=key, partition=0)
 
     def after_commit(self) -> None:
+        """Drops the replays of tasks that have begun to back off. They come again."""
         self.started.clear()
+        self._waiting = self._of_free_tasks(self._waiting)
         if not self._waiting:
             self._is_committed.set()
