@@ -254,3 +254,21 @@ def test_an_impossible_request_is_refused_before_it_is_written() -> None:
             await plan_skip(scene.readers, scene.name, PARTITION, 1)
 
     play(script)
+
+
+@pytest.mark.parametrize("class_", [Consumer, ShareConsumer])
+def test_a_record_that_crashes_a_new_reader_at_once_can_be_skipped(class_: Any) -> None:
+    async def script(scene: Scene) -> None:
+        has_crashed = asyncio.Event()
+
+        async def crash(record: ConsumerRecord[Any, Any]) -> None:
+            processing.cancel()
+            has_crashed.set()
+
+        async with class_("t", bootstrap_servers=SERVERS, group_id="t") as consumer:
+            await asyncio.sleep(12)  # it has joined its group
+            processing = asyncio.create_task(consumer.process(crash, dead_letter_topic="failed"))
+            await has_crashed.wait()
+        assert (await plan_skip(scene.readers, scene.name, PARTITION, 2)).offset == 2
+
+    play(script, "group" if class_ is Consumer else "share-group")

@@ -109,6 +109,7 @@ class _Loops:
         self._follower = _Follower(cluster, states, reader, target)
         self._reporter = WaitReporter(states, reader, target.skip)
         self._skips = Skips(cluster, states, reader, target.requests)
+        self._first_read = target.requests.first_reads[topic]
         self._has_warned = False
 
     def start(self, background: Background) -> None:
@@ -138,8 +139,10 @@ class _Loops:
         try:
             await states.read_to_end()
             self._skips.update()
+            if not (self._first_read.is_set() or self._follower.is_known):
+                await self._follower.register()  # or else nobody could skip a first record that crashes
         finally:
-            self._target.requests.first_reads[states.dead_letter_topic].set()
+            self._first_read.set()
         self._follower.has_news.set()
         await self._cluster.back_off(1)  # receipts can change the topic all the time
         if states.exists:
@@ -162,6 +165,7 @@ class _Loops:
             await self._skips.remove_finished()
 
     async def _pass_replays(self) -> None:
+        await self._first_read.wait()
         while True:
             await self._target.replay(await self._outlast_errors(self._follower.next_replays))
             await self._cluster.back_off(1)  # the target may have postponed them all
@@ -208,8 +212,9 @@ class _Follower:
         size = sum(size_of(replay.record) for replay in self._passed.values())
         if not states.exists:
             await states.create()
-        elif not (self._has_registered and self._reader in states.entries.of(Registration)):
-            await self._register()
+        elif not (self._has_registered and self.is_known):
+            await self.register()
+            await states.read_to_end(awaits_transactions=True)
         elif (
             (origins := self._origins())
             and len(self._passed) < _UNFINISHED_MAX
@@ -218,10 +223,15 @@ class _Follower:
             return await self._own_replays(await self._target.owned(origins))
         return []
 
-    async def _register(self) -> None:
+    @property
+    def is_known(self) -> bool:
+        """Whether operators find the reader in the state topic."""
+        return self._reader in self.states.entries.of(Registration)
+
+    async def register(self) -> None:
+        """Tell operators that the reader takes requests."""
         await self.states.write([self.states.entry(Registration(self._reader, wall_ms()))])
         self._has_registered = True
-        await self.states.read_to_end(awaits_transactions=True)
 
     def _origins(self) -> set[TopicPartition]:
         resends = self.states.entries.open_resends(self._reader)
