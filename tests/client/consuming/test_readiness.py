@@ -11,6 +11,7 @@ from ottla.client import Admin, Consumer, ConsumerRecord, Producer, ShareConsume
 from ottla.sim.programs.program import SETTINGS
 from ottla.sim.single_node import single_node
 from ottla.sim.world import SimWorld
+from tests.support.waiting import wait_until_async
 
 pytestmark = pytest.mark.integration
 _SETTLE_S = 15
@@ -57,7 +58,25 @@ def test_a_consumer_waits_for_a_misspelt_topic(class_: Any, settings: dict[str, 
             assert not consumer.health
             assert "waiting: Topics that do not exist yet: [ordres]" in await health_of(consumer)
             await admin.create_topic("ordres")
+            await consumer.poll(timeout_ms=1000 * _SETTLE_S)
             assert await health_of(consumer) == "running"
+
+    simulate(test)
+
+
+def test_a_new_share_group_gets_a_record_that_is_written_as_soon_as_it_is_ready() -> None:
+    async def test(admin: Admin) -> None:
+        async with (
+            Producer(**SETTINGS) as producer,
+            ShareConsumer("orders", group_id="a", **SETTINGS) as consumer,
+        ):
+            assert (
+                await health_of(consumer) == "waiting: The consumer waits for a fetch from node 1 to succeed."
+            )
+            polling = asyncio.create_task(consumer.poll(timeout_ms=1000 * _SETTLE_S))
+            await wait_until_async(lambda: consumer.health.is_ready)
+            await producer.send("orders", b"new")
+            assert [record.value for record in await polling] == [b"new"]
 
     simulate(test)
 

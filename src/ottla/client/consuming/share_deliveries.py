@@ -63,8 +63,8 @@ class ShareDeliveries:
         """Share sessions by node id."""
         self._busy_nodes: set[int] = set()
         """Nodes that have not responded to a fetch yet."""
-        self._failing_nodes: set[int] = set()
-        """Nodes whose last fetch has failed, at least in one partition."""
+        self._working_nodes: set[int] = set()
+        """Nodes whose last fetch has succeeded in all partitions. A new group starts at its first fetch."""
         self._arrived = ShareQueue()
         self._yielder = LoopYielder()
         self._lock_ms = 0
@@ -92,8 +92,10 @@ class ShareDeliveries:
     @property
     def obstacle(self) -> str:
         """Why records can't be fetched now, or ""."""
-        failing = self._membership.by_leader().keys() & self._failing_nodes.copy()
-        return self._membership.obstacle or (f"Fetches from node {min(failing)} fail." if failing else "")
+        if obstacle := self._membership.obstacle:
+            return obstacle
+        nodes = self._membership.by_leader().keys() - self._working_nodes.copy()
+        return f"The consumer waits for a fetch from node {min(nodes)} to succeed." if nodes else ""
 
     def start(self, watch: Coroutine[Any, Any, None]) -> None:
         """Join the group, and run `watch` until `close`."""
@@ -416,15 +418,15 @@ class ShareDeliveries:
                     await self._acknowledge_at(node)
             response = await self._cluster.request(Node(node), session.fetch(partitions))
         except (Disconnected, RetriableError):
-            self._failing_nodes.add(node)
+            self._working_nodes.discard(node)
             self._lose_session(session)
             await self._membership.refresh()
         else:
             codes = (data.error_code for topic in response.responses for data in topic.partitions)
             if response.error_code or any(codes):
-                self._failing_nodes.add(node)
+                self._working_nodes.discard(node)
             else:
-                self._failing_nodes.discard(node)
+                self._working_nodes.add(node)
             if self._check(session, response.error_code, response.error_message):
                 self._lock_ms = response.acquisition_lock_timeout_ms or self._lock_ms
                 await self._take(session, response.responses)
