@@ -16,6 +16,7 @@ from urllib.request import urlopen
 import psycopg
 import pytest
 
+from ottla.testing.registries import schema_registry
 from tests.docs.page import blocks
 from tests.support.console import console
 from tests.support.paths import ROOT
@@ -100,6 +101,37 @@ def test_commands_and_a_button_dismiss_a_warning_and_request_a_snapshot(
     assert [event["op"] for event in values(deployment, "o.public.orders", 3)] == ["r"] * 3
     worker.expect(lambda: "snapshot_request" not in str(worker.request("GET", "/connectors/orders/offsets")))
     worker.request("DELETE", "/connectors/orders")
+
+
+def test_a_change_that_cannot_be_written_stops_no_other_table_and_the_status_names_its_table(
+    deployment: Deployment, database: Database
+) -> None:
+    def warned() -> set[str]:
+        running = [task for task in worker.tasks("one") if task["state"] == "RUNNING"]
+        return set(re.findall(r"public\.(\w+) \(some of its changes", str(running)))
+
+    database.execute("""
+        create table early (id int primary key, mg numeric(5, 2)); insert into early values (1, 'NaN');
+        create table nan (id int primary key, mg numeric(5, 2));
+        create table large (id int primary key, note text);
+        create table retyped (id int primary key, code text); insert into retyped values (1, '1');
+        create table healthy (id int primary key); insert into healthy values (1)
+    """)
+    worker = deployment.worker
+    with schema_registry(deployment.kafka) as url:
+        avro = {"value.converter": "AvroConverter", "value.converter.schema.registry.url": url}
+        worker.put("one", CONNECTOR, topic_prefix="one", slot_name="one", **database.capture_keys(), **avro)
+        deployment.kafka.read("one.public.healthy", 1, timeout_ms=60_000)
+        database.execute("""
+            insert into nan values (1, 'NaN');
+            insert into large values (1, repeat('hush', 1300000));
+            alter table retyped alter code type int using code::int; insert into retyped values (2, 2);
+            insert into healthy values (2)
+        """)
+        deployment.kafka.read("one.public.healthy", 2, timeout_ms=60_000)
+        assert len(deployment.kafka.read("failed.one", 4)) == 4
+        worker.expect(warned, equals={"early", "nan", "large", "retyped"})
+        worker.request("DELETE", "/connectors/one")
 
 
 def change_until(stop: threading.Event, database: Database) -> None:

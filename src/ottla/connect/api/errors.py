@@ -71,6 +71,10 @@ class WriteRefused(ConnectError):
     """
 
 
+class SchemaRefused(ConnectError):
+    """The registry refuses the schema of a record, because it is incompatible with an earlier one."""
+
+
 class Retry(ConnectError):
     """The external system is unavailable or busy. The call is retried, and no dead letter is written.
 

@@ -54,3 +54,7 @@ class SnapshotSource(Source):
     @abstractmethod
     async def check_request(self, request: SnapshotRequest) -> None:
         """Raise ConnectError if the source can't fulfil a request. Called without a task."""
+
+    @abstractmethod
+    def on_left_out(self, topic: str) -> None:
+        """Called when a failed record is tolerated, with its topic before all transformations."""

@@ -5,9 +5,10 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.connect.api.errors import ConnectError, RefusedByReceiver
+from ottla.connect.api.errors import ConnectError, RefusedByReceiver, SchemaRefused
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.api.reporting_sink import ReportingSink
+from ottla.connect.api.snapshot_source import SnapshotSource
 from ottla.connect.config.connector_config import Configured
 from ottla.connect.core.task_spec import TaskId, TaskProgress
 from ottla.connect.tasks.dead_letters import as_json
@@ -35,14 +36,16 @@ class FailedRecords:
     def __init__(self, task: TaskId, configured: Configured, progress: TaskProgress) -> None:
         self._task = task
         self._config = configured.config
-        sink = configured.connector
-        self._on_refusal = sink.behavior_on_error if isinstance(sink, ReportingSink) else None
+        connector = configured.connector
+        self._on_refusal = connector.behavior_on_error if isinstance(connector, ReportingSink) else None
+        self._capture = connector if isinstance(connector, SnapshotSource) else None
         self._progress = progress
 
     def is_tolerated(self, error: StageError) -> bool:
         if behavior := self._behavior(error):
             return behavior != "fail"
-        return error.is_invalid_record and self._config.errors_tolerance == "all"
+        is_of_table = self._capture is not None and isinstance(error.cause, SchemaRefused)
+        return (error.is_invalid_record or is_of_table) and self._config.errors_tolerance == "all"
 
     def tolerate(
         self,
@@ -69,6 +72,11 @@ class FailedRecords:
             _log.warning("Task %s: %s To log all failed records, set errors.log.enable.", self._task, text)
         self._progress.failed_records += 1
         self._progress.last_error = text
+
+    def tell_source(self, topic: str) -> None:
+        """Let change capture warn of the table whose record was tolerated."""
+        if self._capture is not None:
+            self._capture.on_left_out(topic)
 
     def _behavior(self, error: StageError) -> str | None:
         """Return the sink's `behavior.on.error`, if it is set and concerns this error."""

@@ -74,6 +74,8 @@ class Outgoing(Submitted):
     """Whether the record came from `offer`, which returns errors to the source."""
     is_dropped: bool = False
     is_topic_from_sender: bool = False
+    source_topic: str = ""
+    """The record's topic before all transformations."""
     earlier_attempts: int = 0
     """How often a replayed record has failed before."""
     is_without_content: bool = False
@@ -316,6 +318,7 @@ class SourceWriter:
             if record is not None:
                 outgoing.is_topic_from_sender |= record.is_topic_from_sender
                 outgoing.original = record.original
+                outgoing.source_topic = record.topic
             try:
                 outgoing.encoded = encoded = outgoing.encoded if record is None else encode(record)
             except StageError as error:
@@ -348,6 +351,7 @@ class SourceWriter:
                 self._return_to_source(outgoing, final)
                 return None
             self._parts.failed_records.tolerate(location, final, record)
+            self._parts.failed_records.tell_source(record.topic)
             final.attempts += outgoing.earlier_attempts
             outgoing.error = final
             outgoing.is_topic_from_sender = False
@@ -415,6 +419,7 @@ class SourceWriter:
             outgoing.error = error = StageError(Stage.KAFKA_PRODUCE, _PRODUCER, cause)
             error.attempts += outgoing.earlier_attempts
             self._parts.failed_records.tolerate(location, error)
+            self._parts.failed_records.tell_source(outgoing.source_topic)
             letter = dead_letters.of_refused(outgoing.encoded, outgoing.partition, outgoing.offset, error)
         else:
             start = outgoing.original

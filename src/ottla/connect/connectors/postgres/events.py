@@ -41,6 +41,8 @@ class Events:
         self._skipped = skipped
         self.partition: Position = {"server": prefix}
         self.now_us = 0
+        self.tables: dict[str, Table] = {}
+        """By topic, the table of its last change."""
         context = {"connectorLogicalName": prefix, "taskId": "0", "connectorName": "postgresql"}
         headers = (Header(f"__debezium.context.{name}", text, _STRING) for name, text in context.items())
         self._headers = tuple(headers) if has_context else ()
@@ -60,6 +62,7 @@ class Events:
         """
         if change.op in self._skipped:
             return []
+        self.tables[table.topic] = table
         try:
             return self._records(table, change, place, offset, ops)
         except DataError as error:

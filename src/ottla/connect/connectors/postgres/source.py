@@ -43,6 +43,7 @@ _PATIENCE_S: Final = 5.0
 _ACTIVITY_INTERVAL_MS: Final = 5_000
 _DELAY_MS_MAX: Final = 60_000
 """A later snapshot causes a warning when the changes have waited for it this long."""
+_INVALID: Final = "some of its changes were left out; the last error or their dead letters say why"
 _BLOCKERS: Final = """
     SELECT DISTINCT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity
     WHERE datname = current_database() AND usename = user
@@ -61,6 +62,18 @@ class PostgresSource(SnapshotSource, CaptureConfig):
     key_prefixes = MASK_PREFIXES
     can_resume_exactly = True
     poll_interval_ms = 0
+
+    @classmethod
+    def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
+        """All tables share one log, so a task that stopped at an invalid record would hold them all."""
+        if "errors.tolerance" in properties:
+            return properties
+        topic = f"failed.{properties.get('topic.prefix', '').strip()}"  # outside of the pattern PREFIX.*
+        return {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": topic} | properties
+
+    def on_left_out(self, topic: str) -> None:
+        if table := self._events.tables.get(topic):
+            self._incomplete.add(f"{table.relation.schema}.{table.relation.name}")
 
     def type_headers(self, record: SourceRecord) -> tuple[Header, ...]:
         return type_headers(record) if self.extended_headers_enabled else ()
@@ -82,6 +95,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
     async def open(self) -> None:
         self._batches: _Batches | None = None
         self._gaps: tuple[Gap, ...] = ()
+        self._incomplete: set[str] = set()
+        """The tables with invalid records whose warning is not in the offset yet."""
         self._problems: list[str] = []
         self._delay: list[str] = []
         self._owes_snapshot = self.snapshot_mode == "always"
@@ -115,6 +130,11 @@ class PostgresSource(SnapshotSource, CaptureConfig):
 
     def _warn(self, waits: Sequence[str] = ()) -> None:
         self.task.warn(warning_of(self.task.connector, self._gaps, [*waits, *self._delay, *self._problems]))
+
+    def _with_incomplete(self, progress: CaptureProgress) -> CaptureProgress:
+        while self._incomplete:
+            progress = progress.with_gap(self._incomplete.pop(), _INVALID)
+        return progress
 
     async def _report_blockers(self) -> None:
         """Show a wait in the status. A snapshot waits for all open transactions that have written."""
@@ -199,6 +219,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                 batch = await anext(batches)
                 self._gaps = stream.progress.gaps
                 yield batch
+                stream.progress = self._with_incomplete(stream.progress)
                 now_ms = wall_ms()
                 has_news = (stream.progress.requested, stream.progress.inventory) != (
                     before.requested,
@@ -260,6 +281,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             reported_ms = 0
             async with aclosing(snapshot.batches()) as batches:
                 async for batch in batches:
+                    snapshot.progress = self._with_incomplete(snapshot.progress)
+                    self._gaps = snapshot.progress.gaps
                     if abs(wall_ms() - reported_ms) >= _ACTIVITY_INTERVAL_MS:
                         reported_ms = wall_ms()
                         self.task.report(snapshot.activity)

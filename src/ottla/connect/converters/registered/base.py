@@ -16,7 +16,7 @@ from ottla.client.serdes.serde import RegistryError
 from ottla.config.config_exception import ConfigException, java_text
 from ottla.config.settings import Secret, definitions, setting
 from ottla.connect.api.converter import Converter
-from ottla.connect.api.errors import ConnectError, DataError, Retry
+from ottla.connect.api.errors import ConnectError, DataError, Retry, SchemaRefused
 from ottla.connect.api.schema import Schema
 from ottla.connect.converters.json.writing import Writers
 from ottla.connect.converters.registered import foreign_settings
@@ -231,9 +231,9 @@ def _as_connect_errors() -> Iterator[None]:
     try:
         yield
     except RegistryError as error:
-        is_incompatible = error.error_code == Code.INCOMPATIBLE
-        remedy = " To accept it, set the subject's compatibility to NONE." if is_incompatible else ""
-        raise (Retry if error.is_temporary else ConnectError)(f"{error}{remedy}") from None
+        if error.error_code == Code.INCOMPATIBLE:
+            raise SchemaRefused(f"{error} To accept it, set the subject's compatibility to NONE.") from None
+        raise (Retry if error.is_temporary else ConnectError)(str(error)) from None
     except InvalidData as error:
         raise DataError(f"The data can't be converted: {error}") from None
     except RecursionError:
