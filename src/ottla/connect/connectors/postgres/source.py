@@ -94,6 +94,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
 
     async def open(self) -> None:
         self._batches: _Batches | None = None
+        self._reporting: set[asyncio.Task[None]] = set()
+        """The checks for blockers. One that is cancelled in a query needs a moment to end."""
         self._gaps: tuple[Gap, ...] = ()
         self._incomplete: set[str] = set()
         """The tables with invalid records whose warning is not in the offset yet."""
@@ -112,6 +114,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
     async def poll(self) -> list[SourceRecord]:
         """Return the next records. After an error, capture restarts at the offset of the last record."""
         reporting = asyncio.create_task(self._report_blockers())
+        self._reporting.add(reporting)
+        reporting.add_done_callback(self._reporting.discard)
         try:
             while True:
                 batches = self._batches or self._capture()
@@ -127,6 +131,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
     async def close(self) -> None:
         if self._batches is not None:
             await self._batches.aclose()
+        if self._reporting:
+            await asyncio.wait(self._reporting, timeout=_PATIENCE_S)
 
     def _warn(self, waits: Sequence[str] = ()) -> None:
         self.task.warn(warning_of(self.task.connector, self._gaps, [*waits, *self._delay, *self._problems]))
