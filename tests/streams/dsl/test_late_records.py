@@ -103,6 +103,22 @@ def test_a_dead_letter_of_a_late_record_does_not_undo_its_other_results() -> Non
     assert send_a_late_pulse(app).query(total)["ana"] == 6
 
 
+async def unchanged(value: int) -> int:
+    return value
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_late_record_that_a_step_has_split_is_one_dead_letter(*, is_async: bool) -> None:
+    app = App("app", dead_letter_topic="failed")
+    parts = app.stream(PULSES).flat_map_values(lambda pulse: [pulse] * 50, value=int)
+    parts = parts.map_values_async(unchanged) if is_async else parts
+    parts.group_by_key().windowed_by(TimeWindows(SECOND)).count("step")
+    driver = TopologyTestDriver(app)
+    for timestamp_ms in (60_000, 0, 0):
+        driver.send(PULSES, 1, key="ana", timestamp_ms=timestamp_ms)
+    assert len(driver.read_records(FAILED)) == 2
+
+
 def test_a_record_that_still_counts_in_one_of_its_windows_is_not_late() -> None:
     app = App("app")
     STEPS["hopping"](app, lambda late: late.to(LATE))

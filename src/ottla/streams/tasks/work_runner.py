@@ -51,6 +51,8 @@ class WorkRunner:
         """How many records were late, lacked a key or value, or were skipped after an error."""
         self.lost_records = 0
         """How many records were late for a step that neither keeps them nor says `late="drop"`."""
+        self._last_late: dict[str, Work] = {}
+        """By step, the work of its last dead letter. After a `flat_map`, the same work can be late again."""
 
     def give_up(self, failure: Failure) -> bool:
         """Return whether the task goes on after this failure, unless the error handler objects."""
@@ -115,7 +117,11 @@ class WorkRunner:
         if self.skipper is None or not self._has_dead_letter_topic:
             self.lost_records += 1
             return
-        failure = Failure(self._current.work, LateRecord(f"The record is too late for {step}."))
+        work = self._current.work
+        if self._last_late.get(step) is work:
+            return
+        self._last_late[step] = work
+        failure = Failure(work, LateRecord(f"The record is too late for {step}."))
         obstacle = ReplayObstacle.PARTLY_PROCESSED
         self._write(self.skipper.report(failure, self._clock.now_ms, is_global=False, obstacle=obstacle))
 
