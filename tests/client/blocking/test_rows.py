@@ -135,6 +135,7 @@ def test_a_record_with_a_schema_needs_its_registry(
         rows(bootstrap, written(bootstrap, id_prefix(7) + b"\2"), registry=registry)
 
 
-def test_a_missing_topic_is_an_error(bootstrap: str) -> None:
-    with pytest.raises(UnknownTopicOrPartition):
-        read_topic(uuid4().hex, bootstrap_servers=bootstrap)
+def test_the_error_for_a_missing_topic_names_it(bootstrap: str) -> None:
+    topic = uuid4().hex
+    with pytest.raises(UnknownTopicOrPartition, match=topic):
+        read_topic(topic, bootstrap_servers=bootstrap)

@@ -15,6 +15,7 @@ from ottla.client.runtime.ports import wall_ms
 from ottla.client.serdes.invalid_data import InvalidData, describe_error
 from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, schema_id_of
 from ottla.client.topic import Topic, UndecodableRecord, name_of
+from ottla.protocol.errors import ApiError, UnknownTopicOrPartition
 from ottla.protocol.ids import TopicPartition
 
 if TYPE_CHECKING:
@@ -65,7 +66,10 @@ def read_topic(
 
         registry = SchemaRegistry(registry)
     with Admin(**settings) as admin:
-        [described] = admin.describe_topics([topic])
+        try:
+            [described] = admin.describe_topics([topic])
+        except UnknownTopicOrPartition as error:
+            raise ApiError(error.code, f"The topic {name_of(topic)} does not exist.") from None
     partitions = [TopicPartition(name_of(topic), found.partition) for found in described.partitions]
     records = _read(partitions, since_ms, offset or 0, settings)
     return (_row(record, topic, registry) for record in records)
