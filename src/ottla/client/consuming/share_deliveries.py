@@ -13,7 +13,7 @@ from ottla.client.consuming.loop_yielder import LoopYielder
 from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.share_membership import ShareMembership
 from ottla.client.consuming.share_queue import Delivery, Lock, Place, ReplaySession, ShareQueue
-from ottla.client.core.call import Node, RetriableError, error_code
+from ottla.client.core.call import Node, RetriableError, error_code, topic_error
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement, ShareSession
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
@@ -464,7 +464,7 @@ class ShareDeliveries:
                 elif error.retriable:
                     is_stale = True
                 else:
-                    raise ApiError(error, data.error_message)
+                    raise topic_error(error, name, data.error_message)
         self._acknowledge_due_s = asyncio.get_running_loop().time() + _ACKNOWLEDGE_INTERVAL_S
         self._finish_acknowledgements(session, refused.get)
         if is_stale:

@@ -91,6 +91,13 @@ def raise_error(code: int, message: str | None = None, *, retriable: Iterable[Er
     raise ApiError(error, message)
 
 
+def topic_error(code: ErrorCode, topic: str, message: str | None = None) -> ApiError:
+    """Return the error of a fetch or a write. As in Java, a missing permission names its topic."""
+    if code is ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+        message = f"Not authorized to access topics: [{topic}]"
+    return ApiError(code, message)
+
+
 def error_code(code: int) -> ErrorCode:
     """Return the error code. Unknown numbers become UNKNOWN_SERVER_ERROR, as in Kafka's clients."""
     try:

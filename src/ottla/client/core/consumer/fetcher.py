@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from ottla.client.core.call import error_code
+from ottla.client.core.call import error_code, topic_error
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView
 from ottla.client.core.consumer.fetch_position import NO_TOPIC_ID, FetchPosition
 from ottla.client.core.consumer.fetch_request import fetch_request
@@ -452,7 +452,7 @@ class Fetcher:
             self.needs_metadata = True
             self._retry_later(partition, now_ms)
         else:
-            raise ApiError(code)
+            raise topic_error(code, partition.topic)
 
     def _retry_later(self, partition: TopicPartition, now_ms: int) -> None:
         position = self._positions.get(partition)

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from ottla.client.core.call import error_code
+from ottla.client.core.call import error_code, topic_error
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView
 from ottla.client.core.producer.batch import Batch, ProducerIdentity
 from ottla.client.core.producer.partition_queue import PartitionQueue
@@ -375,7 +375,7 @@ class ProducerCore:
         return [self._fail(batch, code, code.text if message is None else message)]
 
     def _fail(self, batch: Batch, code: ErrorCode, message: str) -> Outcome:
-        error = ApiError(code, message)
+        error = topic_error(code, batch.partition.topic, message)
         self._note_failure(batch, error)
         self._remove_first(batch)
         return Failed(batch, error)
