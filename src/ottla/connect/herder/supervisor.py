@@ -195,7 +195,7 @@ class SupervisedTask:
 
         A stalled task stays RUNNING, with the reason in its trace, because Kafka's tools know no other state.
         """
-        trace = self.stall or self.progress.warning
+        trace = " ".join(filter(None, (self.stall, self.progress.warning))) or None
         if trace and (self.status is None or not (self.status.trace or "").startswith(trace)):
             _log.warning("Task %s: %s", self._id, trace)
         if trace is None and self.waiting_records:

@@ -88,7 +88,7 @@ def _progress_here(context: Context) -> _Progress:
 def _task_progress(context: Context, task: TaskId) -> dict[str, Any]:
     supervised = context.herder.supervisor.tasks[task]
     progress = supervised.progress
-    error = " ".join(filter(None, (progress.warning, progress.last_error or supervised.last_failure))) or None
+    error = progress.last_error or supervised.last_failure or None
     return {
         "records": progress.records,
         "failed_records": progress.failed_records,

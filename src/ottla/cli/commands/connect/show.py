@@ -118,15 +118,17 @@ def _row(connector: Json) -> tuple[object, ...]:
 
 def _state(connector: Json) -> str:
     """Return the worst state of a connector and its tasks."""
-    tasks = connector["tasks"]
-    states = {
-        connector["state"],
-        *("STUCK" if t["state"] == "RUNNING" and t["trace"] else t["state"] for t in tasks),
-    }
-    order = ("FAILED", "STUCK", "STOPPED", "PAUSED", "RESTARTING", "UNASSIGNED", "RUNNING")
+    states = {connector["state"], *map(_task_state, connector["tasks"])}
+    order = ("FAILED", "STUCK", "WARNING", "STOPPED", "PAUSED", "RESTARTING", "UNASSIGNED", "RUNNING")
     return next(state for state in order if state in states)
 
 
+def _task_state(task: Json) -> str:
+    if task["state"] == "RUNNING" and task["trace"]:
+        return "STUCK" if task["is_stalled"] else "WARNING"
+    return str(task["state"])
+
+
 def _has_problems(overview: Json) -> bool:
-    has_failed = any(_state(connector) in ("FAILED", "STUCK") for connector in overview["connectors"])
-    return has_failed or any(worker["error"] for worker in overview["workers"])
+    is_ill = any(_state(connector) in ("FAILED", "STUCK", "WARNING") for connector in overview["connectors"])
+    return is_ill or any(worker["error"] for worker in overview["workers"])
