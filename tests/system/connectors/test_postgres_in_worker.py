@@ -16,11 +16,13 @@ from urllib.request import urlopen
 import psycopg
 import pytest
 
+from ottla.testing import broker
 from ottla.testing.registries import schema_registry
 from tests.docs.page import blocks
 from tests.support.console import console
 from tests.support.paths import ROOT
 from tests.support.postgres import Database, Postgres
+from tests.system.connect.worker_process import WorkerProcess
 from tests.system.connectors.debezium_cases import CONNECTOR
 from tests.system.connectors.deployment import OUTAGES, Deployment, deployed
 
@@ -66,6 +68,7 @@ def test_the_status_of_a_running_task_has_its_warning(deployment: Deployment, da
     worker.put("doses", CONNECTOR, topic_prefix="doses", slot_name="doses", **database.capture_keys(), **JSON)
     worker.expect(lambda: any("public.doses" in task.get("trace", "") for task in worker.tasks("doses")))
     assert worker.tasks("doses")[0]["state"] == "RUNNING"
+    assert str(worker.request("GET", "/ottla/overview")).count("public.doses (") == 1
     worker.request("DELETE", "/connectors/doses")
 
 
@@ -132,6 +135,44 @@ def test_a_change_that_cannot_be_written_stops_no_other_table_and_the_status_nam
         assert len(deployment.kafka.read("failed.one", 4)) == 4
         worker.expect(warned, equals={"early", "nan", "large", "retyped"})
         worker.request("DELETE", "/connectors/one")
+
+
+def test_a_missing_topic_stops_no_other_table_and_the_status_names_its_table(
+    database: Database, tmp_path: Path
+) -> None:
+    database.execute("""
+        create table homeless (id int primary key); insert into homeless values (1);
+        create table healthy (id int primary key); insert into healthy values (1)
+    """)
+    standalone = {"offset.storage.file.filename": str(tmp_path / "offsets")}
+    with (
+        broker(auto_create_topics_enable=False) as kafka,
+        WorkerProcess(tmp_path, kafka.bootstrap, standalone) as worker,
+    ):
+        topic = kafka.topic()
+        routing = {
+            "transforms": "route",
+            "transforms.route.type": "RegexRouter",
+            "transforms.route.regex": ".*healthy",
+            "transforms.route.replacement": topic,
+        }
+        keys = database.capture_keys() | JSON | routing | {"errors.tolerance": "all"}
+        worker.start().put("lost", CONNECTOR, topic_prefix="lost", slot_name="lost", **keys)
+        worker.expect(lambda: "public.homeless (some of its changes" in worker.trace("lost"))
+        database.execute("insert into homeless values (2); insert into healthy values (2)")
+        assert len(kafka.read(topic, 2, timeout_ms=60_000)) == 2
+        assert len(kafka.read("failed.lost", 2)) == 2
+
+
+def test_a_stuck_task_still_names_the_transaction_that_it_waits_for(
+    deployment: Deployment, database: Database, tmp_path: Path
+) -> None:
+    database.execute("create table beds (id int primary key)")
+    keys = {"offset.storage.file.filename": str(tmp_path / "offsets"), "task.stuck.timeout.ms": "3000"}
+    with WorkerProcess(tmp_path, deployment.kafka.bootstrap, keys) as worker, database.connect() as writer:
+        writer.execute("insert into beds values (1)")
+        worker.start().put("waits", CONNECTOR, topic_prefix="w", slot_name="w", **database.capture_keys())
+        worker.expect(lambda: re.search(rf"stuck.*process {writer.info.backend_pid}", worker.trace("waits")))
 
 
 def change_until(stop: threading.Event, database: Database) -> None:

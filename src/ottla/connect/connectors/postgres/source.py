@@ -66,7 +66,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
     @classmethod
     def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
         """All tables share one log, so a task that stopped at an invalid record would hold them all."""
-        if "errors.tolerance" in properties:
+        if properties.get("errors.tolerance", "all").strip().lower() != "all":
             return properties
         topic = f"failed.{properties.get('topic.prefix', '').strip()}"  # outside of the pattern PREFIX.*
         return {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": topic} | properties
