@@ -92,7 +92,11 @@ class Monitor:
             await asyncio.sleep(_CHECK_INTERVAL_S)
 
     def _metadata_is_equal(self) -> bool:
-        """Return whether all metadata logs have the same end and high watermark."""
+        """Return whether all metadata logs have the same end and high watermark, and are replayed as far."""
         replicas = [machine.running.replica for machine in self._members.machines]
-        cores = [replica.driver.core for replica in replicas if replica is not None]
-        return len({(core.log_end_offset, core.high_watermark, core.epoch) for core in cores}) == 1
+        positions = {
+            (core.log_end_offset, core.high_watermark, core.epoch, replica.metadata.image.provenance.offset)
+            for replica in filter(None, replicas)
+            for core in [replica.driver.core]
+        }
+        return len(positions) == 1
