@@ -1,6 +1,7 @@
 """The command `ottla` with its version, help and unknown commands."""
 
 import os
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -95,7 +96,7 @@ def test_a_missing_package_is_named_with_the_command_that_installs_it() -> None:
     )
     assert done.returncode == 1
     assert done.stderr.startswith("ottla: The Python package ")
-    assert done.stderr.endswith(f"make -C {LAUNCHER.parents[1]} .venv/run\n")
+    assert done.stderr.endswith(f"make -C {shlex.quote(str(LAUNCHER.parents[1]))} .venv/run\n")
     assert "Traceback" not in done.stderr
 
 

@@ -6,6 +6,7 @@ These tests are quick tests, so that they run on each version of Python. Other t
 import asyncio
 import json
 import re
+import shlex
 import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -114,7 +115,7 @@ def write_program(terminal: Terminal, name: str, output: str) -> None:
 
 
 def test_commands_that_need_no_node_work(terminal: Terminal) -> None:
-    terminal.variables["DATA"] = str(DATA / "by-kafka")
+    terminal.variables["DATA"] = shlex.quote(str(DATA / "by-kafka"))
     terminal.run(steps.WITHOUT_NODE)
 
 

@@ -178,7 +178,7 @@ def test_a_value_that_would_change_is_refused_and_not_quoted(type_: Any, value: 
     ],
 )
 def test_an_undecodable_record_is_not_quoted(type_: Any, text: str, reason: str) -> None:
-    record: Any = ConsumerRecord._make(["a", 0, 7, 0, None, (text % SECRET).encode(), (), 0, 0, 0])
+    record: Any = ConsumerRecord("a", 0, 7, 0, None, (text % SECRET).encode())
     with pytest.raises(UndecodableRecord, match=f"a-0 at offset 7.*{reason}") as raised:
         Topic("a", value=type_).deserialize(record)
     assert SECRET not in "".join(format_exception(raised.value))
