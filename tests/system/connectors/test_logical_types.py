@@ -39,6 +39,7 @@ ROUTES = [
 """A list in its own format, or after a connector has written it with a converter."""
 FORMATS = "io.confluent.connect.s3.format"
 PARQUET = {"format.class": f"{FORMATS}.parquet.ParquetFormat"}
+CONVERTED_FOR_DATA_FRAMES = ("io.debezium.time.ZonedTimestamp", "io.debezium.data.VariableScaleDecimal")
 
 
 class Row(NamedTuple):
@@ -129,6 +130,8 @@ def test_parquet_has_a_type_for_each_counted_time_and_keeps_all_other_values(
         if isinstance(meaning, date | time) and not isinstance(row.value[name], str):
             assert pa.types.is_temporal(table[name].type), name
             assert table[name].cast(pa.scalar(meaning).type).to_pylist() == [meaning], name
+        elif row.schema.fields[name].name in CONVERTED_FOR_DATA_FRAMES:
+            assert table[name].to_pylist() == [meaning], name
         else:
             assert table[name].to_pylist() == [row.value[name]], name
 

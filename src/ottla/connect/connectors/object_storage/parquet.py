@@ -87,7 +87,7 @@ def _arrow_type(schema: Schema | None) -> Any:
         parameters = schema.parameters or {}
         digits = int(parameters.get("connect.decimal.precision", _DIGITS_MAX))
         return (pa.decimal128 if digits <= _DIGITS_MAX else pa.decimal256)(digits, int(parameters["scale"]))
-    if (arrow_type := _LOGICAL.get(logical_type(schema))) is not None:
+    if (arrow_type := _LOGICAL.get(_logical_name(schema))) is not None:
         return arrow_type
     match schema.type:
         case Type.STRUCT:
@@ -99,11 +99,17 @@ def _arrow_type(schema: Schema | None) -> Any:
     return _PLAIN[schema.type]
 
 
+def _logical_name(schema: Schema) -> str:
+    """Return the logical type. The big decimals of Avro and Protobuf stay strings, which keep each digit."""
+    logical = logical_type(schema)
+    return "string" if logical == "decimal" and schema.type is Type.STRING else logical
+
+
 def _converter(schema: Schema | None) -> Convert | None:
     """Return the function that decodes the values that Arrow can't take, or None if a schema has none."""
     if schema is None:
         return None
-    if (logical := logical_type(schema)) == "zoned":
+    if (logical := _logical_name(schema)) == "zoned":
         return _instant
     if logical == "decimal":
         return _decimal
