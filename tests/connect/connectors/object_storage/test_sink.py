@@ -378,3 +378,20 @@ def test_parquet_has_types_for_a_captured_timestamptz_and_a_plain_numeric(tmp_pa
     expected = {"at": datetime(2026, 1, 2, 3, 4, 5, 6, UTC), "mg": Decimal("1.23"), "times": [None]}
     assert parquet.ParquetFile(path).read().to_pylist() == [{"after": expected}, {"after": None}]
     assert sink.failed_offsets == [2]
+
+
+@pytest.mark.parametrize(
+    ("text", "epoch_s"),
+    [
+        ("+10000-01-01T04:59:59.000000Z", 253_402_318_799),
+        ("0000-12-31T23:00:00Z", -62_135_600_400),
+        ("-0001-12-31T00:00:00Z", -62_167_305_600),
+    ],
+)
+def test_parquet_takes_a_timestamptz_of_any_year(tmp_path: Path, text: str, epoch_s: int) -> None:
+    zoned = Schema(Type.STRING, name="io.debezium.time.ZonedTimestamp")
+    with new_sink(tmp_path, PARQUET) as sink:
+        sink.write({"at": text}, schema=Schema(Type.STRUCT, fields={"at": zoned}))
+        sink.commit()
+    [path] = tmp_path.rglob("*.parquet")
+    assert parquet.ParquetFile(path).read()["at"][0].value == epoch_s * 1_000_000

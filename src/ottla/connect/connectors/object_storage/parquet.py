@@ -1,7 +1,7 @@
 """The Parquet format, and the mapping from Connect schemas to Arrow types."""
 
 from collections.abc import Hashable, Sequence
-from datetime import datetime
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any, Final
 
@@ -29,6 +29,9 @@ _PLAIN: Final = {
 _FREE_SCALE: Final = 20
 """The scale for decimals whose schema has none. PostgreSQL gives 1/3 as many digits."""
 _INFINITE: Final = {"infinity": 2**63 - 1, "-infinity": -(2**63) + 1}
+_EPOCH: Final = datetime.fromtimestamp(0, UTC)
+_CALENDAR_CYCLE: Final = timedelta(days=146_097)
+"""The Gregorian calendar repeats after 400 years."""
 _LOGICAL: Final = {
     "decimal": pa.decimal128(_DIGITS_MAX, _FREE_SCALE),
     "zoned": pa.timestamp("us", "UTC"),
@@ -128,7 +131,15 @@ def _struct(fields: dict[str, Convert], value: Any) -> Any:
 
 
 def _instant(value: Any) -> Any:
-    return _INFINITE.get(value) or datetime.fromisoformat(value) if isinstance(value, str) else value
+    """Convert ISO 8601 to microseconds since 1970, also for years before 1 and after 9999."""
+    if not isinstance(value, str):
+        return value
+    if value in _INFINITE:
+        return _INFINITE[value]
+    year_end = value.index("-", 1)
+    cycles, years = divmod(int(value[:year_end]) - _EPOCH.year, 400)
+    moment = datetime.fromisoformat(f"{_EPOCH.year + years}{value[year_end:]}")
+    return (moment - _EPOCH + cycles * _CALENDAR_CYCLE) // timedelta.resolution
 
 
 def _decimal(value: Any) -> Any:
