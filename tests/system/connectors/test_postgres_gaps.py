@@ -1,5 +1,6 @@
 """The status names what change capture waits for, or can't repair. See also `copies/test_migrations.py`."""
 
+import asyncio
 import re
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -7,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from ottla.connect import SourceRecord
+from ottla.connect.api.snapshot_source import SnapshotRequest
 from ottla.connect.connectors.postgres import source as capturing
 from ottla.testing import SourceDriver
 from tests.support.postgres import Database, Postgres
@@ -149,6 +151,44 @@ def test_a_request_ends_the_warning_of_its_table_and_is_applied_once(
         request(source, action, "public.t")
         assert [len(drain(source, database)) for _ in range(2)] == [rows, 0]
         assert ["public.t" in str(source.warning), "public.marks" in str(source.warning)] == [False, True]
+
+
+def test_a_dismissal_takes_no_snapshot_with_the_snapshot_mode_always(database: Database) -> None:
+    database.execute(TABLES)
+    with capture(database, snapshot_mode="always", table_include_list="public.(t|marks)") as source:
+        source.read(2)
+        drain(source, database)
+        request(source, "dismiss")
+        assert drain(source, database) == []
+
+
+def test_the_warning_of_a_table_that_has_left_the_list_can_be_dismissed(database: Database) -> None:
+    with source_of(database) as source:
+        source.read(2)
+        database.execute("drop table t")
+        drain(source, database)
+        source._properties["table.include.list"] = "public.marks"
+        drain(source, database)
+        assert "public.t (" in (source.warning or "")
+        assert isinstance(source._source, capturing.PostgresSource)
+        asyncio.run(source._source.check_request(SnapshotRequest("dismiss", ["public.t"])))
+        request(source, "dismiss", "public.t")
+        drain(source, database)
+        assert source.warning is None
+
+
+def test_a_table_that_returns_to_the_list_gets_a_snapshot_and_a_warning(database: Database) -> None:
+    database.execute(TABLES)
+    with capture(database, publication_name="everything", table_include_list="public.(t|marks)") as source:
+        source.read(2)
+        source._properties["table.include.list"] = "public.marks"
+        drain(source, database)
+        database.execute("delete from t where id = 1")
+        drain(source, database)
+        assert not source.warning
+        source._properties["table.include.list"] = "public.(t|marks)"
+        assert summary(drain(source, database)) == [("r", 2, "Bo")]
+        assert "public.t (it was not captured for a while" in (source.warning or "")
 
 
 def test_the_status_shows_a_snapshot_while_it_runs(database: Database) -> None:

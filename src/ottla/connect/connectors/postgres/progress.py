@@ -10,7 +10,7 @@ from ottla.connect.api.records import Position
 from ottla.connect.connectors.postgres.gaps import Gap, with_gaps
 from ottla.connect.connectors.postgres.inventory import decode
 
-_LISTS: Final = ("only", "repeated", "requested")
+_LISTS: Final = ("only", "repeated", "requested", "former")
 
 
 class KeyPart(NamedTuple):
@@ -48,6 +48,8 @@ class CaptureProgress(NamedTuple):
     """The warnings that no operator has ended yet."""
     checked_xid: int = 0
     """All transactions before this one had ended when the inventory was read."""
+    former: tuple[int, ...] = ()
+    """The oids of the tables that still exist, but are no longer captured."""
 
     @classmethod
     def of(cls, offset: Position) -> Self:
@@ -57,7 +59,7 @@ class CaptureProgress(NamedTuple):
         try:
             last_key = msgspec.json.decode(offset.get("_last_key", "[]"), type=tuple[KeyPart, ...])
             gaps = msgspec.json.decode(offset.get("_gaps", "[]"), type=tuple[Gap, ...])
-            only, repeated, requested = (
+            only, repeated, requested, former = (
                 tuple(map(int, str(offset.get(f"snapshot_{name}", "")).split())) for name in _LISTS
             )
             decode(inventory := offset.get("_inventory", ""))
@@ -78,6 +80,7 @@ class CaptureProgress(NamedTuple):
             inventory=inventory,
             gaps=gaps,
             checked_xid=offset.get("_checked_xid", 0),
+            former=former,
         )
 
     def has_passed(self, oid: int) -> bool:

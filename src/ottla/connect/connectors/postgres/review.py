@@ -38,9 +38,11 @@ async def review(session: Session, config: CaptureConfig, progress: CaptureProgr
         if refusal := inventory.exposing_rename(old, tables.get(oid), config):
             refusals[oid] = refusal
             tables[oid] = old  # so that the next review finds the rename again
-    found = [*_gone(earlier, tables, config), *_generated(earlier, tables)]
+    found = [*_gone(earlier, tables, config), *_returned(progress, tables), *_generated(earlier, tables)]
     found += [gap async for gap in _compare(session, config, progress, tables)]
-    progress = progress._replace(inventory=inventory.encode(tables), checked_xid=oldest_xid)
+    uncaptured = (oid for oid, table in tables.items() if table is None)
+    former = tuple(oid for oid in uncaptured if earlier.get(oid) or oid in progress.former)
+    progress = progress._replace(inventory=inventory.encode(tables), checked_xid=oldest_xid, former=former)
     if found:
         ((lsn,),) = await session.query(_LSN)
         progress = progress._replace(gaps=with_gaps(progress.gaps, [Gap(*gap, int(lsn)) for gap in found]))
@@ -53,6 +55,11 @@ def _gone(earlier: Inventory, tables: Inventory, config: CaptureConfig) -> Itera
             table = tables.get(oid)
             if table is None or table.is_dropped or table.name != old.name:
                 yield old.name, GONE
+
+
+def _returned(progress: CaptureProgress, tables: Inventory) -> Iterator[tuple[str, str]]:
+    for table in filter(None, map(tables.get, progress.former)):
+        yield table.name, "it was not captured for a while, so a copy may have rows that are gone"
 
 
 def _generated(earlier: Inventory, tables: Inventory) -> Iterator[tuple[str, str]]:

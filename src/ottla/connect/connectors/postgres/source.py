@@ -84,11 +84,11 @@ class PostgresSource(SnapshotSource, CaptureConfig):
 
     async def check_request(self, request: SnapshotRequest) -> None:
         unknown = {name for name in request.tables if "." not in name}
-        unknown = unknown or {name for name in request.tables if not self.captures_table(*name.split(".", 1))}
-        if request.action == "snapshot" and not unknown:
+        if request.action == "snapshot" and not unknown:  # a warning can outlast the capture of its table
             async with aclosing(await Session.connect(self.libpq_options())) as session:
                 published = await published_tables(session, self)
-            unknown = set(request.tables) - {f"{table.schema}.{table.name}" for table in published}
+            captured = [table for table in published if self.captures_table(table.schema, table.name)]
+            unknown = set(request.tables) - {f"{table.schema}.{table.name}" for table in captured}
         if unknown:
             raise ConnectError(f"The connector captures no table {min(unknown)}. Give it as SCHEMA.TABLE.")
 
@@ -197,10 +197,10 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                 yield batch
 
     async def _after_requests(self, progress: CaptureProgress | None) -> CaptureProgress | None:
-        """Apply the operator's requests and `snapshot.mode=always`. A first snapshot fulfils them all."""
+        """Apply the operator's requests, or else `snapshot.mode=always`. A first snapshot fulfils all."""
         requests = SnapshotRequest.all_in(self.task.offsets())
         if progress is not None:
-            if self._owes_snapshot and progress.table_oid is None:
+            if self._owes_snapshot and not requests and progress.table_oid is None:
                 progress = with_request(progress, lambda _: True)
             for _, request in requests:
                 gaps = tuple(gap for gap in progress.gaps if not request.covers(gap.table))
