@@ -253,3 +253,19 @@ def test_windows_end_by_the_clock_when_a_stream_falls_silent() -> None:
     driver.send(TOTALS, 1, key="ana", timestamp_ms=60_000)
     driver.send(TOTALS, 1, key="ana", timestamp_ms=120_000)
     assert driver.read(TOTALS_OUT) == [("ana", 1)]
+
+
+def test_each_stream_of_a_cogroup_can_have_new_keys() -> None:
+    def count_word(total: int, _: str) -> int:
+        return total + 1
+
+    app = App("app")
+    words = app.stream(LINES).group_by(str.lower, key=str)
+    numbers = app.stream(TOTALS).group_by(lambda _: "icu", key=str)
+    both = words.cogroup(count_word).cogroup(numbers, lambda total, number: total + number)
+    both.aggregate("sums", int).to(TOTALS_OUT)
+    driver = TopologyTestDriver(app)
+    driver.send(LINES, "ICU")
+    driver.send(TOTALS, 10, key="ana")
+    assert driver.read(TOTALS_OUT) == [("icu", 1), ("icu", 11)]
+    assert list(app.topology.repartition_topics) == ["sums-repartition", "sums-2-repartition"]

@@ -69,7 +69,8 @@ def aggregate_cogrouped(
 ) -> AggregatedTable:
     """Combine the records of several streams. Each part is a stream and the function that adds a value."""
     values = StoredValues(name)
-    steps = [step.partitioned_by_key(name) for step, _ in parts]
+    topic_names = (name if number == 1 else f"{name}-{number}" for number in range(1, len(parts) + 1))
+    steps = [step.partitioned_by_key(next(topic_names)) if step.has_new_key else step for step, _ in parts]
     topology = steps[0].topology
     topology.copartitioned += [(steps[0].name, step.name) for step in steps[1:]]
     store, key, start = _results(steps[0].key, value, windows, Emit(), ttl, values)
