@@ -1,10 +1,13 @@
 """`read_topic` returns the committed records of a topic as rows, and ends by itself."""
 
 import json
+from dataclasses import make_dataclass
 from datetime import UTC, date, datetime, timedelta
 from typing import Any
 from uuid import uuid4
 
+import msgspec
+import pydantic
 import pytest
 
 from ottla.client import RegistryError, Topic, UndecodableRecord, UnknownTopicOrPartition
@@ -123,6 +126,19 @@ def test_a_protobuf_message_has_the_types_of_python(bootstrap: str) -> None:
 def test_a_typed_topic_decodes_with_its_own_types(bootstrap: str) -> None:
     topic = Topic(written(bootstrap, (2**40).to_bytes(8)), key=str, value=int)
     assert [row["value"] for row in rows(bootstrap, topic)] == [2**40]
+
+
+@pytest.mark.parametrize(
+    "class_",
+    [
+        make_dataclass("Dataclass", [("born", date)]),
+        msgspec.defstruct("Struct", [("born", date)]),
+        pydantic.create_model("Model", born=(date, ...)),
+    ],
+)
+def test_each_field_of_a_typed_value_is_a_column(ottla_servers: str, class_: type[Any]) -> None:
+    topic = Topic(written(ottla_servers, b'{"born": "1990-05-04"}'), key=str, value=class_)
+    assert list(map(fields, rows(ottla_servers, topic))) == [{"born": date(1990, 5, 4)}]
 
 
 @pytest.mark.parametrize(

@@ -13,6 +13,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.settings import ClientSettings
 from ottla.client.runtime.ports import wall_ms
 from ottla.client.serdes.invalid_data import InvalidData, describe_error
+from ottla.client.serdes.round_trip import field_names
 from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER, schema_id_of
 from ottla.client.topic import Topic, UndecodableRecord, name_of
 from ottla.protocol.errors import ApiError, UnknownTopicOrPartition
@@ -132,12 +133,20 @@ def _row(
         except (ValueError, OverflowError, RecursionError) as error:
             raise UndecodableRecord(record, f"It can't be decoded: {describe_error(error)}") from None
     return {
-        **(value if isinstance(value, dict) else {} if value is None else {"value": value}),
+        **_columns(value),
         "_key": key,
         "_timestamp": _EPOCH + record.timestamp * _MILLISECOND if record.timestamp >= 0 else None,
         "_partition": record.partition,
         "_offset": record.offset,
     }
+
+
+def _columns(value: Any) -> dict[str, Any]:
+    if isinstance(value, dict) or hasattr(type(value), "model_fields"):  # a pydantic model yields its items
+        return dict(value)
+    if (names := field_names(value)) is not None:
+        return {name: getattr(value, name) for name in names}
+    return {} if value is None else {"value": value}
 
 
 def _decoded(record: RawRecord, data: bytes | None, header: str, registry: "SchemaRegistry | None") -> Any:
