@@ -36,6 +36,22 @@ def test_the_marker_of_a_transaction_is_no_lag_but_the_next_record_is() -> None:
     in_a_cluster(check, {"transaction.state.log.num.partitions": "1"})
 
 
+def test_the_records_of_a_transaction_are_lag_until_it_is_aborted() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        times = LagTimes()
+        await alter_offsets(cluster.client, "ward", {ORDERS: 0})
+        async with Producer(transactional_id="t", **cluster.members.settings("writer")) as producer:
+            producer.begin_transaction()
+            await producer.send(ORDERS.topic, b"x")
+            await asyncio.sleep(2)
+            assert await behind_ms(cluster, times) == pytest.approx(2_000, abs=500)
+            await producer.abort_transaction()
+        await asyncio.sleep(1)
+        assert await behind_ms(cluster, times) == 0
+
+    in_a_cluster(check, {"transaction.state.log.num.partitions": "1"})
+
+
 def test_without_reading_a_record_its_age_follows_from_earlier_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     async def check(cluster: SmallCluster) -> None:
         times = LagTimes()

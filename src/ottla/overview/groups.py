@@ -23,10 +23,18 @@ OFFSETS_TOPIC: Final = "__consumer_offsets"
 _DELAYS_S: Final = 0.5
 """Time budget for reading the timestamps of waiting records. Partitions with the largest lag come first."""
 _FETCHES_MAX: Final = 5
-"""The maximum number of fetches to find one timestamp.
+"""The maximum number of fetches to find one timestamp, with each isolation level.
 
 Each fetch skips transaction markers up to the end of a segment.
 """
+
+
+class RecordTime(NamedTuple):
+    """The timestamp of the next record. None if only transaction markers and aborted records follow."""
+
+    written_ms: int | None
+    is_final: bool
+    """False if it can change when the log grows, by a new record or by the marker of an abort."""
 
 
 class PartitionProgress(NamedTuple):
@@ -53,7 +61,7 @@ class PartitionProgress(NamedTuple):
         return max(self.committed or 0, self.start or 0)
 
     def aged(self, written_ms: int | None, now_ms: int) -> "PartitionProgress":
-        """Add the result of `time_of_record`. Transaction markers do not count as lag."""
+        """Add the result of `time_of_record`. Transaction markers and aborted records alone are no lag."""
         if written_ms is None:
             return self._replace(lag=0, behind_ms=0)
         return self._replace(behind_ms=max(0, now_ms - written_ms))
@@ -270,7 +278,7 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
             partitions[name] = progress._replace(behind_ms=0)
         elif progress.lag and progress.behind_ms is None and progress.end is not None and can_read:
             try:
-                written_ms = await time_of_record(cluster, leader, name, progress.first, progress.end)
+                written_ms, _ = await time_of_record(cluster, leader, name, progress.first, progress.end)
             except AuthorizationFailed:
                 partitions[name] = progress.unreadable()
             except KafkaError:  # the age stays unknown
@@ -282,13 +290,20 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
 
 async def time_of_record(
     cluster: Cluster, leader: int, partition: TopicPartition, offset: int, end: int
-) -> int | None:
-    """Return the timestamp of the first record at or after `offset`. Raises KafkaError.
+) -> RecordTime:
+    """Return the time of the first record from `offset` to `end` that is not aborted. Raises KafkaError.
 
-    Returns None if only transaction markers follow up to `end`.
+    Committed reads end at an open transaction, or within a long aborted one. Then any record counts.
     """
-    for _ in range(_FETCHES_MAX):
-        record, offset = await call_once(cluster, record_at(leader, partition, offset))
-        if record is not None or offset >= end:
-            return None if record is None else record.timestamp
+    for read_committed in (True, False):
+        for _ in range(_FETCHES_MAX):
+            call = record_at(leader, partition, offset, read_committed=read_committed)
+            record, next_offset = await call_once(cluster, call)
+            if record is not None:
+                return RecordTime(record.timestamp, is_final=read_committed)
+            if next_offset >= end:
+                return RecordTime(None, is_final=False)
+            if next_offset == offset:
+                break
+            offset = next_offset
     raise KafkaError(f"No record of {partition} was found before offset {offset}.")

@@ -12,7 +12,7 @@ from itertools import zip_longest
 from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
-from ottla.overview.groups import GroupProgress, GroupsState, PartitionProgress, time_of_record
+from ottla.overview.groups import GroupProgress, GroupsState, PartitionProgress, RecordTime, time_of_record
 from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition
 
@@ -27,9 +27,9 @@ _Place = tuple[TopicPartition, int]
 
 
 class _Read(NamedTuple):
-    """The timestamp of the first record at an offset. None if only transaction markers follow."""
+    """The time of the first record at an offset, and the end of its partition when it was read."""
 
-    written_ms: int | None
+    time: RecordTime
     end: int
 
 
@@ -70,12 +70,12 @@ class LagTimes:
                 self._ends[at] = at_ms, {name: end for name, end in ends.items() if name.topic not in old}
 
     def _forget(self, wanted: Mapping[_Place, int], now_ms: int) -> None:
-        """Drop stale timestamps: the log was truncated, or has grown after only markers were found."""
+        """Drop stale timestamps: the log was truncated, or has grown since a result that is not final."""
         self._reads = {
             place: read
             for place, read in self._reads.items()
             if place in wanted
-            and (wanted[place] == read.end or (wanted[place] > read.end and read.written_ms is not None))
+            and (wanted[place] == read.end or (wanted[place] > read.end and read.time.is_final))
         }
         self._failed &= wanted.keys()
         self._denied_ms = {
@@ -102,13 +102,13 @@ class LagTimes:
                 and name.topic not in self._denied_ms
             ):
                 try:
-                    written_ms = await time_of_record(cluster, leader, name, offset, wanted[name, offset])
+                    time = await time_of_record(cluster, leader, name, offset, wanted[name, offset])
                 except AuthorizationFailed:
                     self._denied_ms[name.topic] = state.now_ms
                 except KafkaError:  # the age stays unknown
                     self._failed.add((name, offset))
                 else:
-                    self._reads[name, offset] = _Read(written_ms, wanted[name, offset])
+                    self._reads[name, offset] = _Read(time, wanted[name, offset])
 
     def _with_ages(self, group: GroupProgress, now_ms: int) -> GroupProgress:
         ages = {name: self._aged(name, at, now_ms) for name, at in group.partitions.items()}
@@ -118,7 +118,7 @@ class LagTimes:
         if not progress.lag or progress.end is None:
             return progress._replace(behind_ms=0 if progress.lag == 0 else None)
         if (read := self._reads.get((name, progress.first))) is not None:
-            return progress.aged(read.written_ms, now_ms)
+            return progress.aged(read.time.written_ms, now_ms)
         aged = progress._replace(behind_ms=self._estimate_ms(name, progress.first, progress.end, now_ms))
         return aged.unreadable() if name.topic in self._denied_ms else aged
 

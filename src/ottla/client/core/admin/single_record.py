@@ -20,7 +20,9 @@ _BY_NAME_MAX = 12
 """The last version of Fetch with topic names instead of ids."""
 
 
-def record_at(node: int, partition: TopicPartition, offset: int) -> Call[tuple[RawRecord | None, int]]:
+def record_at(
+    node: int, partition: TopicPartition, offset: int, *, read_committed: bool = False
+) -> Call[tuple[RawRecord | None, int]]:
     """Return the first record at or after `offset`, and the offset up to which it has read.
 
     The record is None if the response has none.
@@ -32,7 +34,9 @@ def record_at(node: int, partition: TopicPartition, offset: int) -> Call[tuple[R
         partition=partition.partition, fetch_offset=offset, partition_max_bytes=_BYTES_MAX
     )
     request = FetchRequest(
-        max_bytes=_BYTES_MAX, topics=[FetchTopic(topic=partition.topic, partitions=[wanted])]
+        max_bytes=_BYTES_MAX,
+        isolation_level=int(read_committed),
+        topics=[FetchTopic(topic=partition.topic, partitions=[wanted])],
     )
 
     def read(response: FetchResponse) -> tuple[RawRecord | None, int]:
@@ -40,7 +44,7 @@ def record_at(node: int, partition: TopicPartition, offset: int) -> Call[tuple[R
         data = response.responses[0].partitions[0]
         raise_error(data.error_code)
         fetched = FetchedPartition(
-            partition, data, offset, read_committed=False, check_crcs=True, headers_max=_HEADERS_MAX
+            partition, data, offset, read_committed=read_committed, check_crcs=True, headers_max=_HEADERS_MAX
         )
         try:
             return next(iter(fetched.next_records()), None), fetched.position
