@@ -29,6 +29,8 @@ class Kind(NamedTuple):
     is_exactly_once: bool = False
     outlasts_hung_calls: bool = True
     """Whether the reader goes on after a call that it can't cancel. A worker kills such a task instead."""
+    buffer_s: int = 0
+    """How long after the start of an attempt its call can begin."""
 
     @property
     def defects(self) -> list[Defect]:
@@ -48,6 +50,9 @@ _SINK: Final = Kind(
 _ORDERED_SINK: Final = _SINK._replace(
     name="a sink with the order of partitions", reader=sinks.OrderedSinkTask, lane_of=partition_of
 )
+_BUFFERING_SINK: Final = _ORDERED_SINK._replace(
+    name="a sink with a buffer", reader=sinks.BufferingSinkTask, buffer_s=sinks.FLUSH_INTERVAL_S
+)
 KINDS: Final = (
     Kind("a consumer", readers.Processing, key_of),
     Kind("a concurrent consumer", readers.Concurrent, key_of, is_concurrent=True),
@@ -66,8 +71,8 @@ KINDS: Final = (
     _STREAMS._replace(name="Streams at least once", reader=readers.StreamsAtLeastOnce),
     _SINK,
     _ORDERED_SINK,
-    _ORDERED_SINK._replace(name="a sink with a buffer", reader=sinks.BufferingSinkTask),
-    _ORDERED_SINK._replace(
+    _BUFFERING_SINK,
+    _BUFFERING_SINK._replace(
         name="a sink with stored offsets", reader=sinks.StoringSinkTask, is_exactly_once=True
     ),
     _ORDERED_SINK._replace(name="an HL7 sink", reader=sinks.FeedTask, works_in_batches=False),

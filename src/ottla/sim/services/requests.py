@@ -54,7 +54,8 @@ class RequestsRun(ServiceRun):
         await self._skip_crashing_record()
         await self._send_requests()
         for number, withdrawn_s in self._withdrawn_s.items():
-            if (late_s := self._dependency.last_call_s.get(number, 0) - withdrawn_s) > _CALL_S:
+            late_s = self._dependency.last_call_s.get(number, 0) - withdrawn_s
+            if late_s > _CALL_S + self._kind.buffer_s:
                 text = f"{number} had a call {late_s:.0f} s after it was skipped, discarded or cancelled"
                 raise Violation(Invariant.FAILURE_POLICY, text)
 

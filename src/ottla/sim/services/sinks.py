@@ -24,6 +24,7 @@ from ottla.sim.services.readers import GROUP, Deployment, Reader
 from ottla.sim.services.records import FAILED, INPUT, number_of
 
 RECEIVER: Final = "receiver"
+FLUSH_INTERVAL_S: Final = 2
 _MLLP_PORT: Final = 2575
 _HEADER: Final = b"MSH|^~\\&|A|B|C|D|20260101||%b|%d|P|2.5\r"
 _STUCK_S: Final = 60
@@ -50,7 +51,7 @@ class BufferedCalls(Sink, SelfReconnecting):
 
     @property
     def flush_interval_ms(self) -> int:
-        return 2_000
+        return 1000 * FLUSH_INTERVAL_S
 
     async def open(self) -> None:
         self._deployment = _DEPLOYMENT.get()
