@@ -145,6 +145,7 @@ class _Loops:
             self._first_read.set()
         self._follower.has_news.set()
         await self._cluster.back_off(1)  # receipts can change the topic all the time
+        self._skips.update()  # what other tasks have read meanwhile does not end the wait below
         if states.exists:
             await states.wait_for_change(self._for_changes, _IDLE_MS)
         else:
