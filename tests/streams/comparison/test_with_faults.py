@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from ottla.streams import App, Topic
-from ottla.streams.tasks.task import StreamTask
+from ottla.streams.tasks.clock import TaskClock
 from ottla.streams.topology.graph import SavedTime
 from ottla.testing.streams import SimulatedTestDriver
 from tests.sim.planted.planting import instead
@@ -38,7 +38,7 @@ def test_faults_do_not_change_the_results(name: str, seed: int) -> None:
 
 @pytest.mark.slow
 def test_the_comparison_finds_tasks_that_forget_their_stream_time() -> None:
-    with instead(StreamTask, "saved_time", lambda self, name: SavedTime(-1)):
+    with instead(TaskClock, "saved_time", lambda self, name: SavedTime(-1)):
         results = (results_with_and_without_faults("suppress", seed) for seed in range(67, 80))
         assert any(with_faults != without_faults for with_faults, without_faults in results)
 
