@@ -250,7 +250,7 @@ class RecordProcessor(Generic[Key, Value]):
         """Try to finish a record. The attempt lasts as long as its call, so no call of its key overlaps."""
         await self._yielder.yield_if_due()
         record = pending.record
-        if record.is_replay and not await self._replays.confirm(record):
+        if record.is_replay and not await self._confirm_replay(record):
             return _Outcome.PAUSED
         if not self._owns(record):
             return _Outcome.FINISHED
@@ -265,6 +265,14 @@ class RecordProcessor(Generic[Key, Value]):
             is_finished = is_finished or not self._owns(record) or await self._try_finish(pending)
             self._state.forget_ended_calls()
         return _Outcome.FINISHED if is_finished else _Outcome.FAILED
+
+    async def _confirm_replay(self, record: RawRecord) -> bool:
+        try:
+            return await self._replays.confirm(record)
+        except RuntimeError:
+            if not self._is_ending:
+                raise
+            return False  # `run` has closed the client that reads the requests. The replay stays open
 
     def _may_join_batch(self, pending: PendingRecord) -> bool:
         record = pending.record
