@@ -47,7 +47,7 @@ def with_copies(forward: Callable[[Any, Any, int], None]) -> Callable[[Any, Any,
 
 def _copy(value: Any) -> Any:
     class_: type = type(value)
-    if class_ in IMMUTABLE:
+    if class_ in IMMUTABLE or class_ is object:  # a sentinel has only its identity
         return value
     if class_ is list:
         return [item if type(item) in IMMUTABLE else _copy(item) for item in value]
