@@ -16,9 +16,9 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.server.node.configuration.node_config import node_config
 from ottla.server.node.storage.formatter import FormatOptions
-from ottla.sim.backup.store import SimStore
 from ottla.sim.machine import SimMachine
 from ottla.sim.mount import Mount
+from ottla.sim.object_store import SimStore
 from ottla.sim.single_node import CONTROLLER_PORT, DATA, HOST, PORT, single_node
 from ottla.sim.world import SimWorld
 

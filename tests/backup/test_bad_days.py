@@ -6,7 +6,7 @@ from itertools import pairwise
 
 import pytest
 
-from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject, StoreError
+from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject
 from ottla.backup.repository.expiry import expire
 from ottla.backup.repository.manifest import Gap
 from ottla.backup.repository.points import find_point
@@ -15,12 +15,13 @@ from ottla.backup.restoring.committed import CommittedRecords
 from ottla.backup.restoring.positions import find_positions
 from ottla.client import Producer
 from ottla.client.connecting.cluster import cluster_of
+from ottla.host.ports import StoreUnavailable
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.findings import findings
 from ottla.protocol.ids import TopicPartition
 from ottla.server.node.storage.log_directories import StorageError
-from ottla.sim.backup.store import SimStore
 from ottla.sim.mount import Mount
+from ottla.sim.object_store import SimStore
 from tests.backup.site import ADDRESS, VITALS, Site, on_site
 
 
@@ -29,7 +30,7 @@ class FullStore(SimStore):
 
     async def create(self, path: str, content: bytes) -> bool:
         if "000002/manifests/0000000001" in self.objects and "000001" in await self.names(""):
-            raise StoreError("The store is full.")
+            raise StoreUnavailable("The store is full.")
         return await super().create(path, content)
 
 
@@ -38,7 +39,7 @@ class AppendOnlyStore(SimStore):
 
     async def delete(self, paths: Sequence[str]) -> None:
         await asyncio.sleep(15)
-        raise StoreError("Access is denied.")
+        raise StoreUnavailable("Access is denied.")
 
 
 async def follow(site: Site, duration_s: float, keep_ms: int | None = None) -> asyncio.Task[object]:
@@ -280,9 +281,9 @@ class CountingStore(SimStore):
 
     reads = 0
 
-    async def read(self, path: str) -> bytes | None:
+    async def get(self, path: str, positions: range | None = None) -> bytes | None:
         self.reads += 1
-        return await super().read(path)
+        return await super().get(path, positions)
 
 
 @on_site()

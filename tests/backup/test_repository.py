@@ -8,17 +8,17 @@ from click.testing import CliRunner
 
 from ottla.backup.copying.series_writer import SeriesWriter
 from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject
-from ottla.backup.repository.directory_store import DirectoryStore
 from ottla.backup.repository.manifest import Manifest, RestorePoint
 from ottla.backup.repository.repository import Repository
 from ottla.cli.commands.backup import list_points
+from ottla.host.object_stores.directory import DirectoryObjects
 
 KEY = b"the key of the test"
 
 
 def write(directory: Path, key: bytes | None, series: int = 1) -> Repository:
     async def append() -> Repository:
-        repository = await Repository.open_or_create(DirectoryStore(directory), key, "cluster")
+        repository = await Repository.open_or_create(DirectoryObjects(directory), key, "cluster")
         await repository.append(Manifest(series, series_began_ms=0), b"Zacarias")
         return repository
 
@@ -40,7 +40,7 @@ def test_only_the_right_key_opens_a_backup(
 ) -> None:
     write(tmp_path, written)
     with pytest.raises(BackupError, match=message):
-        asyncio.run(Repository.open(DirectoryStore(tmp_path), given))
+        asyncio.run(Repository.open(DirectoryObjects(tmp_path), given))
 
 
 @pytest.mark.parametrize("key", [KEY, None])

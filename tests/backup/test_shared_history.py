@@ -7,7 +7,7 @@ from contextlib import suppress
 import pytest
 
 from ottla.backup.repository import verification
-from ottla.sim.backup.store import SimStore
+from ottla.sim.object_store import SimStore
 from ottla.sim.world import SimWorld
 from tests.backup.site import VITALS, Site
 from tests.sim.test_tiered_storage import GatedObjects
@@ -28,10 +28,10 @@ class WatchedStore(SimStore):
         super().__init__()
         self.history_reads: list[str] = []
 
-    async def read(self, path: str) -> bytes | None:
+    async def get(self, path: str, positions: range | None = None) -> bytes | None:
         if path.startswith("history/"):
             self.history_reads.append(path)
-        return await super().read(path)
+        return await super().get(path, positions)
 
     def paths(self, prefix: str = "history/") -> set[str]:
         return {path for path in self.objects if path.startswith(prefix)}

@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 
-from ottla.backup.errors import BackupError, StoreError
+from ottla.backup.errors import BackupError
 from ottla.backup.repository.points import find_point
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
@@ -14,11 +14,12 @@ from ottla.backup.restoring.nodes import NodeToRestore
 from ottla.backup.restoring.space import check_space, make_room
 from ottla.backup.restoring.standby import Standby
 from ottla.client import Producer, TopicPartition
+from ottla.host.ports import StoreUnavailable
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import StorageError
-from ottla.sim.backup.store import SimStore
 from ottla.sim.machine import SimMachine
 from ottla.sim.mount import Mount
+from ottla.sim.object_store import SimStore
 from tests.backup.site import ADDRESS, VITALS, Site, on_site
 
 
@@ -234,5 +235,5 @@ async def test_a_standby_says_that_its_store_is_gone(site: Site) -> None:
     standby = Standby(await Repository.open(site.store, None), [node], [1])
     await standby.catch_up()
     site.store.objects.clear()
-    with pytest.raises(StoreError, match="Mount the store again"):
+    with pytest.raises(StoreUnavailable, match="Mount the store again"):
         await standby.catch_up()

@@ -7,10 +7,6 @@ class BackupError(KafkaError):
     """A backup or a restore can't continue."""
 
 
-class StoreError(BackupError):
-    """The store is unavailable or full, or it refuses a request."""
-
-
 class DamagedObject(BackupError):
     """An object of the backup is missing, or is not what the backup has written."""
 

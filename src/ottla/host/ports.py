@@ -10,6 +10,7 @@ page cache has. The simulator checks this.
 from collections.abc import AsyncIterator, Callable, Sequence
 from typing import Protocol
 
+from ottla.protocol.errors import KafkaError
 from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.uuid import Uuid
 
@@ -161,18 +162,24 @@ class Disk(Protocol):
         """
 
 
-class StoreUnavailable(Exception):
+class StoreUnavailable(KafkaError):
     """An object store is unreachable, is full or denies access. The message says why."""
 
 
 class ObjectStore(Protocol):
-    """The store of tiered storage. Keys are like relative paths. All methods raise StoreUnavailable."""
+    """The store of a tier or a backup. Keys are like relative paths. All methods raise StoreUnavailable."""
 
     async def put(self, key: str, parts: AsyncIterator[bytes]) -> None:
         """Write or replace an object durably. An error of `parts` is raised as it is."""
 
+    async def create(self, key: str, content: bytes) -> bool:
+        """Write an object atomically and durably. Return False, and change nothing, if it exists."""
+
     async def get(self, key: str, positions: range | None = None) -> bytes | None:
         """Return the bytes that an object has at `positions`, or all. Return None if it does not exist."""
+
+    async def names(self, directory: str) -> list[str]:
+        """Return the sorted names of the objects and directories in a directory. The root is ""."""
 
     async def delete(self, keys: Sequence[str]) -> None:
         """Delete those of the objects that exist."""

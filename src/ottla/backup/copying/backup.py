@@ -12,7 +12,7 @@ from ottla.backup.copying.clocks import TOLERANCE_MS, Clocks
 from ottla.backup.copying.credentials import Credentials
 from ottla.backup.copying.series import Series
 from ottla.backup.copying.shared_history import SharedHistory
-from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject, StoreError, UnstableCluster
+from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject, UnstableCluster
 from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.expiry import SERIES_PER_KEEP, expire
 from ottla.backup.repository.manifest import Manifest
@@ -23,6 +23,7 @@ from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.client.core.settings import ClientSettings
+from ottla.host.ports import StoreUnavailable
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError
 
@@ -104,7 +105,7 @@ class Backup:
                 conflict = None
                 self._current = current
                 if not self._options.follows:
-                    with suppress(StoreError):  # `run` tries again after the restore point, and raises
+                    with suppress(StoreUnavailable):  # `run` tries again after the restore point, and raises
                         await self._expire()  # makes room in a full store
                 await self._continue(current, unfinished)
                 if not self._options.follows:
@@ -112,7 +113,7 @@ class Backup:
             except ConcurrentWriter as error:
                 _log.warning("Another backup has written to this URL.")
                 conflict = error
-            except StoreError as error:
+            except StoreUnavailable as error:
                 if not self._options.follows:
                     raise
                 self._report(str(error))
@@ -193,7 +194,7 @@ class Backup:
             try:
                 await self._expire()
                 is_failing = False
-            except StoreError as error:
+            except StoreUnavailable as error:
                 if not is_failing:
                     _log.warning("%s", error)
                 is_failing = True
@@ -205,8 +206,8 @@ class Backup:
             return
         try:
             warning = await expire(self._repository, self._current, keep_ms, self._clocks.now_ms())
-        except StoreError as error:
-            raise StoreError(f"Old copies can't be deleted. {error}") from None
+        except StoreUnavailable as error:
+            raise StoreUnavailable(f"Old copies can't be deleted. {error}") from None
         if warning and warning != self._expiry_warning:
             _log.warning("%s", warning)
         self._expiry_warning = warning

@@ -9,7 +9,7 @@ from ottla.backup.repository.repository import Repository
 
 
 class SharedHistory:
-    """The methods raise StoreError."""
+    """The methods raise StoreUnavailable."""
 
     def __init__(self, repository: Repository, previous: Manifest | None, *, is_doubted: bool) -> None:
         """`previous` is the last manifest of that series. If it `is_doubted`, each object is read first."""

@@ -5,7 +5,7 @@ from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from typing import Final, TypeVar
 
-from ottla.backup.errors import BackupError
+from ottla.protocol.errors import KafkaError
 
 READS_MAX: Final = 16
 _BYTES_MAX: Final = 32 * 1024 * 1024
@@ -26,7 +26,7 @@ async def read_ahead(reads: "AsyncGenerator[Read[Result]]") -> AsyncGenerator[Re
                     running.append((size, asyncio.ensure_future(read())))
             except StopAsyncIteration:
                 pass
-            except BackupError as error:
+            except KafkaError as error:
                 failure = error
             if not running:
                 break

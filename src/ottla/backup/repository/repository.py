@@ -10,11 +10,11 @@ from typing import Final, Self
 
 import msgspec
 
-from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject, StoreError
+from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject
 from ottla.backup.repository.manifest import HistoryObject, Manifest
 from ottla.backup.repository.read_ahead import READS_MAX, Read, Result, read_ahead
 from ottla.backup.repository.sealing import Checksums, Encryption
-from ottla.backup.repository.store import Store
+from ottla.host.ports import ObjectStore, StoreUnavailable
 
 FORMAT_VERSION: Final = 1
 _HEADER: Final = "backup.json"
@@ -31,9 +31,11 @@ class _Header(msgspec.Struct):
 
 
 class Repository:
-    """The backup of one cluster. All methods raise StoreError, and those that read raise DamagedObject."""
+    """The backup of one cluster. All methods raise StoreUnavailable, and reads also DamagedObject."""
 
-    def __init__(self, store: Store, header: bytes, sealing: Encryption | Checksums, cluster_id: str) -> None:
+    def __init__(
+        self, store: ObjectStore, header: bytes, sealing: Encryption | Checksums, cluster_id: str
+    ) -> None:
         self._store = store
         self._header = header
         self._sealing = sealing
@@ -45,9 +47,9 @@ class Repository:
         """If set, `read` passes the errors of damaged objects here, and leaves these objects out."""
 
     @classmethod
-    async def open(cls, store: Store, secret: bytes | None) -> Self:
+    async def open(cls, store: ObjectStore, secret: bytes | None) -> Self:
         """Open an existing backup. `secret` is None without encryption. Raises BackupError."""
-        content = await store.read(_HEADER)
+        content = await store.get(_HEADER)
         if content is None:
             raise BackupError(f"The URL has no backup: {_HEADER} is missing.")
         header = _decode_header(content)
@@ -67,7 +69,7 @@ class Repository:
         return cls(store, header=content, sealing=sealing, cluster_id=cluster_id.decode())
 
     @classmethod
-    async def open_or_create(cls, store: Store, secret: bytes | None, cluster_id: str) -> Self:
+    async def open_or_create(cls, store: ObjectStore, secret: bytes | None, cluster_id: str) -> Self:
         """Open a backup. In an empty store, create it for this cluster first. Raises BackupError."""
         names = [name for name in await store.names("") if not name.startswith((".", "lost+found"))]
         if not names:
@@ -86,7 +88,7 @@ class Repository:
         """Return the number of manifests in a series."""
         if self.remembers_lengths and series in self._lengths:
             for length in range(self._lengths[series], self._lengths[series] + READS_MAX):
-                if await self._store.read(_manifest_path(series, length)) is None:
+                if await self._store.get(_manifest_path(series, length)) is None:
                     self._lengths[series] = length
                     return length
         names = await self._store.names(f"{series:06}/manifests")
@@ -210,29 +212,29 @@ class Repository:
             await self._store.delete(sorted(unused))
 
     async def check_is_last(self, manifest: Manifest) -> None:
-        """Raise StoreError if the store has lost `manifest`, and ConcurrentWriter if it has a later one."""
+        """Raise StoreUnavailable if the store has lost `manifest`, and ConcurrentWriter if it has a later one."""
         await self.check_present(manifest.series, (0, manifest.number))
-        if await self._store.read(_manifest_path(manifest.series, manifest.number + 1)) is not None:
+        if await self._store.get(_manifest_path(manifest.series, manifest.number + 1)) is not None:
             raise ConcurrentWriter(_CONCURRENT)
 
     async def check_present(self, series: int, numbers: Iterable[int] = ()) -> None:
-        """Raise StoreError unless the store still has this backup's header, and these manifests.
+        """Raise StoreUnavailable unless the store still has this backup's header, and these manifests.
 
         A store that was unmounted, emptied or rolled back accepts new objects, but they can't be restored.
         """
         paths = [_manifest_path(series, number) for number in numbers]
-        header, *manifests = await asyncio.gather(*map(self._store.read, [_HEADER, *paths]))
+        header, *manifests = await asyncio.gather(*map(self._store.get, [_HEADER, *paths]))
         if header != self._header:
-            raise StoreError(
+            raise StoreUnavailable(
                 f"The URL no longer has this backup: {_HEADER} is missing or replaced. Mount the store "
                 "again, or start a backup with a new URL."
             )
         if None in manifests:
-            raise StoreError(f"The store has lost the object {paths[manifests.index(None)]}.")
+            raise StoreUnavailable(f"The store has lost the object {paths[manifests.index(None)]}.")
 
     async def content(self, path: str) -> bytes:
         """Return the unsealed content of an object."""
-        sealed = await self._store.read(path)
+        sealed = await self._store.get(path)
         content = None if sealed is None else self._sealing.unseal(path, sealed)
         if content is None:
             raise DamagedObject(f"The object {path} is {'missing' if sealed is None else 'damaged'}.")

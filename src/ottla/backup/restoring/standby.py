@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import aclosing
 from typing import Final
 
-from ottla.backup.errors import DamagedObject, StoreError
+from ottla.backup.errors import DamagedObject
 from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import last_manifests
@@ -17,6 +17,7 @@ from ottla.backup.restoring.nodes import NodeToRestore, check_nodes, claim, remo
 from ottla.backup.restoring.space import check_space
 from ottla.backup.restoring.staged_logs import StagedLogs
 from ottla.client.runtime.ports import wall_ms
+from ottla.host.ports import StoreUnavailable
 
 _INTERVAL_S: Final = 5
 _log = logging.getLogger("ottla.backup")
@@ -53,7 +54,7 @@ class Standby:
         while True:
             try:
                 await self.catch_up(no_progress if self.point else progress)
-            except (StoreError, DamagedObject) as error:  # the backup replaces a damaged series
+            except (StoreUnavailable, DamagedObject) as error:  # the backup replaces a damaged series
                 if str(error) != problem:
                     _log.warning("The standby falls behind, and keeps trying. %s", error)
                 problem = str(error)

@@ -18,7 +18,6 @@ from ottla.backup.errors import DamagedObject
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import find_point, last_manifests, restore_points, time_text
 from ottla.backup.repository.repository import Repository
-from ottla.backup.repository.urls import store_at
 from ottla.backup.repository.verification import verify
 from ottla.cli.shared.client_properties import ClientProperties, read_properties
 from ottla.cli.toolkit.backup_access import (
@@ -38,6 +37,7 @@ from ottla.client import Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.client.connecting.cluster import Cluster
 from ottla.host.health_socket import reporting_health
+from ottla.host.object_stores.urls import store_at
 from ottla.host.system_calls import full_sync
 from ottla.ottla_command import ottla_command
 from ottla.protocol.topics import is_internal
@@ -85,7 +85,6 @@ def run(
     The exit code is 3 if the restore point lacks something, or is in doubt.
     """
     key = _required_key(key_file, is_declined=options["no_encryption"])
-    store = store_at(url)
     file = options["controller_config"]
     controller_settings = ClientProperties(read_properties(file)).settings("ottla-backup") if file else None
     producer = Producer(
@@ -109,6 +108,7 @@ def run(
         await reporter.report(manifest)
 
     async def back_up(cluster: Cluster) -> None:
+        store = store_at(url, is_private=True, creates=True)
         repository = await Repository.open_or_create(store, key, (await cluster.refresh([])).cluster_id or "")
         chosen = BackupOptions(
             follows=follow,

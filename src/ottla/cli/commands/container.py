@@ -17,6 +17,7 @@ from ottla.backup.errors import BackupError
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.host.entropy import SystemEntropy
+from ottla.host.ports import StoreUnavailable
 from ottla.server.node.configuration.files import environment_lines, file_properties, misspelt_variables
 from ottla.server.node.configuration.node_config import NodeConfig, node_config
 from ottla.server.node.first_start.formatting import format_node
@@ -158,7 +159,7 @@ def _prepare(properties: Path, environment: Mapping[str, str]) -> list[str]:
             click.echo(f"===> The cluster comes from a backup, so its id is {cluster_id} ...")
             restore.run(config, disk)
         format_node(config, _format_options(config, cluster_id), disk, SystemEntropy(), now_ms, click.echo)
-    except (StorageError, BackupError) as refusal:
+    except (StorageError, BackupError, StoreUnavailable) as refusal:
         raise CannotSetUp(str(refusal)) from refusal
     except ConfigException as error:
         raise CannotSetUp(error.sentence) from error

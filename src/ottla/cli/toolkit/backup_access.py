@@ -12,11 +12,12 @@ import click
 from ottla.backup.errors import BackupError, DamagedObject
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.repository import Repository
-from ottla.backup.repository.urls import store_at
 from ottla.backup.restoring.new_cluster import tiered_topics
 from ottla.cli.toolkit.options import FILE
 from ottla.cli.toolkit.output import printable
 from ottla.client.runtime.ports import wall_ms
+from ottla.host.object_stores.urls import store_at
+from ottla.host.ports import StoreUnavailable
 from ottla.ottla_command import ottla_command
 from ottla.overview.phrases import duration_text
 from ottla.overview.records.cursor import ReadRefused
@@ -117,5 +118,5 @@ def run_on_backup(url: str, key_file: str | None, work: Callable[[Repository], A
         raise click.ClickException(
             f"{damage}\n{advice}\nA restore can leave out damaged objects with --skip-damage."
         ) from None
-    except BackupError as error:
+    except (BackupError, StoreUnavailable) as error:
         raise click.ClickException(str(error)) from None

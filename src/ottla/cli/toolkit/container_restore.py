@@ -10,12 +10,12 @@ import click
 from ottla.backup.errors import BackupError
 from ottla.backup.repository.points import find_point, time_text
 from ottla.backup.repository.repository import Repository
-from ottla.backup.repository.urls import store_at
 from ottla.backup.restoring.new_cluster import NewCluster, restored_cluster_id
 from ottla.backup.restoring.nodes import NodeToRestore, check_nodes, restore_nodes
 from ottla.backup.restoring.space import check_space, make_room
 from ottla.backup.restoring.stage import Stage, confirming_emptiness, find_stage
 from ottla.cli.toolkit.backup_access import ends_text, read_key, warn_about_point
+from ottla.host.object_stores.urls import store_at
 from ottla.host.ports import Disk
 from ottla.host.system_calls import raise_open_files_limit
 from ottla.overview.records.cursor import ReadRefused

@@ -1,7 +1,7 @@
 """An `ObjectStore` in a directory, such as a network share."""
 
 import os
-from collections.abc import AsyncIterator, Iterator, Sequence
+from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -14,26 +14,53 @@ from ottla.host.system_calls import full_sync
 class DirectoryObjects:
     """Objects are files below `root`. While `root` is missing, the store counts as unavailable."""
 
-    def __init__(self, root: Path) -> None:
+    def __init__(self, root: Path, *, is_private: bool = False, creates: bool = False) -> None:
+        """`store_at` describes the options. Raises StoreUnavailable."""
         self._root = root.absolute()
+        self._opener = partial(os.open, mode=0o600 if is_private else 0o666)
+        if creates:
+            with self._using(needs_root=False):
+                make_directory(self._root)
 
     async def put(self, key: str, parts: AsyncIterator[bytes]) -> None:
-        await consume_in_thread(parts, partial(self._write, self._root / key))
+        await consume_in_thread(parts, partial(self._put, self._root / key))
+
+    async def create(self, key: str, content: bytes) -> bool:
+        return await in_daemon_thread(partial(self._create, self._root / key, content))
 
     async def get(self, key: str, positions: range | None = None) -> bytes | None:
         return await in_daemon_thread(partial(self._read, self._root / key, positions))
 
-    async def delete(self, keys: Sequence[str]) -> None:
-        await in_daemon_thread(partial(self._delete, [self._root / key for key in keys]))
+    async def names(self, directory: str) -> list[str]:
+        return await in_daemon_thread(partial(self._list, self._root / directory))
 
-    def _write(self, path: Path, parts: Iterator[bytes]) -> None:
+    async def delete(self, keys: Sequence[str]) -> None:
+        await in_daemon_thread(partial(self._delete, keys))
+
+    def _put(self, path: Path, parts: Iterable[bytes]) -> None:
         with self._using():
-            make_directory(path.parent)
-            with path.open("wb") as file:
-                file.writelines(parts)
-                file.flush()
-                full_sync(file.fileno())
+            self._write(path, parts)
             sync_directory(path.parent)
+
+    def _create(self, path: Path, content: bytes) -> bool:
+        temporary = path.with_name(f".{os.urandom(8).hex()}")
+        with self._using():
+            try:
+                self._write(temporary, [content])
+                os.link(temporary, path)  # unlike a rename, a link replaces nothing
+            except FileExistsError:
+                return False
+            finally:
+                temporary.unlink(missing_ok=True)
+            sync_directory(path.parent)
+        return True
+
+    def _write(self, path: Path, parts: Iterable[bytes]) -> None:
+        make_directory(path.parent)
+        with open(path, "wb", opener=self._opener) as file:
+            file.writelines(parts)
+            file.flush()
+            full_sync(file.fileno())
 
     def _read(self, path: Path, positions: range | None) -> bytes | None:
         with self._using(), suppress(FileNotFoundError), path.open("rb") as file:
@@ -43,19 +70,24 @@ class DirectoryObjects:
             return file.read(len(positions))
         return None
 
-    def _delete(self, paths: Sequence[Path]) -> None:
+    def _list(self, path: Path) -> list[str]:
+        with self._using(), suppress(FileNotFoundError, NotADirectoryError):
+            return sorted(child.name for child in path.iterdir())
+        return []
+
+    def _delete(self, keys: Sequence[str]) -> None:
         with self._using():
-            for path in paths:
-                path.unlink(missing_ok=True)
-            for partition in {path.parent for path in paths}:
+            for key in keys:
+                (self._root / key).unlink(missing_ok=True)
+            for parent in sorted({parent for key in keys for parent in Path(key).parents[:-1]}, reverse=True):
                 with suppress(OSError):  # it is not empty
-                    partition.rmdir()
-                    partition.parent.rmdir()
+                    (self._root / parent).rmdir()
 
     @contextmanager
-    def _using(self) -> Iterator[None]:
+    def _using(self, *, needs_root: bool = True) -> Iterator[None]:
         try:
-            self._root.stat()
+            if needs_root:
+                self._root.stat()
             yield
         except OSError as error:
             raise StoreUnavailable(f"The directory {self._root} can't be used: {error.strerror}.") from None

@@ -6,12 +6,12 @@ It calls obstore's blocking API in threads. The asynchronous API can crash a pro
 import os
 import re
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from datetime import timedelta
 from functools import partial
 from typing import Any, Final
 
-from obstore.exceptions import BaseError
+from obstore.exceptions import AlreadyExistsError, BaseError
 from obstore.store import S3Store
 
 from ottla.host.object_stores.threads import consume_in_thread, in_daemon_thread
@@ -34,7 +34,7 @@ class S3Objects:
         """`options` are obstore's, and override the variables `AWS_*`. Raises StoreUnavailable."""
         self._url = url
         with self._using():
-            self._bucket = open_bucket(url, options)
+            self._bucket = _open_bucket(url, options)
 
     async def put(self, key: str, parts: AsyncIterator[bytes]) -> None:
         def upload(content: Iterator[bytes]) -> None:
@@ -42,6 +42,14 @@ class S3Objects:
                 self._bucket.put(key, content, max_concurrency=2)
 
         await consume_in_thread(parts, upload)
+
+    async def create(self, key: str, content: bytes) -> bool:
+        with self._using(), suppress(AlreadyExistsError):
+            await in_daemon_thread(
+                partial(self._bucket.put, key, content, mode="create", use_multipart=False)
+            )
+            return True
+        return await self.get(key) == content  # a retry finds the object of its own first attempt
 
     async def get(self, key: str, positions: range | None = None) -> bytes | None:
         def download() -> bytes:
@@ -58,15 +66,37 @@ class S3Objects:
             return await in_daemon_thread(download)
         return None
 
+    async def names(self, directory: str) -> list[str]:
+        def keys() -> Iterator[str]:
+            if directory:  # page by page, because a directory can have 500,000 objects
+                yield from (entry["path"] for page in self._bucket.list(directory) for entry in page)
+            else:
+                found = self._bucket.list_with_delimiter()
+                yield from found["common_prefixes"]
+                yield from (entry["path"] for entry in found["objects"])
+
+        names = (key.removeprefix(f"{directory}/").partition("/")[0] for key in keys())
+        with self._using():
+            return await in_daemon_thread(lambda: sorted(set(names)))
+
     async def delete(self, keys: Sequence[str]) -> None:
         with self._using():
             await in_daemon_thread(partial(self._bucket.delete, keys))
 
-    def _using(self) -> AbstractContextManager[None]:
-        return translating_errors(self._url, StoreUnavailable)
+    @contextmanager
+    def _using(self) -> Iterator[None]:
+        """Replace obstore's errors by one sentence, which quotes no credentials."""
+        try:
+            yield
+        except (BaseError, OSError, ValueError) as error:
+            causes = (found[1] for pattern in _CAUSES if (found := re.search(pattern, str(error))))
+            raise StoreUnavailable(
+                f"The store {self._url} can't be used: {next(causes, type(error).__name__)}. Check the "
+                "bucket, and AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
+            ) from None
 
 
-def open_bucket(url: str, options: Mapping[str, str]) -> S3Store:
+def _open_bucket(url: str, options: Mapping[str, str]) -> S3Store:
     given: dict[str, Any] = dict(options)
     endpoint = (
         given.get("endpoint") or os.environ.get("AWS_ENDPOINT_URL") or os.environ.get("AWS_ENDPOINT", "")
@@ -78,16 +108,3 @@ def open_bucket(url: str, options: Mapping[str, str]) -> S3Store:
         retry_config={"max_retries": 5, "retry_timeout": timedelta(seconds=30)},
         **given,
     )
-
-
-@contextmanager
-def translating_errors(url: str, error_class: type[Exception]) -> Iterator[None]:
-    """Replace obstore's errors by one sentence, which quotes no credentials."""
-    try:
-        yield
-    except (BaseError, OSError, ValueError) as error:
-        causes = (found[1] for pattern in _CAUSES if (found := re.search(pattern, str(error))))
-        raise error_class(
-            f"The store {url} can't be used: {next(causes, type(error).__name__)}. Check the "
-            "bucket, and AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
-        ) from None

@@ -11,8 +11,8 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import CallTarget
 from ottla.client.core.settings import ClientSettings
 from ottla.protocol.wire.message import Message
-from ottla.sim.backup.store import SimStore
 from ottla.sim.cluster.members import Members
+from ottla.sim.object_store import SimStore
 
 _MEAN_LIFE_S = 10.0
 _INTERVAL_S = 1.0

@@ -11,7 +11,6 @@ from ottla.client.core.admin.features import Direction, update_features
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.backup.follower import FollowingBackup
 from ottla.sim.backup.standby import promote_standby
-from ottla.sim.backup.store import SimStore
 from ottla.sim.chain.levels import LevelReader
 from ottla.sim.chain.member import BROKER_SETTINGS, CopyingMember
 from ottla.sim.chain.scenarios import ClusterChainRun
@@ -21,6 +20,7 @@ from ottla.sim.failures import failures_as_violations
 from ottla.sim.faults import within
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.mount import Mount
+from ottla.sim.object_store import SimStore
 from ottla.sim.outcome import Outcome
 from ottla.sim.world import SimWorld
 

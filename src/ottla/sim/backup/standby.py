@@ -3,19 +3,19 @@
 import asyncio
 from contextlib import suppress
 
-from ottla.backup.errors import StoreError
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.nodes import NodeToRestore, restore_nodes
 from ottla.backup.restoring.standby import Standby
+from ottla.host.ports import StoreUnavailable
 from ottla.protocol.records.batch import batches
 from ottla.server.core.log.checkpoints import HIGH_WATERMARKS, LOG_STARTS
 from ottla.server.node.configuration.node_config import NodeConfig
-from ottla.sim.backup.store import SimStore
 from ottla.sim.disk import SimDisk
 from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.mount import Mount
+from ottla.sim.object_store import SimStore
 from ottla.sim.world import SimWorld
 
 _PROCESSES = 4
@@ -37,7 +37,7 @@ async def promote_standby(
         repository = await Repository.open(seen, None)
         seen.faults = random
         standby = Standby(repository, [node._replace(disk=Mount(disk))], cluster.brokers)
-        with suppress(StoreError, TimeoutError):
+        with suppress(StoreUnavailable, TimeoutError):
             await asyncio.wait_for(standby.catch_up(), random.uniform(0, _LIFE_MAX_S))
         if random.random() < 0.5:
             await standby.close()

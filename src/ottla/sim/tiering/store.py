@@ -1,26 +1,24 @@
 """An object store in memory, with delays, failures and outages."""
 
 import asyncio
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import Sequence
 from random import Random
 from typing import Final
 
 from ottla.host.ports import StoreUnavailable
 from ottla.sim.loop import current_host
+from ottla.sim.object_store import SimStore
 
 _MEAN_CALM_S: Final = 6.0
 _MEAN_OUTAGE_S: Final = 2.0
 _FAILING_SHARES: Final = (0.0, 0.01, 0.1)
 
 
-class SimObjects:
-    """An `ObjectStore`. A request can fail before, during or after its effect.
-
-    As in a directory, an interrupted upload leaves a part of its object.
-    """
+class SimObjects(SimStore):
+    """A store that is always slow, and that some hosts can't reach for seconds."""
 
     def __init__(self, random: Random, hosts: Sequence[str]) -> None:
-        self.objects: dict[str, bytes] = {}
+        super().__init__(random)
         self.stopping = False
         self._random = random
         self._hosts = hosts
@@ -37,28 +35,10 @@ class SimObjects:
             await asyncio.sleep(random.uniform(0, 2 * _MEAN_OUTAGE_S))
             self._cut_off = ()
 
-    async def put(self, key: str, parts: AsyncIterator[bytes]) -> None:
-        await self._travel()
-        self.objects[key] = b""
-        content = b"".join([part async for part in parts])
-        await self._travel()
-        if key in self.objects:
-            self.objects[key] = content
-        await self._travel()
-
     async def get(self, key: str, positions: range | None = None) -> bytes | None:
+        content = await super().get(key, positions)
         await self._travel()
-        content = self.objects.get(key)
-        await self._travel()
-        return content if content is None or positions is None else content[positions.start : positions.stop]
-
-    async def delete(self, keys: Sequence[str]) -> None:
-        count = self._random.randint(0, len(keys))
-        for some in (keys[:count], keys[count:]):
-            await self._travel()
-            for key in some:
-                self.objects.pop(key, None)
-        await self._travel()
+        return content
 
     async def _travel(self) -> None:
         await asyncio.sleep(self._random.expovariate(1 / self._mean_delay_s))

@@ -5,12 +5,12 @@ from contextlib import suppress
 from pathlib import Path
 
 from ottla.config.config_exception import ConfigException
-from ottla.extras import install_command
-from ottla.host.object_stores.directory import DirectoryObjects, make_directory
-from ottla.host.ports import ObjectStore, StoreUnavailable
+from ottla.host.object_stores.directory import make_directory
+from ottla.host.object_stores.urls import store_at
+from ottla.host.ports import StoreUnavailable
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic
 from ottla.server.config.broker_values import BrokerValues
-from ottla.server.config.tiering import StoreSettings, metadata_topic_settings, store_settings
+from ottla.server.config.tiering import metadata_topic_settings, store_settings
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.replication.throttle import Throttle
 from ottla.server.node.roles.resources import Resources
@@ -40,9 +40,8 @@ def build_tiering(
     uploads = _throttle(values, "copy")
     downloads = _throttle(values, "fetch")
     try:
-        objects = Objects(
-            resources.platform.object_store or _open(settings), settings, clock, uploads, downloads
-        )
+        store = resources.platform.object_store or store_at(settings.url, settings.s3_options)
+        objects = Objects(store, settings, clock, uploads, downloads)
     except (ConfigException, StoreUnavailable) as error:
         raise StorageError(str(error)) from None
     problems = Problems(clock)
@@ -80,16 +79,6 @@ def prepare_store(resources: Resources, image: MetadataImage) -> None:
     if is_directory and not is_used:
         with suppress(OSError):  # the first copy reports it, and the other topics work meanwhile
             make_directory(Path(url).absolute())
-
-
-def _open(settings: StoreSettings) -> ObjectStore:
-    if not settings.url.startswith("s3://"):
-        return DirectoryObjects(Path(settings.url))
-    try:
-        from ottla.host.object_stores.s3 import S3Objects
-    except ModuleNotFoundError:
-        raise ConfigException(f"S3 needs the package obstore. Run: {install_command('s3')}") from None
-    return S3Objects(settings.url, settings.s3_options)
 
 
 def _throttle(values: BrokerValues, direction: str) -> Throttle:

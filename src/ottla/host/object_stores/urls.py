@@ -1,0 +1,35 @@
+"""Finds the object store that a URL names."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from urllib.parse import unquote
+
+from ottla.extras import install_command
+from ottla.host.object_stores.directory import DirectoryObjects
+from ottla.host.ports import ObjectStore, StoreUnavailable
+
+
+def store_at(
+    url: str, s3_options: Mapping[str, str] | None = None, *, is_private: bool = False, creates: bool = False
+) -> ObjectStore:
+    """Return the store for a path, `file:///PATH` or `s3://BUCKET/PREFIX`. Raises StoreUnavailable.
+
+    Args:
+        s3_options: Options of obstore, which override the variables `AWS_*`.
+        is_private: Whether only their owner may read the files in a directory.
+        creates: Whether to create a missing directory.
+    """
+    match url.split("://", 1):
+        case [path] if path:
+            return DirectoryObjects(Path(path), is_private=is_private, creates=creates)
+        case ["file", path]:
+            return DirectoryObjects(Path(unquote(path)), is_private=is_private, creates=creates)
+        case ["s3", location] if "@" not in location:
+            try:
+                from ottla.host.object_stores.s3 import S3Objects
+            except ModuleNotFoundError:
+                raise StoreUnavailable(
+                    f"S3 needs the package obstore. Run: {install_command('s3')}"
+                ) from None
+            return S3Objects(url, s3_options or {})
+    raise StoreUnavailable("The URL of a store is a directory, or s3://BUCKET/PREFIX.")
