@@ -49,7 +49,9 @@ def _measure(contender: Contender, *, restores: bool) -> Figures:
         reading_s = time.perf_counter() - began
         took_s, megabytes = _run("backup", "run", f"{directory}/backup", nodes.bootstrap)
         if restores:
-            took_s, megabytes = _run("restore", f"{directory}/backup", "--dir", f"{directory}/data")
+            took_s, megabytes = _run(
+                "restore", "cluster", f"{directory}/backup", "--dir", f"{directory}/data"
+            )
     return {
         THROUGHPUT: count * _SIZE / 1e6 / took_s,
         SHARE_OF_READING: reading_s / took_s,
@@ -69,9 +71,9 @@ def _promote(contender: Contender, megabytes: int) -> Figures:
             os.sync()
             backup_s, _ = _run("backup", "run", url, first_site.bootstrap)
         second_site = stack.enter_context(Nodes([OttlaNode(Path(directory, "second"))]))
-        restore = ("restore", url, "--dir", f"{directory}/second/data")
+        target = ("--dir", f"{directory}/second/data")
         began = time.perf_counter()
-        command = [sys.executable, "-m", "ottla", *restore, "--follow"]
+        command = [sys.executable, "-m", "ottla", "standby", "run", url, *target]
         standby = stack.enter_context(subprocess.Popen(command, env=_environment(), stdout=subprocess.PIPE))
         stack.callback(standby.kill)
         assert standby.stdout is not None
@@ -79,7 +81,7 @@ def _promote(contender: Contender, megabytes: int) -> Figures:
         standby_s = time.perf_counter() - began
 
         began = time.perf_counter()
-        _run(*restore)
+        _run("standby", "promote", *target)
         second_site.start()
         second_site.append("vitals", _SIZE)
         return {FAILOVER: time.perf_counter() - began, SHARE_OF_BACKUP: backup_s / standby_s}

@@ -67,9 +67,9 @@ backup:
 
 # Installs the cluster from a backup.
 restore:
-  # Runs a standby of `url` instead of the nodes, optionally behind by `delay`. To promote it, replace these by `at`.
+  # Runs a standby of `url` instead of the nodes, which holds a `window` of points. To promote it, replace these by `at`.
   follow: false
-  delay: ""
+  window: ""
   # These three determine the cluster id, so they must never change afterwards.
   at: "" # a restore point, exactly as `ottla backup list` shows it
   brokers: 0 # broker.replicas at the time of the installation

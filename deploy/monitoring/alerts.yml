@@ -254,7 +254,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The standby {{ $labels.instance }} has no recent restore point.
+          summary: The standby {{ $labels.instance }} is not ready for a promotion.
           description: >-
             A promotion would take long, or lose data. Check that the backup runs, and read the log of the standby.
 

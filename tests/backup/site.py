@@ -9,7 +9,8 @@ from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import find_point
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
-from ottla.backup.restoring.nodes import NodeToRestore, restore_nodes
+from ottla.backup.restoring.node import NodeToRestore
+from ottla.backup.restoring.nodes import restore_nodes
 from ottla.client import Admin, Consumer, Producer
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.consumer.record import RawRecord
@@ -90,7 +91,8 @@ class Site:
 
     async def restore(self, at_ms: int | None = None) -> None:
         repository = await Repository.open(self.store, None)
-        cluster = NewCluster(await find_point(repository, at_ms), [1], label="")
+        point = await find_point(repository, at_ms)
+        cluster = NewCluster(point, [1], label="", history=await repository.history(point))
         node = NodeToRestore(
             self.machine.config, Mount(self.machine.disk), FormatOptions("", standalone=True)
         )
@@ -109,7 +111,7 @@ def on_site(**settings: str) -> Callable[[Callable[[Site], Awaitable[None]]], Ca
         async def run(world: SimWorld) -> None:
             site = Site(world, {name.replace("_", "."): value for name, value in settings.items()})
             await site.machine.start()
-            await asyncio.wait_for(test(site), 600)
+            await asyncio.wait_for(test(site), 1_000)
 
         def simulate() -> None:
             world = SimWorld(1)

@@ -2,17 +2,18 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import partial
 
 import pytest
 
 from ottla.backup.errors import BackupError
-from ottla.backup.repository.points import find_point
 from ottla.backup.repository.repository import Repository
+from ottla.backup.restoring.held_points import HeldPoints
 from ottla.backup.restoring.new_cluster import NewCluster
-from ottla.backup.restoring.nodes import NodeToRestore
-from ottla.backup.restoring.space import check_space, make_room
-from ottla.backup.restoring.standby import Standby
+from ottla.backup.restoring.node import NodeToRestore
+from ottla.backup.restoring.nodes import restore_nodes
+from ottla.backup.restoring.standby import WINDOW_MS, Standby
 from ottla.client import Producer, TopicPartition
 from ottla.host.ports import StoreUnavailable
 from ottla.server.node.storage.formatter import FormatOptions
@@ -30,13 +31,32 @@ class SecondSite:
         self._site = site
         self.machine = SimMachine(site.world, site.machine.host, site.machine.config)
 
-    async def follow(self, delay_ms: int = 0) -> None:
-        """Catch up, and lose power."""
-        node = NodeToRestore(
+    @property
+    def node(self) -> NodeToRestore:
+        return NodeToRestore(
             self.machine.config, Mount(self.machine.disk), FormatOptions("", standalone=True)
         )
-        await Standby(await Repository.open(self._site.store, None), [node], [1], delay_ms).catch_up()
+
+    def process(self, window_ms: int = WINDOW_MS, object_store: SimStore | None = None) -> Standby:
+        node = self.node._replace(object_store=object_store)
+        return Standby(partial(Repository.open, self._site.store, None), [node], [1], window_ms)
+
+    async def follow(self) -> None:
+        """Catch up, and lose power."""
+        await self.process().catch_up()
         self.machine.disk.cut_power()
+
+    async def format_at(self, time_ms: int) -> None:
+        """Promote the directories without the backup's store."""
+        held = HeldPoints(self.node)
+        point = held.point(time_ms).manifest
+        await restore_nodes(None, NewCluster(point, [1], label="", history=held.history(point)), [self.node])
+
+    async def promote_alone(self, time_ms: int) -> None:
+        self._site.lose_disk()
+        await self.format_at(time_ms)
+        self._site.machine.disk = self.machine.disk
+        await self._site.machine.start()
 
     async def promote(self, at_ms: int | None = None) -> None:
         self._site.lose_disk()
@@ -75,7 +95,7 @@ async def test_a_promotion_to_an_earlier_moment_has_records_that_were_deleted_la
         lambda: site.write("c"),
         lambda: site.admin.delete_records({VITALS: 3}),
     )
-    await standby.promote(site.point_times[0])
+    await standby.promote_alone(site.point_times[0])
     assert await site.values() == {0: "a", 1: "b"}
 
 
@@ -87,29 +107,21 @@ async def test_a_standby_follows_a_topic_that_was_created_again(site: Site) -> N
         lambda: site.admin.delete_topics(["vitals"]),
         lambda: site.write("new"),
     )
+    await site.back_up()
+    await standby.process(window_ms=1).catch_up()
     assert not standby.has(b"Zacarias")
     await standby.promote()
     assert await site.values() == {0: "new"}
 
 
 @on_site()
-async def test_a_new_base_removes_deleted_records_from_the_standby(site: Site) -> None:
+async def test_two_new_bases_remove_deleted_records_that_share_a_segment(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("Zacarias", "Luis"))
     await site.admin.delete_records({VITALS: 1})
-    await site.back_up(needs_new_base=True)
-    await standby.follow()
+    for _ in range(2):
+        await site.back_up(needs_new_base=True)
+        await standby.process(window_ms=1).catch_up()
     assert (standby.has(b"Zacarias"), standby.has(b"Luis")) == (False, True)
-
-
-@on_site()
-async def test_a_delayed_standby_lacks_the_newest_records(site: Site) -> None:
-    await site.write("Luis")
-    await site.back_up()
-    await asyncio.sleep(10)
-    await site.write("Zacarias")
-    await site.back_up()
-    await (standby := SecondSite(site)).follow(delay_ms=5_000)
-    assert (standby.has(b"Luis"), standby.has(b"Zacarias")) == (True, False)
 
 
 @on_site()
@@ -165,7 +177,7 @@ async def test_records_that_are_deleted_or_present_need_no_space(site: Site) -> 
     await site.write("new")
     await site.back_up()
     standby.machine.disk.free_bytes = 90_000
-    await standby.follow()
+    await standby.process(window_ms=1).catch_up()
     assert standby.has(b"new")
 
 
@@ -189,51 +201,136 @@ async def test_a_planned_switch_and_the_way_back_lose_no_record_and_no_position(
     assert len(values) == 4
 
 
-async def prepare_promotion(site: Site, standby: SecondSite) -> None:
-    """Do what the commands do before they promote a standby to the latest restore point."""
-    repository = await Repository.open(site.store, None)
-    cluster = NewCluster(await find_point(repository), [1], label="")
-    nodes = [NodeToRestore(standby.machine.config, Mount(standby.machine.disk))]
-    await check_space(repository, cluster, nodes, is_final=True)
-    await make_room(repository, cluster, nodes)
-
-
 @on_site()
-async def test_a_promotion_takes_the_space_of_another_full_copy_if_it_needs_it(site: Site) -> None:
-    standby = await follow_after(site, lambda: site.write("Luis" * 25_000))
+async def test_a_new_base_needs_none_of_the_records_that_the_standby_has(site: Site) -> None:
+    standby = await follow_after(site, lambda: site.write("a"))
     await site.back_up(needs_new_base=True)
-    standby.machine.disk.free_bytes = 50_000
-    await prepare_promotion(site, standby)
-    assert not standby.has(b"Luis")
+    await site.store.delete([path for path in site.store.objects if "data" in path])
+    await standby.follow()
+    await standby.promote_alone(site.point_times[-1])
+    assert await site.values() == {0: "a"}
 
 
 @on_site()
-async def test_a_promotion_that_has_room_keeps_another_full_copy_until_its_end(site: Site) -> None:
-    standby = await follow_after(site, lambda: site.write("Luis"))
-    await site.back_up(needs_new_base=True)
-    await prepare_promotion(site, standby)
-    assert standby.has(b"Luis")
+async def test_a_standby_holds_the_points_that_it_has_missed(site: Site) -> None:
+    standby = await follow_after(site, lambda: site.write("a"))
+    for value in "bc":
+        await site.write(value)
+        await site.back_up()
+    await standby.follow()
+    assert HeldPoints(standby.node).times() == site.point_times
 
 
 @on_site()
-async def test_a_promotion_that_can_not_fit_leaves_the_standby_as_it_is(site: Site) -> None:
-    standby = await follow_after(site, lambda: site.write("Luis"))
-    await site.write("a" * 100_000)
-    await site.back_up(needs_new_base=True)
-    standby.machine.disk.free_bytes = 50_000
-    with pytest.raises(BackupError, match="Nothing was changed"):
-        await prepare_promotion(site, standby)
-    assert standby.has(b"Luis")
-
-
-@on_site()
-async def test_a_standby_says_that_its_store_is_gone(site: Site) -> None:
-    await site.write("a")
+async def test_a_point_before_the_window_comes_from_the_store(site: Site) -> None:
+    standby = await follow_after(site, lambda: site.write("a"))
+    await site.write("b")
     await site.back_up()
-    machine = SecondSite(site).machine
-    node = NodeToRestore(machine.config, Mount(machine.disk), FormatOptions("", standalone=True))
-    standby = Standby(await Repository.open(site.store, None), [node], [1])
-    await standby.catch_up()
+    await standby.process(window_ms=1).catch_up()
+    assert HeldPoints(standby.node).times() == site.point_times[1:]
+    await standby.promote(site.point_times[0])
+    assert await site.values() == {0: "a"}
+
+
+@on_site()
+async def test_a_promotion_can_be_corrected_in_both_directions_without_the_store(site: Site) -> None:
+    standby = await follow_after(site, *(partial(site.write, value) for value in "abc"))
     site.store.objects.clear()
-    with pytest.raises(StoreUnavailable, match="Mount the store again"):
+    for index in (2, 0, 0):
+        await standby.format_at(site.point_times[index])
+        standby.machine.disk.cut_power()
+    await standby.promote_alone(site.point_times[1])
+    assert await site.values() == {0: "a", 1: "b"}
+
+
+@on_site()
+async def test_a_promotion_that_a_full_disk_interrupts_at_any_write_can_be_repeated(site: Site) -> None:
+    standby = await follow_after(site, *(partial(site.write, value) for value in "abc"))
+    for free_bytes in range(0, 4_000, 50):
+        standby.machine.disk.free_bytes = free_bytes
+        with suppress(OSError, StorageError):
+            await standby.format_at(site.point_times[0])
+        standby.machine.disk.kill()
+    standby.machine.disk.free_bytes = None
+    await standby.promote_alone(site.point_times[-1])
+    assert await site.values() == {0: "a", 1: "b", 2: "c"}
+
+
+@on_site()
+async def test_a_node_that_has_started_is_not_promoted_again(site: Site) -> None:
+    standby = await follow_after(site, lambda: site.write("a"))
+    await standby.promote()
+    await site.machine.stop()
+    with pytest.raises(BackupError, match="overwrites nothing"):
+        await site.restore()
+
+
+@on_site()
+async def test_a_broker_deletes_the_records_after_its_restore_point(site: Site) -> None:
+    standby = await follow_after(site, lambda: site.write("a"), lambda: site.write("Zacarias"))
+    await standby.promote_alone(site.point_times[0])
+    await asyncio.sleep(70)
+    assert not standby.has(b"Zacarias")
+
+
+@on_site()
+async def test_a_standby_that_starts_again_undoes_no_promotion(site: Site) -> None:
+    standby = await follow_after(site, lambda: site.write("a"))
+    await standby.format_at(site.point_times[0])
+    with pytest.raises(BackupError, match="overwrites nothing"):
+        await standby.follow()
+
+
+@on_site()
+async def test_a_store_that_goes_back_to_a_snapshot_leaves_no_hole(site: Site) -> None:
+    standby = await follow_after(site, lambda: site.write("a"))
+    snapshot = dict(site.store.objects)
+    await site.write("b")
+    await site.back_up()
+    await standby.follow()
+    site.store.objects = snapshot
+    with pytest.raises(StoreUnavailable, match="no restore point since"):
+        await standby.follow()
+    for value in "cd":
+        await site.write(value)
+        await site.back_up()
+    await standby.follow()
+    await standby.promote_alone(site.point_times[-1])
+    assert await site.values() == dict(enumerate("abcd"))
+
+
+@on_site()
+async def test_a_standby_starts_without_its_store_and_is_behind_after_15_minutes(site: Site) -> None:
+    standby = (await follow_after(site, lambda: site.write("a"))).process()
+    site.store.objects.clear()
+    site.machine.kill()
+    running = asyncio.create_task(standby.run(interval_s=60))
+    await asyncio.sleep(1)
+    assert standby.problem() is None
+    await asyncio.sleep(15 * 60)
+    assert "is behind" in str(standby.problem())
+    assert running.cancel()
+
+
+@pytest.mark.parametrize("is_missing", [True, False])
+def test_a_standby_is_not_ready_until_it_has_built_a_damaged_log_again(is_missing: bool) -> None:
+    @on_site()
+    async def check(site: Site) -> None:
+        second = await follow_after(site, lambda: site.write("Luis"))
+        standby = second.process()
         await standby.catch_up()
+        disk = second.machine.disk
+        [(path, content)] = [item for item in disk.contents("/").items() if b"Luis" in item[1]]
+        if is_missing:
+            disk.remove(path)
+        else:
+            disk.flip(path, content.index(b"Luis"), bit=0)
+        for _ in range(2):
+            await standby.rehearse()
+        assert "vitals-0" in str(standby.problem())
+        await standby.catch_up()
+        assert standby.problem() is None
+        await second.promote_alone(site.point_times[0])
+        assert await site.values() == {0: "Luis"}
+
+    check()

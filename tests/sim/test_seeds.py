@@ -16,6 +16,7 @@ from ottla.sim.worlds import (
     NODE,
     PIPELINE,
     PROGRAM,
+    RECOVERY,
     REQUESTS,
     SECURITY,
     SERVICE,
@@ -41,6 +42,7 @@ _SHORT_FORM = [
         for world in (CLUSTER, DISKS, GROWTH, TRANSACTIONS, SECURITY, SHARES, STREAMS, SURROUNDINGS, CONNECT)
     ),
     (BACKUP, 2),
+    (RECOVERY, 1),
     (TIERS, 1),
     (TIERED_DISKS, 2),
     *((REQUESTS, seed) for seed in range(1, 1 + len(KINDS))),

@@ -69,7 +69,7 @@ spec:
             {{- with $.Values.restore }}
             {{- if or .at .follow }}
             - {name: OTTLA_RESTORE_FOLLOW, value: {{ quote .follow }}}
-            - {name: OTTLA_RESTORE_DELAY, value: {{ quote .delay }}}
+            - {name: OTTLA_RESTORE_WINDOW, value: {{ quote .window }}}
             - {name: OTTLA_RESTORE_URL, value: {{ quote .url }}}
             - {name: OTTLA_RESTORE_AT, value: {{ quote .at }}}
             - {name: OTTLA_RESTORE_BROKERS, value: {{ until (int .brokers) | join "," | quote }}}

@@ -11,6 +11,10 @@ class DamagedObject(BackupError):
     """An object of the backup is missing, or is not what the backup has written."""
 
 
+class ClusterReplaced(BackupError):
+    """The backup was handed over to a cluster that was restored from it."""
+
+
 class ConcurrentWriter(BackupError):
     """Another process has written the next manifest first."""
 

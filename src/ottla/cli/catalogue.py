@@ -8,7 +8,7 @@ COMMANDS_BY_TASK: Final = {
     "Run": ("start", "console", "registry", "container"),
     "Work with data": ("topics", "produce", "tail", "schemas", "connect", "dead-letters", "readers"),
     "Inspect and diagnose": ("cluster", "groups", "transactions", "explain", "doctor", "health"),
-    "Operate": ("may-stop", "rebalance", "decommission", "backup", "restore"),
+    "Operate": ("may-stop", "rebalance", "decommission", "backup", "restore", "standby"),
     "Set up": ("apply", "export", "certificates", "completion", "help"),
 }
 """Ottla's own commands, grouped by task.

@@ -15,6 +15,7 @@ UNASSIGNED_DIRECTORY = Uuid(bytes(15) + b"\x01")
 """The directory id if the broker has not chosen a directory for the replica yet."""
 LOST_DIRECTORY = Uuid(bytes(15) + b"\x02")
 """The directory id of a replica whose directory has failed."""
+RESTORED_ID_PREFIX = "restored"
 
 
 def uuid_text(uuid: bytes) -> str:
@@ -39,3 +40,8 @@ def parse_uuid(text: str) -> Uuid:
 def is_reserved(uuid: bytes) -> bool:
     """Return whether the id is one of the first hundred, which are never generated."""
     return uuid[:8] == bytes(8) and int.from_bytes(uuid[8:], "big") < 100
+
+
+def is_restored(cluster_id: str | None) -> bool:
+    """Return whether a cluster was restored from a backup."""
+    return cluster_id is not None and cluster_id.startswith(RESTORED_ID_PREFIX)

@@ -9,11 +9,12 @@ from typing import Final
 from ottla.client import Admin
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.restored_cluster import ClusterRestored, is_restored
+from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.client.runtime.ports import wall_ms
 from ottla.client.state.compacted_topic import CompactedTopic
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.errors import KafkaError
+from ottla.protocol.uuid import is_restored
 from ottla.registry.config import RegistryConfig
 from ottla.schemas.errors import Code, Refusal
 from ottla.schemas.subjects.records import Record, last_id_record

@@ -30,6 +30,11 @@ class Invariant(Enum):
         "Each object in the store belongs to a complete copy that has not expired, or is deleted soon"
     )
 
+    # Disaster recovery
+    EXACT_RESTORE = "A restored cluster has the records of its restore point, and no producer of its original"
+    STORE_OWNER = "Only the owner of a store changes it"
+    ERASURE = "A deleted record leaves the backup, the mirror and the standbys after --keep, or by --erase"
+
     # Producers, consumers and groups
     IDEMPOTENCE = "A batch that an idempotent producer sends several times is written once and in sequence"
     CONSISTENT_READS = (

@@ -18,6 +18,7 @@ from ottla.sim.connect.scenario import ConnectRun
 from ottla.sim.invariants import Violation
 from ottla.sim.outcome import Outcome
 from ottla.sim.programs.scenario import ProgramRun
+from ottla.sim.recovery.scenario import RecoveryRun
 from ottla.sim.scenario import NodeRun, Options
 from ottla.sim.services.pipeline import PipelineRun
 from ottla.sim.services.requests import RequestsRun
@@ -58,6 +59,8 @@ CLUSTER_CHAIN: Final = "cluster-chain"
 """The group of NODE_CHAIN, with three controllers and three brokers."""
 BACKUP: Final = "backup"
 """CLUSTER_CHAIN with a backup. The chain then continues from each restore point."""
+RECOVERY: Final = "recovery"
+"""A chain on tiered topics, with a backup, a mirror and standbys. Its site is lost twice in a row."""
 PROGRAM: Final = "program"
 """One node, and a random program of a client that is interrupted at each `await`."""
 REQUESTS: Final = "requests"
@@ -81,6 +84,7 @@ WORLDS: Final = (
     NODE_CHAIN,
     CLUSTER_CHAIN,
     BACKUP,
+    RECOVERY,
     REQUESTS,
     PROGRAM,
     SERVICE,
@@ -92,18 +96,22 @@ _SECONDS: Final = dict.fromkeys(WORLDS, 25.0) | {
     NODE: 15.0,
     SURROUNDINGS: 15.0,
     TIERS: 15.0,
+    RECOVERY: 20.0,
     REQUESTS: 900.0,
     PROGRAM: 600.0,
     SERVICE: 900.0,
     PIPELINE: 400.0,
 }
-_NODES: Final[dict[str, type[NodeRun | ProgramRun | ServiceRun | PipelineRun | SurroundingsRun]]] = {
+_NODES: Final[
+    dict[str, type[NodeRun | ProgramRun | ServiceRun | PipelineRun | SurroundingsRun | RecoveryRun]]
+] = {
     NODE: NodeRun,
     NODE_CHAIN: NodeChainRun,
     REQUESTS: RequestsRun,
     PROGRAM: ProgramRun,
     SERVICE: ServiceRun,
     PIPELINE: PipelineRun,
+    RECOVERY: RecoveryRun,
     SURROUNDINGS: SurroundingsRun,
 }
 _CLUSTERS: Final = {

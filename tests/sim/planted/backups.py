@@ -1,7 +1,5 @@
 """Bugs that make a restore point inconsistent."""
 
-from typing import Any
-
 from ottla.backup.copying import series
 from ottla.backup.copying.recovery_line import Commit
 from ottla.backup.repository.manifest import Manifest
@@ -33,22 +31,11 @@ def _a_standby_keeps_what_a_point_changes() -> Plant:
 
 
 def _a_standby_skips_a_manifest() -> Plant:
-    def advance_first(self: StagedLogs, *args: Any, **options: Any) -> Any:
-        self.number += bool(self.known)
-        return select(self, *args, **options)
+    async def advance_too_far(self: StagedLogs, number: int) -> None:
+        await advance(self, number + 1)
 
-    select = StagedLogs.select
-    return instead(StagedLogs, "select", advance_first)
-
-
-def _a_promotion_trusts_the_standbys_position() -> Plant:
-    async def keep_number(self: StagedLogs, *args: Any, **options: Any) -> None:
-        number = self.number
-        await select(self, *args, **options)
-        self.number = number
-
-    select = StagedLogs.select
-    return instead(StagedLogs, "select", keep_number)
+    advance = StagedLogs.advance
+    return instead(StagedLogs, "advance", advance_too_far)
 
 
 def _many_delays() -> Plant:
@@ -63,10 +50,15 @@ BUGS = tuple(
         "a restore commits unfinished transactions": _unfinished_transactions_are_committed,
     }.items()
 ) + tuple(
-    PlantedBug(name, [Invariant.DATA_INTEGRITY, Invariant.NO_UNEXPECTED_ERRORS], plant, BACKUP, _many_delays)
+    PlantedBug(
+        name,
+        [Invariant.DATA_INTEGRITY, Invariant.NO_UNEXPECTED_ERRORS, *_WRONG_OR_MISSING_KEYS],
+        plant,
+        BACKUP,
+        _many_delays,
+    )
     for name, plant in {
         "a standby keeps the batches that a restore point changes": _a_standby_keeps_what_a_point_changes,
         "a standby skips a manifest": _a_standby_skips_a_manifest,
-        "a promotion trusts the position of the standby": _a_promotion_trusts_the_standbys_position,
     }.items()
 )

@@ -35,9 +35,9 @@ def standby(*arguments: object) -> Iterator[tuple["subprocess.Popen[str]", str]]
         sys.executable,
         "-m",
         "ottla",
-        "restore",
+        "standby",
+        "run",
         *map(str, arguments),
-        "--follow",
         "--metrics",
         address,
     ]

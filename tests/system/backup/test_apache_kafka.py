@@ -54,7 +54,12 @@ def test_apache_kafka_continues_from_its_backup(is_static: bool, tmp_path: Path)
         ottla("backup", "run", tmp_path / "backup", old.bootstrap)
     new = ApacheKafka(tmp_path / "new", static_voter=is_static)
     ottla(
-        "restore", tmp_path / "backup", "--config", new.configure(), *(() if is_static else ("--standalone",))
+        "restore",
+        "cluster",
+        tmp_path / "backup",
+        "--config",
+        new.configure(),
+        *(() if is_static else ("--standalone",)),
     )
     try:
         new.start()
@@ -70,7 +75,7 @@ def test_apache_kafka_continues_from_its_backup(is_static: bool, tmp_path: Path)
 def test_apache_kafka_starts_on_a_promoted_standby_with_the_same_offsets(tmp_path: Path) -> None:
     url = tmp_path / "backup"
     new = ApacheKafka(tmp_path / "new")
-    target = ("--config", new.configure(), "--standalone")
+    target = ("--config", new.configure())
     with apache_kafka(tmp_path / "old") as old, Admin(bootstrap_servers=old.bootstrap) as admin:
         write(old.bootstrap, b"early", commits=True)
         ottla("backup", "run", url, old.bootstrap)
@@ -80,7 +85,7 @@ def test_apache_kafka_starts_on_a_promoted_standby_with_the_same_offsets(tmp_pat
             wait_until(lambda: committed(old.bootstrap, "vitals"), equals=[b"early", b"late"])
             admin.alter_group_offsets("ward", {VITALS: 2})
             ottla("backup", "run", url, old.bootstrap)
-            ottla("restore", url, *target)
+            ottla("standby", "promote", url, *target, "--standalone")
         offsets = admin.fetch_group_offsets("ward")
     try:
         new.start()

@@ -49,7 +49,7 @@ def test_a_restore_point_has_whole_transactions_and_all_earlier_ones(
         finally:
             stop.set()
     for number, (time, earlier) in enumerate(expected.items()):
-        ottla("restore", tmp_path / "backup", "--at", time, "--dir", tmp_path / f"{number}/data")
+        ottla("restore", "cluster", tmp_path / "backup", "--at", time, "--dir", tmp_path / f"{number}/data")
         with ottla_node(tmp_path / str(number)) as node:
             admissions, bills = (set(committed(node.bootstrap, topic)) for topic in TOPICS)
         assert admissions == bills >= earlier

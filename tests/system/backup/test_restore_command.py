@@ -37,20 +37,22 @@ def damaged(intact: Path, tmp_path: Path) -> Path:
 
 
 def test_the_restored_ends_are_printed_and_can_be_shown_again(intact: Path, tmp_path: Path) -> None:
-    restored = json.loads(ottla("restore", intact, "--dir", tmp_path / "data", "--json"))
+    restored = json.loads(ottla("restore", "cluster", intact, "--dir", tmp_path / "data", "--json"))
     assert restored["restored_ends"]["vitals"] == [2]
     assert "\n  vitals: 0=2\n" in ottla("backup", "ends", intact, "--at", restored["time"])
 
 
 def test_several_topics_are_restored_around_damage_only_on_request(damaged: Path) -> None:
     with broker() as kafka:
-        command = ("restore", damaged, kafka.bootstrap, "--topic", "beds", "--topic", "vitals")
+        command = ("restore", "topics", damaged, kafka.bootstrap, "--topic", "beds", "--topic", "vitals")
         assert "--skip-damage" in ottla(*command, code=1)
         ottla(*command, "--skip-damage", code=3)
         assert committed(kafka.bootstrap, "beds") == committed(kafka.bootstrap, "vitals") == [b"a"]
 
 
-def test_a_controller_needs_no_data_object(damaged: Path, tmp_path: Path) -> None:
+def test_a_controller_needs_an_exact_point_but_no_data_object(damaged: Path, tmp_path: Path) -> None:
     config = tmp_path / "controller.properties"
     config.write_text(f"{CONTROLLER}log.dirs={tmp_path}/data\n")
-    assert "Node 9 belongs to the new cluster" in ottla("restore", damaged, "--config", config)
+    command = ("restore", "cluster", damaged, "--config", config)
+    exact = ottla(*command, "--at", "0m", code=1).rpartition("--at ")[2].strip()
+    assert "belongs to the new cluster" in ottla(*command, "--at", exact)

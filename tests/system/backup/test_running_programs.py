@@ -51,7 +51,7 @@ def write(node: OttlaNode, *values: str) -> None:
 def lose_and_restore(node: OttlaNode) -> None:
     node.kill()
     shutil.rmtree(node.directory / "data")
-    ottla("restore", node.directory.parent / "backup", "--dir", node.directory / "data")
+    ottla("restore", "cluster", node.directory.parent / "backup", "--dir", node.directory / "data")
     node.start()
 
 

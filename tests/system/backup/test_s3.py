@@ -35,7 +35,9 @@ def test_a_topic_is_restored_from_a_bucket_whose_first_series_has_expired(server
 
         wait_until(lambda: "000001" not in series_after_backup())
         ottla("backup", "verify", URL, variables=variables)
-        ottla("restore", URL, kafka.bootstrap, "--topic", topic, "--as", "copy", variables=variables)
+        ottla(
+            "restore", "topics", URL, kafka.bootstrap, "--topic", topic, "--as", "copy", variables=variables
+        )
         assert [record.value for record in kafka.read("copy")] == [b"a", b"b"]
 
 

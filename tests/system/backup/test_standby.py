@@ -1,5 +1,6 @@
 """A standby process follows a backup, and one command promotes it."""
 
+import shutil
 from pathlib import Path
 
 import pytest
@@ -11,7 +12,7 @@ from tests.system.backup.commands import committed, is_ready, ottla, standby
 from tests.system.monitoring.prometheus import watching
 
 
-def test_a_restore_stops_and_promotes_a_standby_that_was_killed_before(tmp_path: Path) -> None:
+def test_a_promotion_stops_a_standby_that_was_killed_before_and_needs_no_store(tmp_path: Path) -> None:
     url = tmp_path / "backup"
     node = OttlaNode(tmp_path / "second")
     target = ("--dir", node.directory / "data")
@@ -24,9 +25,8 @@ def test_a_restore_stops_and_promotes_a_standby_that_was_killed_before(tmp_path:
         ottla("backup", "run", url, kafka.bootstrap)
     with standby(url, *target) as (process, address):
         wait_until(lambda: is_ready(address))
-        for data_object in url.glob("*/data/*"):
-            data_object.unlink()
-        ottla("restore", url, *target)
+        shutil.rmtree(url)
+        ottla("standby", "promote", *target)
         assert process.wait(60) == 0
     try:
         node.start()
@@ -41,14 +41,14 @@ def test_a_standby_of_three_nodes_does_not_start_before_its_promotion(tmp_path: 
     target = ("--dir", tmp_path / "second", "--nodes", 3)
     with standby(tmp_path / "backup", *target) as (_, address):
         wait_until(lambda: is_ready(address))
-    assert "Run `ottla restore` again" in ottla("start", *target, "--port", 0, code=1)
+    assert "or promote the standby" in ottla("start", *target, "--port", 0, code=1)
 
 
 def test_a_drill_promotes_a_copy_and_the_standby_follows_on(tmp_path: Path) -> None:
     url = tmp_path / "backup"
     second = tmp_path / "second"
     node = OttlaNode(tmp_path / "drill")
-    drill = ("restore", url, "--dir", node.directory / "data", "--drill-from", second)
+    drill = ("standby", "drill", "--dir", node.directory / "data", "--from", second)
     with broker() as kafka:
         kafka.produce("vitals", b"a")
         ottla("backup", "run", url, kafka.bootstrap)
@@ -57,19 +57,16 @@ def test_a_drill_promotes_a_copy_and_the_standby_follows_on(tmp_path: Path) -> N
         with standby(url, "--dir", second) as (process, address):
             wait_until(lambda: is_ready(address))
             assert "its own directories" in ottla(
-                "restore", url, "--dir", second, "--drill-from", second, code=1
+                "standby", "drill", "--dir", second, "--from", second, code=1
             )
-            only_in_standby = list(url.glob("*/data/*"))
+            ottla(*drill)
             kafka.produce("vitals", b"Zacarias")
             ottla("backup", "run", url, kafka.bootstrap)
-            for data_object in only_in_standby:
-                data_object.unlink()
-            ottla(*drill)
             wait_until(lambda: any(b"Zacarias" in log.read_bytes() for log in second.rglob("*.log")))
             assert process.poll() is None
     try:
         node.start()
-        assert committed(node.bootstrap, "vitals") == [b"a", b"Zacarias"]
+        assert committed(node.bootstrap, "vitals") == [b"a"]
     finally:
         node.kill()
 
@@ -77,10 +74,8 @@ def test_a_drill_promotes_a_copy_and_the_standby_follows_on(tmp_path: Path) -> N
 @pytest.mark.slow
 @pytest.mark.needs("prometheus")
 def test_a_standby_without_a_restore_point_raises_an_alert(tmp_path: Path) -> None:
-    with broker() as kafka:
-        ottla("backup", "run", tmp_path / "backup", kafka.bootstrap)
     with (
-        standby(tmp_path / "backup", "--dir", tmp_path / "second", "--delay", "1h") as (_, address),
+        standby(tmp_path / "backup", "--dir", tmp_path / "second") as (_, address),
         watching(tmp_path, [], [address]) as prometheus,
     ):
         prometheus.expect("OttlaStandbyBehind")

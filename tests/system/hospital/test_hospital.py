@@ -13,11 +13,13 @@ from pathlib import Path
 import pytest
 from paho.mqtt.publish import single
 
+from ottla.client.blocking import Admin
 from ottla.server.node.system.ports import is_free
 from tests.support.console import Visitor
 from tests.support.http_calls import call
 from tests.support.nodes.our_cluster import our_cluster
 from tests.support.waiting import wait_until
+from tests.system.backup.commands import committed
 from tests.system.console.browser import chromium, overflows
 from tests.system.hospital.running import ENVIRONMENT, EXAMPLE, Hospital, running_hospital
 
@@ -122,6 +124,23 @@ def test_admissions_after_the_restore_point_have_one_bill_after_each_loss_of_the
             hospital.run("lose-site")
             hospital.wait_until_whole()
             assert not lost.exists()
+
+
+@pytest.mark.slow
+def test_the_first_vital_signs_come_from_the_mirror_after_the_loss_of_the_site(tmp_path: Path) -> None:
+    def first_segments(place: str) -> list[Path]:
+        return list(hospital.directory.glob(f"{place}/{20 * '0'}*.log"))
+
+    with running_hospital(tmp_path) as hospital:
+        bootstrap = re.findall(r"//(\S+?:\d+)", (hospital.directory / "node-1.properties").read_text())[0]
+        with Admin(bootstrap_servers=bootstrap) as admin:
+            admin.alter_configs("vitals", {"segment.ms": 5_000, "local.retention.ms": 1_000})
+        wait_until(lambda: first_segments("mirror/vitals-*/0"), timeout_s=200)
+        wait_until(lambda: not first_segments("node-*/data/vitals-0"), timeout_s=200)
+        first = committed(bootstrap, "vitals")[0]
+        hospital.run("lose-site")
+        wait_until(lambda: not first_segments("node-*/data/vitals-0"), timeout_s=300)
+        assert committed(bootstrap, "vitals")[0] == first
 
 
 @pytest.mark.slow

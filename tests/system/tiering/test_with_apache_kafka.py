@@ -8,10 +8,12 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
+from ottla.server.node.configuration.files import file_properties
+from tests.support.oracle.apache_kafka import ApacheKafka
 from tests.support.waiting import wait_until
-from tests.system.backup.commands import committed
+from tests.system.backup.commands import committed, ottla
 from tests.system.tiering.aiven import plugin_settings
-from tests.system.tiering.tiered_cluster import TOPIC, TieredCluster, tiered_cluster
+from tests.system.tiering.tiered_cluster import QUICK, TOPIC, TieredCluster, tiered_cluster
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("kafka", "peer-aiven"), pytest.mark.timeout(600)]
 
@@ -100,3 +102,34 @@ def test_each_system_follows_reads_and_expires_what_the_other_has_uploaded(tiere
         kept = committed(bootstrap, TOPIC)
         assert len(kept) >= len(tiered.committed) // 4
         assert kept == tiered.committed[-len(kept) :]
+
+
+def test_apache_kafka_serves_and_expires_the_history_of_a_restored_cluster(
+    tiered: TieredCluster, tmp_path: Path
+) -> None:
+    tiered.create(str(APACHE))
+    upload(tiered, APACHE)
+    move(tiered, OTTLA)  # so the history has several leader epochs
+    upload(tiered, OTTLA)
+    mirror = tmp_path / "mirror"
+    file = tiered.cluster.nodes[APACHE].directory / "server.properties"
+    ottla("backup", "run", tmp_path / "backup", tiered.cluster.bootstrap, "--tier", file, "--mirror", mirror)
+    of_store = {name: value for name, value in file_properties(str(file)).items() if name.startswith("rsm.")}
+    new = ApacheKafka(tmp_path / "new", overrides=QUICK | of_store | plugin_settings(mirror))
+    config = new.configure()
+    ottla("restore", "cluster", tmp_path / "backup", "--config", config, "--brokers=1", "--standalone")
+    try:
+        new.start()
+        wait_until(lambda: committed(new.bootstrap, TOPIC), equals=tiered.committed, timeout_s=_WAIT_S)
+        ottla(
+            "configs",
+            "--bootstrap-server",
+            new.bootstrap,
+            "--alter",
+            "--topic",
+            TOPIC,
+            "--add-config=retention.bytes=1",
+        )
+        wait_until(lambda: not list(mirror.glob(f"*/0/{20 * '0'}-*")), timeout_s=_WAIT_S)
+    finally:
+        new.kill()

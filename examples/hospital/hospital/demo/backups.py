@@ -1,7 +1,9 @@
-"""The backup and the standby of the hospital's cluster. A real hospital has them at a second site."""
+"""The backup, its mirror and the standby. A real hospital has them at a second site."""
 
+import json
 import shutil
 from collections.abc import Sequence
+from pathlib import Path
 
 from hospital.demo.processes import Processes, Program
 
@@ -13,13 +15,16 @@ class Backups:
         self._processes = processes
         self._directory = processes.directory / "backup"
         self._key = processes.directory / "backup.key"
+        self.mirror = processes.directory / "mirror"
+        """The copy of the tiered vital signs."""
 
-    async def follow(self, cluster_id: str, connection: Sequence[str]) -> None:
+    async def follow(self, cluster_id: str, broker_file: str, connection: Sequence[str]) -> None:
         """Keep a backup running. It goes back at most a day, because the outbox has nothing older."""
         if not self._key.exists():
             await self._processes.run("setup", Program(["ottla", "backup", "key", str(self._key)]))
         command = ["ottla", "backup", "run", *self._access(cluster_id), "--follow", "--keep=1d"]
-        self._processes.start("backup", Program([*command, *connection]))
+        history = [f"--tier={broker_file}", f"--mirror={self.mirror}"]
+        self._processes.start("backup", Program([*command, *history, *connection]))
 
     async def verify(self, cluster_id: str) -> bool:
         """Return whether the backup is intact, and has a restore point."""
@@ -30,10 +35,26 @@ class Backups:
     async def exists(self, cluster_id: str) -> bool:
         return (self._directory / cluster_id / "backup.json").exists()
 
-    def restore(self, cluster_id: str, config_file: str, brokers: Sequence[int], *options: str) -> Program:
-        """Return the program that restores a node. With --follow it is a standby, and without it promotes."""
+    async def latest_point(self, cluster_id: str) -> str | None:
+        """Return the time of the latest restore point, or None if the backup can't be read."""
+        output = self._processes.log("restore-points")
+        output.unlink(missing_ok=True)
+        listing = Program(["ottla", "backup", "list", *self._access(cluster_id), "--json"])
+        if not await self._processes.run("restore-points", listing):
+            return None
+        return str(json.loads(output.read_text())["restore_points"][0]["time"])
+
+    async def hand_over(self, store: Path, *options: str) -> bool:
+        """Let the restored cluster change its store, which was the mirror. Return whether that has worked."""
+        command = ["ottla", "backup", "hand-over", f"--mirror={store}", "--yes", *options]
+        return await self._processes.run("setup", Program(command))
+
+    def standby(
+        self, action: str, cluster_id: str, config_file: str, brokers: Sequence[int], *options: str
+    ) -> Program:
+        """Return the program that runs or promotes the standby of a node."""
         node = [f"--config={config_file}", f"--brokers={','.join(map(str, brokers))}"]
-        return Program(["ottla", "restore", *self._access(cluster_id), *node, *options])
+        return Program(["ottla", "standby", action, *self._access(cluster_id), *node, *options])
 
     def delete_all_but(self, cluster_id: str) -> None:
         """Delete the backups of lost clusters, in which erased names would never expire."""

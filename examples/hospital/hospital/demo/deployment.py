@@ -85,12 +85,12 @@ class Deployment:
             await self.security.prepare(self.processes)
         self.processes.start("mqtt", Program(["hospital.demo.mqtt_broker", str(self.ports["mqtt"])]))
         if self.lost_cluster.exists():
-            with suppress(FileNotFoundError):  # it is lost with the site, and the backup has its records
-                shutil.rmtree(self._tier)
-            await asyncio.gather(*map(self._promote_standby, self.nodes))
+            await self._promote_standbys()
             self.lost_cluster.unlink()
         await asyncio.gather(*map(self.start_node, self.nodes))
         await self.wait_for("node-1", self._has_all_brokers)
+        if self.cluster_id != CLUSTER_ID:
+            await self.hand_over()
         await self.wait_for("setup", self._apply_files)
         report("the registry and Connect")
         for name, program in self._platform().items():
@@ -127,6 +127,11 @@ class Deployment:
             )
         self.processes.start(name, Program(["ottla", "start", file]))
 
+    async def hand_over(self, *options: str) -> None:
+        """Make a restored cluster the owner of its tiered storage. It is harmless to repeat this."""
+        connection = [f"--bootstrap-server={self.bootstrap}", *self._login("admin")]
+        await self.wait_for("setup", partial(self.backups.hand_over, self._tier, *connection, *options))
+
     async def rebalance(self) -> bool:
         """Give each broker its share of the partitions. Return False to retry, because a broker is not up."""
         with suppress(KafkaError):
@@ -157,19 +162,32 @@ class Deployment:
         if self.security:  # only the controllers have the users' credentials
             file = self._write("controller-client", self.security.controller_login())
             connection.append(f"--controller-config={file}")
-        await self.backups.follow(self.cluster_id, connection)
+        await self.backups.follow(self.cluster_id, self._node_config(1), connection)
         await self.wait_for("backup", partial(self.backups.exists, self.cluster_id))
+        store = f"--override=ottla.remote.log.storage.url={self.backups.mirror}"
         for node in self.nodes:
-            standby = self.backups.restore(self.cluster_id, self._node_config(node), self.nodes, "--follow")
+            standby = self.backups.standby("run", self.cluster_id, self._node_config(node), self.nodes, store)
             self.processes.start(f"standby-{node}", standby)
 
-    async def _promote_standby(self, node: int) -> None:
+    async def _promote_standbys(self) -> None:
+        lost_id = self.lost_cluster.read_text()
+        if (point := await self.backups.latest_point(lost_id)) is None:
+            raise StartFailed(f"The backup can't be read. See {self.processes.log('restore-points')}.")
+        if self.backups.mirror.exists():  # the store is lost with the site, and the mirror takes its place
+            with suppress(FileNotFoundError):
+                shutil.rmtree(self._tier)
+            self.backups.mirror.rename(self._tier)
+        await asyncio.gather(*(self._promote_standby(node, lost_id, point) for node in self.nodes))
+
+    async def _promote_standby(self, node: int, lost_id: str, point: str) -> None:
         name = f"node-{node}"
         with suppress(FileNotFoundError):
             shutil.rmtree(self.directory / name / "data")
         with suppress(FileNotFoundError):  # the standby takes the node's place, so that the addresses stay
             (self.directory / f"standby-{node}/data").rename(self.directory / name / "data")
-        promotion = self.backups.restore(self.lost_cluster.read_text(), self._node_config(node), self.nodes)
+        promotion = self.backups.standby(
+            "promote", lost_id, self._node_config(node), self.nodes, f"--at={point}"
+        )
         if not await self.processes.run(name, promotion):
             raise StartFailed(f"The restore has failed. See {self.processes.log(name)}.")
 

@@ -60,6 +60,7 @@ async def lose_site(hospital: Deployment) -> None:
     hospital.lost_cluster.write_text(hospital.cluster_id)
     await kill_everything(hospital)
     await hospital.wait_for("backup", lambda: hospital.backups.verify(hospital.cluster_id))
+    await hospital.hand_over("--erase")
     hospital.backups.delete_all_but(hospital.cluster_id)
 
 

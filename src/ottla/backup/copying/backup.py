@@ -10,22 +10,23 @@ from typing import Final
 
 from ottla.backup.copying.clocks import TOLERANCE_MS, Clocks
 from ottla.backup.copying.credentials import Credentials
-from ottla.backup.copying.series import Series
-from ottla.backup.copying.shared_history import SharedHistory
+from ottla.backup.copying.series import Series, check_cluster_id
 from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject, UnstableCluster
+from ottla.backup.mirror.mirror import Mirror, MirrorStores
 from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.expiry import SERIES_PER_KEEP, expire
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import last_manifests
 from ottla.backup.repository.repository import Repository
-from ottla.backup.repository.verification import verify_history, verify_next
+from ottla.backup.repository.verification import verify_next
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.client.core.settings import ClientSettings
 from ottla.host.ports import StoreUnavailable
 from ottla.net.channel import Disconnected
-from ottla.protocol.errors import ApiError
+from ottla.protocol.errors import ApiError, KafkaError
+from ottla.server.core.tiering.records import SegmentCopy
 
 _log = logging.getLogger("ottla.backup")
 _SERIES_MS: Final = 30 * 86_400_000
@@ -47,8 +48,10 @@ class BackupOptions:
     needs_new_base: bool = False
     excluded: frozenset[str] = frozenset()
     """The topics to leave out."""
-    copies_history: bool = True
-    """Whether a base has the records that only tiered storage has."""
+    mirror: MirrorStores | None = None
+    """Without a mirror, a tiered topic is copied and restored like any other topic."""
+    excess_bytes_min: int = 16 * 1024 * 1024
+    """A compacted partition is copied again when its copy exceeds its log by half, and by this size."""
     controller_settings: ClientSettings | None = None
     progress: ProgressCallback = no_progress
 
@@ -72,9 +75,10 @@ class Backup:
         self._began_ms = 0
         self._current: Manifest | None = None
         """A manifest of the series that gets the restore points. Only earlier series can expire."""
-        self._incomplete: Manifest | None = None
-        """The end of a series that has lost an object. It is not continued, but still shares its history."""
-        self._history_paths: list[str] = []
+        self._mirror = options.mirror and Mirror(
+            cluster, repository.cluster_id, options.mirror, options.excluded
+        )
+        self._expiry_failure = ""
         self._omissions: list[str] = []
         self._expiry_warning: str | None = None
         self._problem = ""
@@ -82,12 +86,26 @@ class Backup:
 
     async def run(self) -> None:
         """Make one restore point, or follow the cluster until the task is cancelled. Raises BackupError."""
-        expiring = asyncio.create_task(self._keep_expiring()) if self._options.follows else None
+        options = self._options
+        background = []
+        if self._cluster.view.cluster_id:  # or another cluster would be reported as replaced
+            check_cluster_id(self._cluster.view, self._repository.cluster_id)
+        with suppress(StoreUnavailable):  # the work below reports it
+            await self._repository.check_writable(series=0)
+            if self._mirror:
+                await self._mirror.claim()
+        if options.follows:
+            background.append(self._keep_expiring())
+        if self._mirror and options.follows:
+            background.append(self._mirror.follow(options.interval_s))
+        elif self._mirror:
+            await self._mirror.catch_up(_STEPS_OF_SINGLE_RUN, options.progress)
+        tasks = [asyncio.create_task(work) for work in (self._write(), *background)]
         try:
-            await self._write()
+            await next(iter(asyncio.as_completed(tasks)))  # background work ends only with an error
         finally:
-            if expiring:
-                expiring.cancel()
+            for task in tasks:
+                task.cancel()
         await self._expire()
 
     async def _write(self) -> None:
@@ -122,7 +140,7 @@ class Backup:
 
     async def _last_manifests(self) -> tuple[Manifest | None, Manifest | None]:
         """Return the ends of the newest series with a restore point, and of a newer, unfinished base."""
-        unfinished = last = None
+        unfinished = None
         try:
             async with aclosing(last_manifests(self._repository)) as manifests:
                 async for last in manifests:
@@ -132,7 +150,6 @@ class Backup:
                     unfinished = unfinished or last
         except DamagedObject as damage:
             _log.warning("%s The backup begins a new base.", damage)
-            self._incomplete = last
         return None, unfinished
 
     async def _continue(self, current: Manifest | None, unfinished: Manifest | None) -> None:
@@ -167,11 +184,8 @@ class Backup:
         try:
             if round_number % _ROUNDS_PER_LISTING == 0:
                 await self._repository.check_listing(last)
-            if round_number % _ROUNDS_PER_LISTING == 1:
-                self._history_paths = await self._repository.check_history(last)
             steps = 1 if self._options.follows else _STEPS_OF_SINGLE_RUN
             await verify_next(self._repository, last, steps)
-            await verify_history(self._repository, last, self._history_paths, steps)
         except DamagedObject as damage:
             await self._repository.check_present(last.series)  # an unmounted store is not damaged
             last.damage = f"{damage} Restore points may need it, until a new base is complete."
@@ -188,16 +202,13 @@ class Backup:
 
     async def _keep_expiring(self) -> None:
         """Delete old series in the background. That can take minutes, and a full store needs it most."""
-        is_failing = False
         while True:
             await asyncio.sleep(self._options.interval_s)
             try:
                 await self._expire()
-                is_failing = False
+                self._expiry_failure = ""
             except StoreUnavailable as error:
-                if not is_failing:
-                    _log.warning("%s", error)
-                is_failing = True
+                self._expiry_failure = str(error)
 
     async def _expire(self) -> None:
         keep_ms = self._options.keep_ms
@@ -205,12 +216,34 @@ class Backup:
         if not (keep_ms and self._current and is_same_cluster) or self._clocks.problem:
             return
         try:
-            warning = await expire(self._repository, self._current, keep_ms, self._clocks.now_ms())
+            warning = await expire(
+                self._repository, self._current, keep_ms, self._clocks.now_ms(), self._expire_mirror
+            )
         except StoreUnavailable as error:
             raise StoreUnavailable(f"Old copies can't be deleted. {error}") from None
         if warning and warning != self._expiry_warning:
             _log.warning("%s", warning)
         self._expiry_warning = warning
+
+    async def _expire_mirror(self) -> None:
+        if self._mirror is None:
+            return
+        listed: dict[bytes, SegmentCopy] = {}
+        try:
+            async for last in last_manifests(self._repository):
+                listed |= {copy.id: copy for copy in (await self._repository.history(last)).copies}
+            await self._mirror.expire(listed.values())
+        except DamagedObject:
+            pass  # the deletion of the damaged series will try again
+        except KafkaError as error:
+            raise StoreUnavailable(str(error)) from None
+
+    def _overdue_erasure(self, last: Manifest) -> list[str]:
+        """Return why erased records stay in the backup for longer than `--keep`, if they do."""
+        keep_ms = self._options.keep_ms
+        if keep_ms and last is self._current and self._clocks.now_ms() - last.series_began_ms > keep_ms:
+            return ["The newest full copy is older than --keep, so erased records stay in the backup."]
+        return [self._expiry_failure] if self._expiry_failure else []
 
     def _needs_successor(self, last: Manifest) -> bool:
         """Return whether a new base must replace the series of `last`."""
@@ -224,8 +257,6 @@ class Backup:
 
     def _open(self, last: Manifest) -> Series:
         last.writer_began_ms = self._began_ms
-        previous = self._current or self._incomplete
-        history = SharedHistory(self._repository, previous, is_doubted=self._options.needs_new_base)
         return Series(
             self._cluster,
             self._credentials,
@@ -233,7 +264,9 @@ class Backup:
             self._repository,
             last,
             excluded=self._options.excluded,
-            history=history if self._options.copies_history else None,
+            mirror=self._mirror,
+            excess_bytes_min=self._options.excess_bytes_min,
+            is_only_series=self._current is None,
         )
 
     async def _add_point(self, series: Series, progress: ProgressCallback) -> None:
@@ -255,7 +288,7 @@ class Backup:
         while True:
             began_s = loop.time()
             try:
-                return await series.add_point(progress)
+                return await series.add_point(progress, self._overdue_erasure(series.manifest))
             except ClusterRestored:
                 raise BackupError("The cluster was restored. Start its backup with a new URL.") from None
             except (UnstableCluster, Disconnected, CallTimedOut, ApiError) as error:

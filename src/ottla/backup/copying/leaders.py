@@ -1,33 +1,28 @@
 """The partition leaders of a cluster, and requests to them. Nothing here is retried."""
 
-import asyncio
-from collections.abc import Awaitable, Iterable
+from collections.abc import Iterable
 from contextlib import suppress
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from ottla.backup.errors import UnstableCluster
+from ottla.backup.gathering import gather_all
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.log_dirs import describe_log_dirs
 from ottla.client.core.admin.offsets import LATEST, list_offsets
 from ottla.client.core.admin.reassignments import Reassignment, list_reassignments
-from ottla.client.core.call import ANYONE, CallTarget, Node
+from ottla.client.core.call import ANYONE, CallTarget, Node, error_code
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView, metadata_request
-from ottla.protocol.errors import KafkaError
+from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import is_internal
 from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.messages.offset_for_leader_epoch_request import (
+    OffsetForLeaderEpochRequest,
+    OffsetForLeaderPartition,
+    OffsetForLeaderTopic,
+)
 
-Result = TypeVar("Result")
 _CONTROLLER_TIMEOUT_MS: Final = 2_000
-
-
-async def gather_all(work: Iterable[Awaitable[Result]]) -> list[Result]:
-    """Like `asyncio.gather`, but raise the first error only when all work has ended."""
-    results = []
-    for outcome in await asyncio.gather(*work, return_exceptions=True):
-        if isinstance(outcome, BaseException):
-            raise outcome
-        results.append(outcome)
-    return results
 
 
 class Leaders:
@@ -86,6 +81,32 @@ class Leaders:
 
         await gather_all(ask(leader, led) for leader, led in self.group(partitions).items())
         return offsets
+
+    async def epoch_end(self, partition: TopicPartition, epoch: int) -> int:
+        """Return the offset at which a leader epoch ends in the leader's log, or -1 if the log lacks it."""
+        asked = OffsetForLeaderPartition(
+            partition=partition.partition,
+            current_leader_epoch=self.view.leader_epoch(partition),
+            leader_epoch=epoch,
+        )
+        topics = [OffsetForLeaderTopic(topic=partition.topic, partitions=[asked])]
+        request = OffsetForLeaderEpochRequest(replica_id=-1, topics=topics)
+        found = (await self.request(self.view.leader(partition), request)).topics[0].partitions[0]
+        if error := error_code(found.error_code):
+            raise UnstableCluster(f"The leader of {partition} responds with {error.name}.")
+        return int(found.end_offset) if found.leader_epoch == epoch else -1
+
+    async def log_sizes(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
+        """Return the bytes of the leaders' logs."""
+        sizes: dict[TopicPartition, int] = {}
+        for leader, led in self.group(partitions).items():
+            call = describe_log_dirs(leader, led)
+            with suppress(AuthorizationFailed):  # the restore point names the missing permission
+                for log_dir in call.read(await self.request(leader, call.request)):
+                    sizes |= {
+                        at: replica.size for at, replica in log_dir.replicas.items() if not replica.is_future
+                    }
+        return sizes
 
     async def intended_replicas(
         self, partitions: Iterable[TopicPartition]

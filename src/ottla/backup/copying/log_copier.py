@@ -2,23 +2,23 @@
 
 import asyncio
 import logging
-from collections.abc import Container, Mapping
+from collections.abc import Mapping
 from itertools import islice
 from typing import Final
 
-from msgspec.structs import replace
-
 from ottla.backup.copying.clocks import Clocks
-from ottla.backup.copying.leaders import Leaders, gather_all
+from ottla.backup.copying.leaders import Leaders
+from ottla.backup.copying.metadata import ClusterMetadata
 from ottla.backup.copying.positions import note_positions
 from ottla.backup.copying.recovery_line import Offsets
+from ottla.backup.copying.series_history import SeriesHistory
 from ottla.backup.copying.series_writer import SeriesWriter
-from ottla.backup.copying.shared_history import SharedHistory
 from ottla.backup.copying.transactions import Window, track_transactions
 from ottla.backup.errors import UnstableCluster
+from ottla.backup.gathering import gather_all
 from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.manifest import POSITION_TOPICS, Gap, PartitionCopy, TopicCopy
-from ottla.client.core.admin.offsets import EARLIEST, EARLIEST_LOCAL
+from ottla.client.core.admin.offsets import EARLIEST
 from ottla.client.core.call import error_code
 from ottla.client.core.cluster_view import NO_LEADER
 from ottla.client.core.consumer.protocol import by_topic
@@ -35,18 +35,25 @@ _log = logging.getLogger("ottla.backup")
 _ROUND_BYTES: Final = 8 * 1024 * 1024
 _LEADERS_PER_ROUND: Final = 8
 _GAPS_KEPT: Final = 100
-_HISTORY_WAIT_MS: Final = 5_000
+_STORE_WAIT_MS: Final = 3_000
+"""How long a fetch waits for tiered storage. Without `min_bytes`, it never waits for new records."""
 
 
 class LogCopier:
     """Extends the copies in a manifest. After Disconnected and UnstableCluster, it can be used again."""
 
     def __init__(
-        self, leaders: Leaders, writer: SeriesWriter, clocks: Clocks, history: SharedHistory | None
+        self,
+        leaders: Leaders,
+        writer: SeriesWriter,
+        clocks: Clocks,
+        history: SeriesHistory | None,
+        excess_bytes_min: int,
     ) -> None:
-        """Without `history`, a base leaves out the records that only tiered storage has."""
+        """Without `history`, a tiered topic is copied like any other topic."""
         self._clocks = clocks
         self._history = history
+        self._excess_bytes_min = excess_bytes_min
         self._leaders = leaders
         self._writer = writer
         self._manifest = writer.manifest
@@ -54,11 +61,9 @@ class LogCopier:
         self._new_copies: set[int] = set()
         """Ids of the copies that this process has begun, and that have not caught up yet."""
 
-    async def catch_up(
-        self, delete_retention_ms: Mapping[str, int], tiered: Container[str], progress: ProgressCallback
-    ) -> None:
-        """Copy the topics in `delete_retention_ms` up to their current ends, and forget all other topics."""
-        self._delete_retention_ms = delete_retention_ms
+    async def catch_up(self, metadata: ClusterMetadata, progress: ProgressCallback) -> None:
+        """Copy the topics in `metadata` up to their current ends, and forget all other topics."""
+        self._delete_retention_ms = delete_retention_ms = metadata.delete_retention_ms
         view = self._leaders.view
         partitions = [
             TopicPartition(topic, index)
@@ -69,7 +74,6 @@ class LogCopier:
         replicas = await self._leaders.intended_replicas(partitions)
         now_ms = self._clocks.now_ms()
         starts = await self._leaders.offsets(online, EARLIEST)
-        ends = await self._leaders.offsets(online)
         known = {topic.id: topic for topic in self._manifest.topics.values()}
         ids = {name: view.topic_id(name) for name in sorted(delete_retention_ms)}
         if known.keys() - ids.values():
@@ -85,9 +89,12 @@ class LogCopier:
             copies[partition.partition].replicas = replicas[partition]
         for partition in online:
             self._advance_start(partition, starts[partition])
-        if not self._manifest.point_count:
-            await self._copy_history([partition for partition in online if partition.topic in tiered], ends)
-        await self.copy(ends, progress=progress)
+            if self._manifest.copy_of(partition).has_history and partition.topic not in metadata.tiered:
+                self._begin_again(partition, starts[partition])
+        await self._follow_compaction([at for at in online if at.topic in metadata.compacted])
+        if self._history:
+            await self._history.update([at for at in online if at.topic in metadata.tiered])
+        await self.copy(await self._leaders.offsets(online), progress=progress)
         for partition in online:
             self._manifest.copy_of(partition).caught_up_ms = now_ms
         self._new_copies.clear()
@@ -114,55 +121,13 @@ class LogCopier:
                 raise UnstableCluster(f"The leader of {min(missing)} does not serve its latest records.")
             progress(total - sum(missing.values()), total)
 
-    async def _copy_history(self, partitions: list[TopicPartition], ends: Offsets) -> None:
-        """Bring the copies of a base up to the first records that the leaders have on their disks."""
-        local_starts = await self._leaders.offsets(partitions, EARLIEST_LOCAL) if partitions else {}
-        if self._history:  # in each round, because the previous series goes on verifying meanwhile
-            self._manifest.verified_history = self._history.verified_history
-        for partition, local_start in local_starts.items():
+    async def _follow_compaction(self, partitions: list[TopicPartition]) -> None:
+        """Copy compacted logs again that have become much shorter than their copies, which load slowly."""
+        large = [at for at in partitions if self._manifest.copy_of(at).size > self._excess_bytes_min]
+        for partition, size in (await self._leaders.log_sizes(large)).items():
             copy = self._manifest.copy_of(partition)
-            end = min(local_start, ends[partition])
-            if self._history is None:
-                if copy.start_offset == copy.end_offset < end:
-                    self._advance_start(partition, end)
-                    self._manifest.without_history = sorted(
-                        {*self._manifest.without_history, partition.topic}
-                    )
-            elif copy.end_offset < end:
-                await self._writer.flush()
-                await self._adopt_history(partition, self._history)
-                await self._fetch_history(partition, end)
-
-    async def _adopt_history(self, partition: TopicPartition, history: SharedHistory) -> None:
-        topic = self._manifest.topics[partition.topic]
-        copy = self._manifest.copy_of(partition)
-        for shared in await history.take(topic.id, partition.partition):
-            await self._fetch_history(partition, shared.start_offset)
-            # An object that begins earlier has deleted records, which must expire with the previous series.
-            if shared.start_offset == copy.end_offset and await history.is_intact(shared):
-                copy.end_offset = shared.chunk.end_offset
-                copy.last_batch_epoch = shared.last_batch_epoch
-                copy.open_transactions = dict(shared.open_transactions)
-                topic.note_step(self._manifest.number + 1)
-                self._manifest.series_bytes += shared.chunk.size
-                self._manifest.producer_id_max = max(self._manifest.producer_id_max, history.producer_id_max)
-                await self._writer.add_history(replace(shared, chunk=replace(shared.chunk, copy_id=copy.id)))
-
-    async def _fetch_history(self, partition: TopicPartition, end: int) -> None:
-        """Copy the batches below `end` into new history objects."""
-        copy = self._manifest.copy_of(partition)
-        start = copy.end_offset
-        while (before := copy.end_offset) < end:
-            [(leader, _)] = self._leaders.group([partition]).items()
-            throttle_ms = await self._fetch(leader, {partition: end}, _ROUND_BYTES, None, _HISTORY_WAIT_MS)
-            if self._manifest.copy_of(partition) is not copy or (
-                copy.end_offset == before and not throttle_ms
-            ):
-                raise UnstableCluster(f"The leader of {partition} does not serve its tiered records.")
-            if self._writer.is_full or copy.end_offset >= end:
-                await self._writer.share(copy, start)
-                start = copy.end_offset
-            await asyncio.sleep(throttle_ms / 1000)
+            if copy.size - size > max(size // 2, self._excess_bytes_min):
+                self._begin_again(partition, copy.log_start_offset)
 
     def _missing(self, ends: Offsets) -> dict[TopicPartition, int]:
         """Return the number of missing offsets for each partition that needs a fetch."""
@@ -173,9 +138,7 @@ class LogCopier:
             or copy.leader_epoch != self._leaders.view.leader_epoch(partition)
         }
 
-    async def _fetch(
-        self, leader: int, ends: Offsets, bytes_max: int, window: Window | None, wait_ms: int = 0
-    ) -> int:
+    async def _fetch(self, leader: int, ends: Offsets, bytes_max: int, window: Window | None) -> int:
         """Fetch once from a leader. Return the time in ms for which its quota throttles the backup."""
         topics = [
             FetchTopic(
@@ -186,9 +149,7 @@ class LogCopier:
             for name, indexes in by_topic(ends).items()
         ]
         names = {topic.topic_id: topic.topic for topic in topics}
-        request = FetchRequest(
-            max_wait_ms=wait_ms, min_bytes=min(wait_ms, 1), max_bytes=bytes_max, topics=topics
-        )
+        request = FetchRequest(max_wait_ms=_STORE_WAIT_MS, max_bytes=bytes_max, topics=topics)
         response = await self._leaders.request(leader, request)
         for topic in response.responses:
             for fetched in topic.partitions:
@@ -242,6 +203,7 @@ class LogCopier:
             if self._may_miss_tombstones(partition):
                 self._begin_again(partition, fetched.log_start_offset)
                 return
+            copy.has_gaps = True
         copy.end_offset = new_end
         if wanted:
             self._append(partition, data, wanted, window)
@@ -277,6 +239,7 @@ class LogCopier:
 
     def _advance_start(self, partition: TopicPartition, start: int) -> None:
         copy = self._manifest.copy_of(partition)
+        copy.log_start_offset = max(copy.log_start_offset, start)
         copy.start_offset = max(copy.start_offset, start)
         if start < copy.end_offset:
             return
@@ -292,7 +255,9 @@ class LogCopier:
     def _begin_again(self, partition: TopicPartition, start: int) -> None:
         """Replace the copy of a partition by an empty one. `start` is -1 if the leader has not named it."""
         new = self._new_copy(max(start, 0))
-        new.replicas = self._manifest.copy_of(partition).replicas
+        old = self._manifest.copy_of(partition)
+        new.replicas = old.replicas
+        new.position_max = old.position_max
         self._manifest.topics[partition.topic].partitions[partition.partition] = new
 
     def _new_copy(self, offset: int) -> PartitionCopy:
@@ -302,6 +267,8 @@ class LogCopier:
             self._manifest.copy_count,
             start_offset=offset,
             end_offset=offset,
+            log_start_offset=offset,
+            began_after=self._manifest.number,
             caught_up_ms=self._clocks.now_ms(),
             may_lack_commit=TRANSACTION_STATE_TOPIC in self._manifest.topics,
         )

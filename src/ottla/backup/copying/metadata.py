@@ -52,6 +52,7 @@ class ClusterMetadata:
         self.delete_retention_ms: dict[str, int] = {}
         """How long tombstones stay, for each topic that the backup may read."""
         self.tiered: set[str] = set()
+        self.compacted: set[str] = set()
 
     async def read(self, visible: Collection[str], excluded: Set[str], credentials: Credentials) -> None:
         """Read everything that the backup is allowed to read, and name the rest. Raises KafkaError."""
@@ -118,6 +119,8 @@ class ClusterMetadata:
                     self.delete_retention_ms[name] = int(entry.value)
                 if (entry.name, entry.value) == (TIERED, "true"):
                     self.tiered.add(name)
+                if entry.name == "cleanup.policy" and "compact" in (entry.value or ""):
+                    self.compacted.add(name)
                 if not _is_restored(kind, entry):
                     continue
                 if entry.value is None:

@@ -11,15 +11,16 @@ from ottla.backup.copying.leaders import Leaders, no_leader
 from ottla.backup.copying.log_copier import LogCopier
 from ottla.backup.copying.metadata import ClusterMetadata
 from ottla.backup.copying.recovery_line import markers_to_roll_back
+from ottla.backup.copying.series_history import SeriesHistory
 from ottla.backup.copying.series_writer import SeriesWriter
-from ottla.backup.copying.shared_history import SharedHistory
 from ottla.backup.copying.transactions import Window
 from ottla.backup.errors import BackupError, UnstableCluster
+from ottla.backup.mirror.mirror import Mirror
 from ottla.backup.progress import ProgressCallback
 from ottla.backup.repository.manifest import Manifest, RestorePoint
 from ottla.backup.repository.repository import Repository
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.cluster_view import NO_LEADER
+from ottla.client.core.cluster_view import NO_LEADER, ClusterView
 from ottla.client.core.consumer.protocol import by_topic
 from ottla.overview.cluster.backup_status import STATUS_PARTITION
 from ottla.protocol.ids import TopicPartition
@@ -34,7 +35,7 @@ _METADATA_AGE_MAX_S: Final = 60.0
 _SAMPLING_MIN_S: Final = 0.02
 _SAMPLING_MAX_S: Final = 1.0
 _NEVER_COPIED: Final = {STATUS_PARTITION.topic, REMOTE_LOG_METADATA_TOPIC}
-"""With the list of copies in tiered storage, a restored cluster would expire the objects of the original."""
+"""A restore writes its own remote log metadata, with the segments that the mirror has."""
 
 
 class Series:
@@ -49,7 +50,9 @@ class Series:
         last: Manifest,
         *,
         excluded: frozenset[str],
-        history: SharedHistory | None,
+        mirror: Mirror | None,
+        is_only_series: bool,
+        excess_bytes_min: int,
     ) -> None:
         self.manifest = last
         self._cluster = cluster
@@ -60,14 +63,19 @@ class Series:
         # While a new base is copied, its large responses must not delay the previous series.
         self._leaders = Leaders(cluster, connection_name=f"series-{last.series % 2}")
         self._writer = SeriesWriter(repository, last)
-        self._copier = LogCopier(self._leaders, self._writer, clocks, history)
+        self._history = (
+            None
+            if mirror is None
+            else SeriesHistory(mirror, self._leaders, repository, last, is_only_series=is_only_series)
+        )
+        self._copier = LogCopier(self._leaders, self._writer, clocks, self._history, excess_bytes_min)
         self._metadata = ClusterMetadata(cluster)
         self._metadata_topics: dict[str, bytes] = {}
         self._metadata_due_s = -inf
         self._busy: set[TopicPartition] = set()
         self._sampling_s = _SAMPLING_MIN_S
 
-    async def add_point(self, progress: ProgressCallback) -> None:
+    async def add_point(self, progress: ProgressCallback, warnings: list[str]) -> None:
         """Try once to add a restore point. After UnstableCluster or a client's error, try again."""
         await self._clocks.refresh()
         await self._catch_up(progress)
@@ -76,7 +84,6 @@ class Series:
         online = [partition for partition in copies if self._leaders.view.leader(partition) != NO_LEADER]
         self._check_may_lag(offline)
         window = Window(self.manifest)
-        stable_number = self.manifest.number
         cut = await read_cut(self._leaders, online, self._busy, self._sampling_s)
         time_ms = self._clocks.now_ms()
         await self._leaders.confirm()
@@ -102,7 +109,7 @@ class Series:
                 )
             ),
             metadata=[encode_metadata_record(record, 0) for record in self._metadata.records],
-            omissions=self._omissions(offline),
+            omissions=[*self._omissions(offline), *warnings],
             position_ends={copies[partition].id: offset for partition, offset in cut.positions.items()},
             rolled_back={},
             excluded=sorted(self._excluded),
@@ -116,12 +123,13 @@ class Series:
             point.rolled_back.setdefault(copies[partition].id, []).append(offset)
         for partition in online:
             copies[partition].may_lack_commit = False
-        self.manifest.stable_number = stable_number
         await self._writer.write_point(point, time_ms)
         self._clocks.last_point_ms = self.manifest.point_ms
 
     def close(self) -> None:
         self._writer.close()
+        if self._history:
+            self._history.close()
 
     def _check_may_lag(self, offline: list[TopicPartition]) -> None:
         """Raise UnstableCluster unless a restore point can have these partitions as they were last copied.
@@ -146,7 +154,8 @@ class Series:
             for topic, indexes in by_topic(offline).items()
         ]
         doubts = filter(None, [self._clocks.problem, self.manifest.damage])
-        return [*self._metadata.omissions, *of_leaders, *doubts]
+        of_history = self._history.omissions() if self._history else ()
+        return [*self._metadata.omissions, *of_leaders, *of_history, *doubts]
 
     async def _catch_up(self, progress: ProgressCallback) -> None:
         """Copy in rounds, until a round is short, or no longer much shorter than the round before."""
@@ -158,7 +167,7 @@ class Series:
             await self._leaders.confirm()  # a stale view would make the backup forget new topics
             await self._refresh_metadata()
             began_s = loop.time()
-            await self._copier.catch_up(self._metadata.delete_retention_ms, self._metadata.tiered, progress)
+            await self._copier.catch_up(self._metadata, progress)
             duration_s = loop.time() - began_s
             if not _CAUGHT_UP_S < duration_s < 0.9 * previous_s:
                 return
@@ -185,13 +194,18 @@ class Series:
         has_lost_all_topics = any(map(is_internal, known)) and not any(
             view.topic_id(name) == topic.id for name, topic in known.items()
         )
-        if view.cluster_id != self._cluster_id:
-            raise BackupError(
-                f"The URL has the backup of the cluster {self._cluster_id}, but this is the cluster "
-                f"{view.cluster_id}. Choose a new URL. A restored cluster needs a new URL too."
-            )
+        check_cluster_id(view, self._cluster_id)
         if has_lost_all_topics:
             raise UnstableCluster(
                 "The cluster shows none of the topics in the backup. If it has lost its disks, restore it. "
                 "If it is another cluster with the same id, choose a new URL."
             )
+
+
+def check_cluster_id(view: ClusterView, backup_of: str) -> None:
+    """Raise BackupError unless the brokers belong to the cluster that the URL has the backup of."""
+    if view.cluster_id != backup_of:
+        raise BackupError(
+            f"The URL has the backup of the cluster {backup_of}, but this is the cluster {view.cluster_id}. "
+            "Choose a new URL. A restored cluster needs a new URL too."
+        )

@@ -3,12 +3,10 @@
 import asyncio
 from typing import Final
 
-from ottla.backup.repository.manifest import Chunk, HistoryObject, Manifest, PartitionCopy, RestorePoint
+from ottla.backup.repository.manifest import Chunk, Manifest, PartitionCopy, RestorePoint
 from ottla.backup.repository.repository import Repository
 
 _OBJECT_BYTES_MIN: Final = 4 * 1024 * 1024
-_HISTORY_OBJECTS_MAX: Final = 256
-"""For one manifest."""
 _IDLE_INTERVAL_MS: Final = 5 * 60_000
 
 
@@ -19,7 +17,6 @@ class SeriesWriter:
         self._repository = repository
         self._chunks: list[Chunk] = []
         self._batches: list[memoryview] = []
-        self._history: list[HistoryObject] = []
         self._upload: asyncio.Task[None] | None = None
         self._last_content: object = None
         self.manifest = last
@@ -29,6 +26,7 @@ class SeriesWriter:
         """Add the batches with which `copy` now ends."""
         self._chunks.append(Chunk(copy.id, len(batches), copy.end_offset))
         self._batches.append(batches)
+        copy.size += len(batches)
         self.manifest.series_bytes += len(batches)
 
     @property
@@ -38,25 +36,6 @@ class SeriesWriter:
     async def flush(self) -> None:
         """Start to write the chunks that were added, if there are any."""
         if self._chunks:
-            await self._write(None)
-
-    async def share(self, copy: PartitionCopy, start_offset: int) -> None:
-        """Write the added chunks as a history object. All belong to `copy`, from `start_offset` on."""
-        assert all(chunk.copy_id == copy.id for chunk in self._chunks), "other chunks were flushed before"
-        data = b"".join(self._batches)
-        if data:
-            path = await self._repository.create_history_object(self.manifest.series, data)
-            chunk = Chunk(copy.id, len(data), copy.end_offset)
-            self._chunks = []
-            self._batches = []
-            state = copy.last_batch_epoch, dict(copy.open_transactions)
-            await self.add_history(HistoryObject(path, start_offset, chunk, *state))
-
-    async def add_history(self, shared: HistoryObject) -> None:
-        """Add an existing history object, with which its copy now ends."""
-        assert not self._chunks, "the history objects of a manifest precede its chunks"
-        self._history.append(shared)
-        if len(self._history) >= _HISTORY_OBJECTS_MAX:
             await self._write(None)
 
     async def write_point(self, point: RestorePoint, time_ms: int) -> None:
@@ -87,14 +66,10 @@ class SeriesWriter:
         await self._finish_upload()
         self.manifest.number += 1
         self.manifest.chunks = self._chunks
-        self.manifest.history = self._history
-        if self._history:
-            self.manifest.last_history_number = self.manifest.number
         self.manifest.point = point
         self._upload = self._repository.append(self.manifest, b"".join(self._batches))
         self._chunks = []
         self._batches = []
-        self._history = []
 
     async def _finish_upload(self) -> None:
         if self._upload is not None:
@@ -103,7 +78,11 @@ class SeriesWriter:
 
 def _extent(manifest: Manifest) -> object:
     """Return what a restore takes from a manifest, as a value to compare."""
-    return manifest.series_bytes, [
-        (partition, copy.id, copy.start_offset, copy.end_offset, copy.leader_epoch, copy.replicas)
-        for partition, copy in manifest.copies()
-    ]
+    return (
+        manifest.series_bytes,
+        manifest.history_object,
+        [
+            (partition, copy.id, copy.log_start_offset, copy.end_offset, copy.leader_epoch, copy.replicas)
+            for partition, copy in manifest.copies()
+        ],
+    )

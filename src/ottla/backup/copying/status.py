@@ -10,6 +10,7 @@ from ottla.backup.repository.manifest import Manifest
 from ottla.client import Producer
 from ottla.client.administering.topics import create_topic
 from ottla.client.connecting.cluster import cluster_of
+from ottla.client.runtime.ports import wall_ms
 from ottla.overview.cluster.backup_status import STATUS_PARTITION, BackupStatus
 from ottla.protocol.errors import KafkaError
 
@@ -42,9 +43,13 @@ class StatusReporter:
     async def report(self, manifest: Manifest) -> None:
         self._reported_s = asyncio.get_running_loop().time()
         self._omissions = manifest.restore_point.omissions
-        status = BackupStatus(
-            manifest.confirmed_ms, self._age_max_ms, len(self._omissions), len(manifest.without_history)
-        )
+        await self._send(BackupStatus(manifest.confirmed_ms, self._age_max_ms, len(self._omissions)))
+
+    async def report_replacement(self) -> None:
+        """Let the cluster's status say that a restored cluster has taken its place."""
+        await self._send(BackupStatus(wall_ms(), self._age_max_ms, omissions=1, is_replaced=True))
+
+    async def _send(self, status: BackupStatus) -> None:
         topic = STATUS_PARTITION.topic
         cluster = cluster_of(self._producer)
         try:

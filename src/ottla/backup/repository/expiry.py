@@ -1,5 +1,6 @@
 """Deletes old series."""
 
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Final
 
@@ -11,7 +12,13 @@ from ottla.backup.repository.repository import Repository
 SERIES_PER_KEEP: Final = 4
 
 
-async def expire(repository: Repository, current: Manifest, keep_ms: int, now_ms: int) -> str | None:
+async def expire(
+    repository: Repository,
+    current: Manifest,
+    keep_ms: int,
+    now_ms: int,
+    expire_mirror: Callable[[], Awaitable[None]] | None = None,
+) -> str | None:
     """Delete the series that precede that of `current`, and began more than `keep_ms` ago.
 
     A series has only records that the cluster still had when the series began, or got later. After a pause of
@@ -31,7 +38,8 @@ async def expire(repository: Repository, current: Manifest, keep_ms: int, now_ms
             began_ms = min(began_ms, (await repository.manifest(series, 0)).series_began_ms)
         expiry_ms = max(began_ms + keep_ms, successor_ms + keep_ms // SERIES_PER_KEEP)
         if expiry_ms < now_ms:
-            await repository.delete(series)
+            await repository.check_writable(series)
+            await repository.delete(series, before_last=expire_mirror)
         elif expiry_ms - successor_ms < keep_ms // 2:
             warning = (
                 f"The backup has paused. So the restore points before {time_text(successor_ms)} will be "

@@ -1,24 +1,27 @@
 """The manifest: the state of a backup after one more data object, and possibly a restore point.
 
 A *series* is a base copy of all partitions, followed by increments. Its manifests are numbered from 0. A
-restore point needs the earlier objects of its own series, and the history objects that they name. Times are
+restore point needs the earlier objects of its own series, and the mirrored segments that it lists. Times are
 in ms since 1970.
 """
 
+import zlib
 from collections.abc import Iterable, Iterator
-from typing import Final
+from typing import Final, TypeVar
 
-from msgspec import Struct, field
-from msgspec.structs import replace
+from msgspec import Struct, field, msgpack
 
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import GROUP_METADATA_TOPIC, SHARE_GROUP_STATE_TOPIC, is_internal
+from ottla.server.core.log.remote_prefix import RemotePrefix
+from ottla.server.core.tiering.records import PartitionId, SegmentCopy
 
 POSITION_TOPICS: Final = (GROUP_METADATA_TOPIC, SHARE_GROUP_STATE_TOPIC)
 """The topics that hold the positions of groups."""
 TIERED: Final = "remote.storage.enable"
 """The setting of a tiered topic."""
 _RANGES_MAX: Final = 16
+Packed = TypeVar("Packed", bound=Struct)
 
 
 class PartitionCopy(Struct, array_like=True):
@@ -27,6 +30,7 @@ class PartitionCopy(Struct, array_like=True):
     id: int
     """Unique in the series. A partition that must be copied again gets a new id."""
     start_offset: int
+    """The first offset that a restore writes to the disks."""
     end_offset: int
     caught_up_ms: int
     """When the copy began, or when it last had all records of the partition."""
@@ -44,6 +48,18 @@ class PartitionCopy(Struct, array_like=True):
     """The highest offset up to which a group has read the partition."""
     may_lack_commit: bool = False
     """Whether a transaction may have committed records that the last restore point does not have."""
+    log_start_offset: int = 0
+    """The first offset of the partition. The mirror has the records from here up to `start_offset`."""
+    began_after: int = 0
+    """The number of the last manifest that was written before this copy began."""
+    size: int = 0
+    """The bytes of all its chunks."""
+    has_gaps: bool = False
+    """Whether compaction had removed records before they were copied."""
+
+    @property
+    def has_history(self) -> bool:
+        return self.log_start_offset < self.start_offset
 
 
 class TopicCopy(Struct, array_like=True):
@@ -73,15 +89,15 @@ class Chunk(Struct, array_like=True):
     end_offset: int
 
 
-class HistoryObject(Struct, array_like=True):
-    """A data object with one chunk from tiered storage. Later series use it too, instead of a new copy."""
+class MirroredHistory(Struct):
+    """What the restore points of a series need to know of the mirror."""
 
-    path: str
-    start_offset: int
-    chunk: Chunk
-    last_batch_epoch: int
-    open_transactions: dict[int, int]
-    """The state of the copy after the chunk, like the field before."""
+    copies: list[SegmentCopy] = field(default_factory=list)
+    """The remote segments. Those of deleted records and topics stay listed, for earlier restore points."""
+    prefixes: dict[int, RemotePrefix] = field(default_factory=dict)
+    """By copy id, the leader epochs and the producers at the `start_offset` of each copy with history."""
+    metadata_partitions: int = 50
+    """The number of partitions of `__remote_log_metadata`."""
 
 
 class Gap(Struct, frozen=True):
@@ -136,20 +152,12 @@ class Manifest(Struct):
     data_object_count: int = 0
     verified_count: int = 0
     """The number of manifests that the current pass of the verification has read, with their data."""
-    verified_history: str = ""
-    """The history object that the verification has read last. The next series continues after it."""
     damage: str = ""
     """Describes a damaged object of the series, once one was found."""
-    doubts_history: bool = False
-    """Whether it was found by reading a history object. The next series then reads those that it shares."""
     data_object: str = ""
     chunks: list[Chunk] = field(default_factory=list)
-    history: list[HistoryObject] = field(default_factory=list)
-    """Their batches precede those in `chunks`."""
-    last_history_number: int = 0
-    """The number of the last manifest with history objects, or 0."""
-    without_history: list[str] = field(default_factory=list)
-    """The tiered topics whose remote records the user has left out of this series."""
+    history_object: str = ""
+    """The path of the latest `MirroredHistory` of the series. Without one, no restored topic is tiered."""
     point: RestorePoint | None = None
     point_count: int = 0
     first_point_ms: int = 0
@@ -159,18 +167,8 @@ class Manifest(Struct):
     """When the cluster last had exactly the content of that restore point."""
     point_number: int = 0
     """The number of the manifest with that restore point."""
-    stable_number: int = 0
-    """That restore point changes no batch of the manifests up to this one."""
     point_before_deletion: int = 0
     """The `point_number` at the latest deletion of a topic, or 0. A search for a topic jumps there."""
-
-    def parts(self) -> list["Manifest"]:
-        """Return a manifest for each data object of this step, in the order of their batches."""
-        of_history = (
-            replace(self, data_object=shared.path, chunks=[shared.chunk], history=[], point=None)
-            for shared in self.history
-        )
-        return [*of_history, self]
 
     def unchanged_end(self, copy: PartitionCopy) -> int:
         """Return the offset up to which the restore point has the batches of a copy as they were copied."""
@@ -205,7 +203,30 @@ class Manifest(Struct):
     def copy_of(self, partition: TopicPartition) -> PartitionCopy:
         return self.topics[partition.topic].partitions[partition.partition]
 
+    def id_of(self, partition: TopicPartition) -> PartitionId:
+        return PartitionId(partition.topic, self.topics[partition.topic].id, partition.partition)
+
+    def remote_copies(self, history: MirroredHistory) -> list[SegmentCopy]:
+        """Return the listed segments that have records of this manifest's partitions."""
+        copies = {self.id_of(partition): copy for partition, copy in self.copies()}
+        return [
+            remote
+            for remote in history.copies
+            if (copy := copies.get(remote.partition))
+            and copy.log_start_offset < remote.end_offset <= self.unchanged_end(copy)
+        ]
+
     def copies(self) -> Iterator[tuple[TopicPartition, PartitionCopy]]:
         for name, topic in self.topics.items():
             for index, copy in enumerate(topic.partitions):
                 yield TopicPartition(name, index), copy
+
+
+def pack(value: Struct) -> bytes:
+    """Encode a value as MessagePack, compressed with zlib."""
+    return zlib.compress(msgpack.encode(value), level=1)
+
+
+def unpack(content: bytes, kind: type[Packed]) -> Packed:
+    """Decode the result of `pack`. Raises zlib.error if it is damaged."""
+    return msgpack.decode(zlib.decompress(content), type=kind)

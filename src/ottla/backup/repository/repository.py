@@ -2,23 +2,22 @@
 
 import asyncio
 import os
-import zlib
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
-from contextlib import aclosing, suppress
+from contextlib import aclosing
 from functools import partial
 from typing import Final, Self
 
 import msgspec
 
-from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject
-from ottla.backup.repository.manifest import HistoryObject, Manifest
+from ottla.backup.errors import BackupError, ClusterReplaced, ConcurrentWriter, DamagedObject
+from ottla.backup.repository.manifest import Manifest, MirroredHistory, pack, unpack
 from ottla.backup.repository.read_ahead import READS_MAX, Read, Result, read_ahead
 from ottla.backup.repository.sealing import Checksums, Encryption
 from ottla.host.ports import ObjectStore, StoreUnavailable
 
 FORMAT_VERSION: Final = 1
 _HEADER: Final = "backup.json"
-_HISTORY: Final = "history"
+_OWNER: Final = "owner"
 _CONCURRENT: Final = "Another backup is writing to this URL, so this one stops."
 
 
@@ -102,22 +101,21 @@ class Repository:
             prefixes = {name.partition("-")[0] for name in await self._store.names(directory)}
             if sum(prefix.isdecimal() and int(prefix) <= last.number for prefix in prefixes) < count:
                 raise DamagedObject(f"An object in {directory} is missing.")
-
-    async def check_history(self, last: Manifest) -> list[str]:
-        """Return the sorted paths of a series' history objects. Raise DamagedObject if one is not listed."""
-        used = {shared.path for shared in await self.history_objects(last)}
-        if used and (missing := used - await self.history_paths(last.series)):
-            raise DamagedObject(f"The object {min(missing)} is missing.")
-        return sorted(used)
+        if last.history_object:
+            await self.content(last.history_object)
 
     async def manifest(self, series: int, number: int) -> Manifest:
-        content = await self.content(_manifest_path(series, number))
-        return msgspec.msgpack.decode(zlib.decompress(content), type=Manifest)
+        return unpack(await self.content(_manifest_path(series, number)), Manifest)
+
+    async def history(self, manifest: Manifest) -> MirroredHistory:
+        if not manifest.history_object:
+            return MirroredHistory()
+        return unpack(await self.content(manifest.history_object), MirroredHistory)
 
     async def read(
         self, series: int, numbers: Iterable[int], needed: dict[int, int] | None = None
     ) -> AsyncGenerator[tuple[Manifest, bytes]]:
-        """Yield the `parts` of manifests with their data objects, in the order of `numbers`.
+        """Yield manifests with their data objects, in the order of `numbers`.
 
         `needed` has the first needed offset by copy id. A data object without such offsets is not read, and
         is yielded as empty. By default, all data objects are read.
@@ -133,43 +131,35 @@ class Repository:
         async def data_reads() -> "AsyncGenerator[Read[tuple[Manifest, bytes] | None]]":
             async with aclosing(read_ahead(manifest_reads())) as manifests:
                 async for manifest in manifests:
-                    for part in () if manifest is None else manifest.parts():
-                        size = _needed_size(part, needed)
-                        yield size, partial(self._unless_damaged, partial(with_data, part, size))
+                    if manifest is not None:
+                        size = _needed_size(manifest, needed)
+                        yield size, partial(self._unless_damaged, partial(with_data, manifest, size))
 
         async with aclosing(read_ahead(data_reads())) as objects:
             async for found in objects:
                 if found is not None:
                     yield found
 
-    async def history_objects(self, last: Manifest) -> list[HistoryObject]:
-        """Return the history objects of the series that ends with `last`, in the order of their steps."""
-        numbers = range(1, last.last_history_number + 1)
-        async with aclosing(self.read(last.series, numbers, needed={})) as parts:
-            return [shared async for part, _ in parts for shared in part.history]
+    async def write_history(self, manifest: Manifest, history: MirroredHistory) -> int:
+        """Write a new list, which the next manifests will name. Return its size in bytes."""
+        path = f"{manifest.series:06}/history/{manifest.number:010}-{os.urandom(8).hex()}"
+        content = pack(history)
+        await self.check_writable(manifest.series)
+        await self._store.create(path, self._sealing.seal(path, content))
+        manifest.history_object = path
+        return len(content)
 
-    async def history_paths(self, series_max: int) -> set[str]:
-        """Return the history objects in the store that the series up to `series_max` have written."""
-        writers = (name for name in await self._store.names(_HISTORY) if name.isdecimal())
-        directories = [f"{_HISTORY}/{name}" for name in writers if int(name) <= series_max]
-        return {
-            f"{directory}/{name}" for directory in directories for name in await self._store.names(directory)
-        }
-
-    async def create_history_object(self, series: int, data: bytes) -> str:
-        """Write an object that outlives its series, and return its path."""
-        path = f"{_HISTORY}/{series:06}/{os.urandom(16).hex()}"
-        await self.check_present(series)
-        await self._store.create(path, self._sealing.seal(path, data))
-        return path
+    def report_damage(self, damage: DamagedObject) -> None:
+        """Pass the error to `on_damage`, or else raise it."""
+        if self.on_damage is None:
+            raise damage
+        self.on_damage(damage)
 
     async def _unless_damaged(self, read: Callable[[], Awaitable[Result]]) -> Result | None:
         try:
             return await read()
         except DamagedObject as damage:
-            if self.on_damage is None:
-                raise
-            self.on_damage(damage)
+            self.report_damage(damage)
             return None
 
     def append(self, manifest: Manifest, data: bytes) -> asyncio.Task[None]:
@@ -179,11 +169,11 @@ class Repository:
         manifest.data_object = data_path if data else ""
         manifest.data_object_count += bool(data)
         path = _manifest_path(manifest.series, manifest.number)
-        content = zlib.compress(msgspec.msgpack.encode(manifest), level=1)
+        content = pack(manifest)
         earlier = (0, manifest.number - 1) if manifest.number else ()
 
         async def write() -> None:
-            await self.check_present(manifest.series, earlier)
+            await self.check_writable(manifest.series, earlier)
             if data:
                 await self._store.create(data_path, self._sealing.seal(data_path, data))
             if not await self._store.create(path, self._sealing.seal(path, content)):
@@ -191,29 +181,36 @@ class Repository:
 
         return asyncio.create_task(write())
 
-    async def delete(self, series: int) -> None:
-        """Delete a series. Its first manifest goes last, so that an interrupted deletion is continued."""
-        await self.check_present(series)
+    async def delete(self, series: int, before_last: Callable[[], Awaitable[None]] | None = None) -> None:
+        """Delete a series. Its first manifest goes after `before_last`, so an interruption repeats both."""
         first = _manifest_path(series, 0)
-        for directory in (f"{series:06}/manifests", f"{series:06}/data"):
+        for directory in (f"{series:06}/{kind}" for kind in ("manifests", "data", "history")):
             paths = [f"{directory}/{name}" for name in reversed(await self._store.names(directory))]
             await self._store.delete([path for path in paths if path != first])
-        with suppress(DamagedObject):  # the deletion of the damaged series will try again
-            await self._delete_unused_history(series)
+        if before_last:
+            await before_last()
         await self._store.delete([first])
 
-    async def _delete_unused_history(self, deleted: int) -> None:
-        unused = await self.history_paths(deleted)
-        for series in await self.series() if unused else ():
-            if series != deleted and (length := await self.length(series)):
-                used = await self.history_objects(await self.manifest(series, length - 1))
-                unused -= {shared.path for shared in used}
-        if unused:
-            await self._store.delete(sorted(unused))
+    async def successor(self) -> str | None:
+        """Return the id of the restored cluster that this backup was handed over to, if there is one."""
+        content = await self._store.get(_OWNER)
+        return None if content is None else content.decode(errors="replace").strip()
+
+    async def name_successor(self, cluster_id: str) -> None:
+        await self._store.create(_OWNER, cluster_id.encode())
+
+    async def check_writable(self, series: int, numbers: Iterable[int] = ()) -> None:
+        """Call `check_present`, and raise ClusterReplaced after a hand-over."""
+        if successor := await self.successor():
+            raise ClusterReplaced(
+                f"The cluster {self.cluster_id} is replaced by the cluster {successor}, which was restored "
+                "from this backup. Stop the old cluster, and give the backup of the new cluster a new URL."
+            )
+        await self.check_present(series, numbers)
 
     async def check_is_last(self, manifest: Manifest) -> None:
-        """Raise StoreUnavailable if the store has lost `manifest`, and ConcurrentWriter if it has a later one."""
-        await self.check_present(manifest.series, (0, manifest.number))
+        """Raise StoreUnavailable if `manifest` is lost, and ConcurrentWriter if a later one exists."""
+        await self.check_writable(manifest.series, (0, manifest.number))
         if await self._store.get(_manifest_path(manifest.series, manifest.number + 1)) is not None:
             raise ConcurrentWriter(_CONCURRENT)
 

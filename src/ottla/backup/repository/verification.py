@@ -1,7 +1,5 @@
 """Reads a backup, and checks that it is what was written."""
 
-from bisect import bisect_right
-from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -33,8 +31,12 @@ async def verify(repository: Repository, progress: ProgressCallback = no_progres
     results = [VerifiedSeries(series) for series in lengths]
     completed = 0
     for result in results:
+        history_object = ""
         try:
             async for manifest, data in repository.read(result.series, range(lengths[result.series])):
+                if manifest.history_object != history_object:
+                    history_object = manifest.history_object
+                    await repository.content(history_object)
                 result.restore_points = manifest.point_count
                 result.last_point_ms = manifest.point_ms
                 result.bytes += len(data)
@@ -59,20 +61,5 @@ async def verify_next(repository: Repository, last: Manifest, steps: int) -> Non
         manifest = await repository.manifest(last.series, last.verified_count)
         size += len(await repository.content(manifest.data_object)) if manifest.data_object else 0
         last.verified_count = (last.verified_count + 1) % (last.number + 1)
-        if size >= steps * _BYTES_PER_STEP:
-            return
-
-
-async def verify_history(repository: Repository, last: Manifest, paths: Sequence[str], steps: int) -> None:
-    """Do the same for the sorted `paths` of the series' history objects, and advance `verified_history`."""
-    size = 0
-    for _ in range(min(len(paths), steps * _MANIFESTS_PER_STEP)):
-        path = paths[bisect_right(paths, last.verified_history) % len(paths)]
-        try:
-            size += len(await repository.content(path))
-        except DamagedObject:
-            last.doubts_history = True
-            raise
-        last.verified_history = path
         if size >= steps * _BYTES_PER_STEP:
             return

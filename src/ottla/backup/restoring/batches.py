@@ -42,14 +42,14 @@ async def restored_batches(
             for chunk in step.chunks:
                 if chunk.end_offset > starts.get(chunk.copy_id, chunk.end_offset):
                     partition, copy = copies[chunk.copy_id]
-                    if kept := _apply_point(rest[: chunk.size], copy, point, reopened[copy.id]):
+                    if kept := apply_point(rest[: chunk.size], copy, point, reopened[copy.id]):
                         yield step.number, partition, kept
                 rest = rest[chunk.size :]
             progress(step.series_bytes, manifest.series_bytes)
 
 
-def _apply_point(chunk: memoryview, copy: PartitionCopy, point: RestorePoint, reopened: set[int]) -> bytes:
-    """Leave out deleted batches, late positions, and a producer's markers from a rolled back commit on.
+def apply_point(chunk: memoryview, copy: PartitionCopy, point: RestorePoint, reopened: set[int]) -> bytes:
+    """Leave out batches outside the copy, late positions, and markers from a producer's rolled back commit.
 
     `reopened` collects the ids of these producers.
     """
@@ -60,8 +60,9 @@ def _apply_point(chunk: memoryview, copy: PartitionCopy, point: RestorePoint, re
         if header.base_offset in rolled_back:
             assert header.is_control, "only markers are rolled back"
             reopened.add(header.producer_id)
+        is_inside = header.last_offset >= copy.start_offset and header.base_offset < copy.end_offset
         is_late = header.base_offset >= positions_end and not header.is_transactional
         is_reopened = header.is_control and header.producer_id in reopened
-        if header.last_offset >= copy.start_offset and not is_late and not is_reopened:
+        if is_inside and not is_late and not is_reopened:
             kept.append(chunk[position : position + header.size])
     return b"".join(kept)

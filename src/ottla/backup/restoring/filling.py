@@ -1,53 +1,77 @@
-"""Reads the batches that staged logs lack, once for all nodes."""
+"""Reads the batches that staged logs lack for a restore point, once for all nodes."""
 
-from collections.abc import Sequence
-from contextlib import aclosing
+from collections.abc import Iterable, Sequence
+from contextlib import aclosing, suppress
 from typing import Final
 
+from ottla.backup.errors import DamagedObject
 from ottla.backup.progress import ProgressCallback
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.batches import Reading, restored_batches
+from ottla.backup.restoring.checkpoint import StagedLog, Target
+from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.staged_logs import StagedLogs
 
 _BYTES_PER_CHECKPOINT: Final = 1024**3
 
 
 async def fill(
-    repository: Repository,
-    manifest: Manifest,
-    stages: Sequence[StagedLogs],
-    progress: ProgressCallback,
-    *,
-    is_final: bool,
+    repository: Repository, cluster: NewCluster, stages: Sequence[StagedLogs], progress: ProgressCallback
 ) -> None:
-    """Bring the selected logs up to `manifest`. With `is_final`, apply the changes of its restore point.
-
-    Raises BackupError and OSError.
-    """
-    numbers: set[int] = set()
-    starts: dict[int, int] = {}
+    """Let open stages hold the cluster's restore point. Raises KafkaError and OSError."""
+    logs: list[StagedLog] = []
     for stage in stages:
-        numbers.update(stage.missing_steps(stage.copies))
-        for copy in stage.copies.values():
-            starts[copy.id] = min(stage.needed_from(copy), starts.get(copy.id, copy.end_offset))
-    reading = Reading(sorted(numbers), starts, applies_point=is_final)
-    # No checkpoint may cover a batch that the restore point has changed, or that was skipped as damaged.
-    stable_number = 0 if repository.on_damage else manifest.stable_number if is_final else manifest.number
+        stage.check_active_segments()
+        planned = await plan(repository, cluster, stage)
+        stage.begin(repository.cluster_id, cluster, planned)
+        logs += planned
+    for log in logs if repository.on_damage else ():  # so no later restore trusts them
+        log.damage = f"The log of {log.partition} was restored with --skip-damage."
     unsaved_bytes = 0
-    async with aclosing(restored_batches(repository, manifest, reading, progress)) as runs:
+    reading = reading_for(cluster.manifest, logs)
+    async with aclosing(restored_batches(repository, cluster.manifest, reading, progress)) as runs:
         async for number, partition, run in runs:
-            if unsaved_bytes >= _BYTES_PER_CHECKPOINT and number <= stable_number:
+            if unsaved_bytes >= _BYTES_PER_CHECKPOINT:
                 unsaved_bytes = 0
-                await _save(stages, number - 1)
+                for stage in stages:
+                    await stage.advance(number - 1)
             for stage in stages:
-                stage.append(partition, run)
+                stage.append(cluster, partition, run)
             unsaved_bytes += len(run)
-    if not is_final:
-        await _save(stages, manifest.number)
-
-
-async def _save(stages: Sequence[StagedLogs], number: int) -> None:
     for stage in stages:
-        stage.advance(number)
-        await stage.save()
+        await stage.complete(cluster)
+
+
+async def plan(repository: Repository, cluster: NewCluster, stage: StagedLogs) -> list[StagedLog]:
+    """Return the logs with which a node would hold the cluster's restore point. Changes nothing."""
+    point = cluster.manifest
+    target = stage.checkpoint.target
+    is_same_series = (
+        target is not None
+        and target.series == point.series
+        and target.number <= point.number
+        and await is_stored(repository, target)
+    )
+    copies = cluster.copies_of(stage.node.config.node_id)
+    by_id = {point.id_of(partition): copy for partition, copy in copies.items()}
+    return stage.checkpoint.plan(by_id, is_same_series=is_same_series)
+
+
+async def is_stored(repository: Repository, target: Target) -> bool:
+    """Return whether the store still has a restore point. Only then do its manifest numbers mean the same."""
+    with suppress(DamagedObject):
+        return Target.of(await repository.manifest(target.series, target.number)) == target
+    return False
+
+
+def reading_for(point: Manifest, logs: Iterable[StagedLog]) -> Reading:
+    """Return the part of a series that has the batches which `logs` lack."""
+    starts: dict[int, int] = {}
+    firsts: dict[str, int] = {}
+    for log in logs:
+        if log.needed_from < log.copy.end_offset:
+            starts[log.copy.id] = min(log.needed_from, starts.get(log.copy.id, log.needed_from))
+            firsts[log.partition.topic] = min(log.number, firsts.get(log.partition.topic, log.number))
+    numbers = {number for topic, after in firsts.items() for number in point.steps_of([topic], after)}
+    return Reading(sorted(numbers), starts, applies_point=False)

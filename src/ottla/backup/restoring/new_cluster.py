@@ -1,15 +1,15 @@
 """The metadata of a restored cluster. This module is pure: each node computes the same result by itself."""
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from hashlib import sha256
 from typing import Final, TypeGuard
 
-from ottla.backup.repository.manifest import TIERED, Manifest, PartitionCopy
-from ottla.client.core.restored_cluster import RESTORED_ID_PREFIX
+from ottla.backup.repository.manifest import TIERED, Manifest, MirroredHistory, PartitionCopy
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
-from ottla.protocol.ids import TopicPartition
-from ottla.protocol.topics import is_internal
-from ottla.protocol.uuid import ZERO, uuid_text
+from ottla.protocol.ids import Offset, TopicPartition
+from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC, is_internal
+from ottla.protocol.uuid import RESTORED_ID_PREFIX, ZERO, uuid_text
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.config_record import ConfigRecord
 from ottla.protocol.wire.messages.partition_record import PartitionRecord
@@ -17,9 +17,14 @@ from ottla.protocol.wire.messages.producer_ids_record import ProducerIdsRecord
 from ottla.protocol.wire.messages.register_broker_record import RegisterBrokerRecord
 from ottla.protocol.wire.messages.topic_record import TopicRecord
 from ottla.protocol.wire.metadata_records import decode_metadata_record
+from ottla.server.config.tiering import MetadataTopicSettings
+from ottla.server.core.log.config import LogConfig
+from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.metadata.image import EMPTY, MetadataImage
 from ottla.server.core.metadata.partitions import NO_LEADER
 from ottla.server.core.metadata.replay import apply_all
+from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.runtime.tiering.metadata_topic import new_topic
 
 BROKER_EPOCH: Final = 0
 _EPOCHS_PER_RESTORE: Final = 1_000_000
@@ -32,9 +37,11 @@ _SKIPPED_PRODUCER_IDS: Final = 10**9
 def stored_image(manifest: Manifest, *, keeps_expired: bool) -> MetadataImage:
     """Return the metadata of a restore point, without topics. `keeps_expired` turns off `retention.ms`.
 
-    No topic is tiered, so that a restored cluster needs no store, and never touches that of the original.
+    Without a mirror, no topic is tiered, because the backup has all its records.
     """
-    records = [record for record in _stored_records(manifest) if not _sets_tiering(record)]
+    records = [
+        record for record in _stored_records(manifest) if manifest.history_object or not _sets_tiering(record)
+    ]
     records += [
         ConfigRecord(
             resource_type=ConfigResourceType.TOPIC, resource_name=topic, name="retention.ms", value="-1"
@@ -74,49 +81,110 @@ class NewCluster:
     """A cluster that looks as if all its brokers had shut down cleanly at a restore point."""
 
     def __init__(
-        self, manifest: Manifest, brokers: Sequence[int], label: str, *, keeps_expired: bool = False
+        self,
+        manifest: Manifest,
+        brokers: Sequence[int],
+        label: str,
+        *,
+        history: MirroredHistory | None = None,
+        keeps_expired: bool = False,
     ) -> None:
         """Different labels give different cluster ids to restores of the same point."""
+        assert history or not manifest.history_object, "a restore point with a mirror needs its list"
         self.manifest = manifest
+        self.history = history or MirroredHistory()
+        self.keeps_expired = keeps_expired
+        self.is_tiered = bool(manifest.history_object and tiered_topics(manifest))
         self.brokers = sorted(set(brokers))
         epochs = (copy.leader_epoch for topic in manifest.topics.values() for copy in topic.partitions)
         self.leader_epoch = (max(epochs, default=0) // _EPOCHS_PER_RESTORE + 1) * _EPOCHS_PER_RESTORE
-        stored = stored_image(manifest, keeps_expired=keeps_expired)
-        self.image = apply_all(stored, self._records(has_elr=stored.features.elr_enabled))
         self.id = restored_cluster_id(manifest.point_ms, brokers, label, keeps_expired=keeps_expired)
+        self._stored = stored_image(manifest, keeps_expired=keeps_expired)
+        self._log_configs: dict[str, LogConfig] = {}
+        count = self.history.metadata_partitions if self.is_tiered else 0
+        self._metadata_topic = new_topic(MetadataTopicSettings(count, None, None, -1), len(self.brokers))
+        factor = self._metadata_topic.replication_factor
+        self.metadata_replicas = [self._spread(index, factor) for index in range(count)]
+        """The brokers of each partition of `__remote_log_metadata`."""
 
-    def replicas(self, copy: PartitionCopy) -> list[int]:
+    @cached_property
+    def image(self) -> MetadataImage:
+        return apply_all(self._stored, self._records())
+
+    @cached_property
+    def remote_copies(self) -> list[SegmentCopy]:
+        return self.manifest.remote_copies(self.history)
+
+    def topic_id(self, topic: str) -> bytes:
+        if topic == REMOTE_LOG_METADATA_TOPIC:
+            return sha256(self.id.encode()).digest()[:16]
+        return self.manifest.topics[topic].id
+
+    def log_config(self, topic: str) -> LogConfig:
+        if topic not in self._log_configs:
+            self._log_configs[topic] = LogConfig.of(topic_configs(self._stored, topic))
+        return self._log_configs[topic]
+
+    def prefix(self, partition: TopicPartition) -> RemotePrefix | None:
+        """Return what precedes the local records of a partition with history."""
+        if partition.topic in self.manifest.topics and (copy := self.manifest.copy_of(partition)).has_history:
+            prefix = self.history.prefixes[copy.id]
+            assert prefix.end == copy.start_offset, "a manifest names the list that its starts belong to"
+            return prefix._replace(start=Offset(copy.log_start_offset))
+        return None
+
+    def replicas(self, partition: TopicPartition) -> list[int]:
         """Return the brokers of a partition. With as many brokers as before, the placement stays."""
         old = self.manifest.restore_point.brokers
+        replicas = self.manifest.copy_of(partition).replicas
+        if len(old) == len(self.brokers) and set(replicas) <= set(old):
+            return [self.brokers[old.index(replica)] for replica in replicas]
+        return self._spread(
+            int.from_bytes(self.topic_id(partition.topic)) + partition.partition, len(replicas)
+        )
+
+    def copies_of(self, node_id: int) -> dict[TopicPartition, PartitionCopy]:
+        """Return the partitions of the restore point of which a node gets a replica."""
+        return {
+            partition: copy
+            for partition, copy in self.manifest.copies()
+            if node_id in self.replicas(partition)
+        }
+
+    def _spread(self, first: int, factor: int) -> list[int]:
         count = len(self.brokers)
-        if len(old) == count and set(copy.replicas) <= set(old):
-            return [self.brokers[old.index(replica)] for replica in copy.replicas]
-        return [self.brokers[(copy.id + step) % count] for step in range(min(len(copy.replicas), count))]
+        return [self.brokers[(first + step) % count] for step in range(min(factor, count))]
 
-    def copies_of(
-        self, node_id: int, manifest: Manifest | None = None
-    ) -> dict[TopicPartition, PartitionCopy]:
-        """Return the partitions of which a node gets a replica. Default: those of the restore point."""
-        copies = (manifest or self.manifest).copies()
-        return {partition: copy for partition, copy in copies if node_id in self.replicas(copy)}
-
-    def _records(self, *, has_elr: bool) -> Iterator[Message]:
+    def _records(self) -> Iterator[Message]:
         for broker in self.brokers:
             yield RegisterBrokerRecord(broker_id=broker, broker_epoch=BROKER_EPOCH, rack=None)
         yield ProducerIdsRecord(next_producer_id=self.manifest.producer_id_max + 1 + _SKIPPED_PRODUCER_IDS)
         for name, topic in self.manifest.topics.items():
-            yield TopicRecord(name=name, topic_id=topic.id)
-            for index, copy in enumerate(topic.partitions):
-                replicas = self.replicas(copy)
-                yield PartitionRecord(
-                    topic_id=topic.id,
-                    partition_id=index,
-                    replicas=replicas,
-                    directories=[ZERO] * len(replicas),
-                    leader=NO_LEADER,
-                    leader_epoch=self.leader_epoch,
-                    partition_epoch=0,
-                    isr=[] if has_elr else replicas,
-                    eligible_leader_replicas=replicas if has_elr else None,
-                    last_known_elr=replicas[:1] if has_elr else None,
+            partitions = (TopicPartition(name, index) for index in range(len(topic.partitions)))
+            yield from self._topic_records(name, list(map(self.replicas, partitions)))
+        if self.is_tiered:
+            yield from self._topic_records(REMOTE_LOG_METADATA_TOPIC, self.metadata_replicas)
+            for config in self._metadata_topic.configs:
+                yield ConfigRecord(
+                    resource_type=ConfigResourceType.TOPIC,
+                    resource_name=REMOTE_LOG_METADATA_TOPIC,
+                    name=config.name,
+                    value=config.value,
                 )
+
+    def _topic_records(self, name: str, assignment: Sequence[list[int]]) -> Iterator[Message]:
+        has_elr = self._stored.features.elr_enabled
+        yield TopicRecord(name=name, topic_id=self.topic_id(name))
+        for index, replicas in enumerate(assignment):
+            yield PartitionRecord(
+                topic_id=self.topic_id(name),
+                partition_id=index,
+                replicas=replicas,
+                directories=[ZERO] * len(replicas),
+                leader=NO_LEADER,
+                leader_epoch=self.leader_epoch,
+                partition_epoch=0,
+                isr=[] if has_elr else replicas,
+                eligible_leader_replicas=replicas if has_elr else None,
+                last_known_elr=replicas[:1] if has_elr else None,
+            )

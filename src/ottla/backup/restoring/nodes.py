@@ -1,20 +1,25 @@
 """Restores the log directories of nodes. They are ordinary directories, on which Apache Kafka starts too."""
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
+from itertools import cycle
 from pathlib import PurePosixPath
-from typing import Final, NamedTuple
+from typing import Final
 
 from ottla.backup.errors import BackupError
 from ottla.backup.progress import ProgressCallback, no_progress
-from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.filling import fill
 from ottla.backup.restoring.new_cluster import BROKER_EPOCH, NewCluster
-from ottla.backup.restoring.replica import finish_replica, has_deleted_transaction
-from ottla.backup.restoring.staged_logs import STAGING, StagedLogs, check_backup, remove
+from ottla.backup.restoring.node import RETIRED_STAGING, STAGING, NodeToRestore, names_in, remove
+from ottla.backup.restoring.remote_metadata import metadata_logs
+from ottla.backup.restoring.replica import append_new, create_replica, finish_replica
+from ottla.backup.restoring.space import check_space
+from ottla.backup.restoring.staged_logs import StagedLogs
 from ottla.client.runtime.ports import current_ports, wall_ms
 from ottla.host.ports import Disk
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.server.core.log.checkpoints import (
     HIGH_WATERMARKS,
     LOG_STARTS,
@@ -23,145 +28,143 @@ from ottla.server.core.log.checkpoints import (
     write_clean_shutdown,
 )
 from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.log.segment_files import LOG
 from ottla.server.core.metadata.snapshot import records_of
-from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.node.first_start.formatting import format_node, node_to_format
 from ottla.server.node.storage.directory_locks import LOCK_FILE
-from ottla.server.node.storage.formatter import RESTORING_FILE, FormatOptions, check_format_options
+from ottla.server.node.storage.formatter import RESTORING_FILE, check_format_options
+from ottla.server.node.storage.log_directories import METADATA_PARTITION_DIRECTORY
 from ottla.server.node.storage.meta_properties import META_PROPERTIES_FILE
 from ottla.server.runtime.partitions.closing import close_logs
 
 _HARMLESS_NAMES: Final = {LOCK_FILE, "lost+found"}
 
 
-class NodeToRestore(NamedTuple):
-    """A node of the new cluster."""
-
-    config: NodeConfig
-    disk: Disk
-    quorum: FormatOptions = FormatOptions(cluster_id="")
-    """The options of `kafka-storage format` that describe a dynamic quorum."""
-
-    @property
-    def directories(self) -> list[str]:
-        return sorted({*self.config.log_dirs, self.config.metadata_log_dir})
-
-
 async def restore_nodes(
-    repository: Repository,
+    repository: Repository | None,
     cluster: NewCluster,
     nodes: Sequence[NodeToRestore],
     progress: ProgressCallback = no_progress,
 ) -> None:
     """Fill and format the directories of some or all nodes of a cluster. They are empty, or a standby's.
 
-    After an interruption, no node starts on the directories, and the next restore continues.
-    Raises BackupError, StorageError and OSError.
+    Nodes that hold the restore point need no `repository`. After an interruption, no node starts on the
+    directories. Until a node has started, the next call continues, also with another restore point.
+
+    Raises KafkaError, StorageError and OSError.
     """
-    manifest = cluster.manifest
-    check_nodes(repository, cluster, nodes)
-    claim(nodes)
-    stages = await select(repository, cluster, nodes, manifest, is_final=True)
-    await fill(repository, manifest, stages, progress, is_final=True)
-    if await _forget_deleted_transactions(stages):
-        stages = await select(repository, cluster, nodes, manifest, is_final=True)
-        await fill(repository, manifest, stages, progress, is_final=True)
-    for node, stage in zip(nodes, stages, strict=True):
-        for partition, copy in stage.copies.items():
-            finish_replica(stage.log_of(partition, copy.end_offset), copy, cluster)
-        for directory in node.config.log_dirs if "broker" in node.config.roles else ():
-            logs = [log for log in stage.logs.values() if stage.log_dir_of(log) == directory]
-            await _publish(node.disk, directory, logs)
+    stages = await check_restore(repository, cluster, nodes)
+    for stage in stages:
+        claim(stage)
+        await stage.open(keeps_unfinished=bool(stage.lack(cluster)))  # a full disk needs their space
+    if lacking := [stage for stage in stages if stage.lack(cluster)]:
+        await fill(_required(repository, lacking[0].lack(cluster)), cluster, lacking, progress)
+    for stage in stages:
+        if "broker" in stage.node.config.roles:
+            await _finish_logs(stage, cluster)
     for node in nodes:
         _format(node, cluster)
 
 
-def check_nodes(repository: Repository, cluster: NewCluster, nodes: Sequence[NodeToRestore]) -> None:
-    """Raise BackupError or StorageError if a node can't be restored. Changes nothing."""
-    for node in nodes:
-        _check(node, cluster)
-        check_format_options(node_to_format(node.config), node.quorum, current_ports().entropy)
-        check_backup(node.disk, node.config.log_dirs[0], repository.cluster_id)
-
-
-def claim(nodes: Sequence[NodeToRestore]) -> None:
-    """Mark the directories as being restored, and remove what the end of an interrupted restore has left."""
-    for node in nodes:
-        for directory in node.directories:
-            node.disk.make_dir(directory)
-            node.disk.open(f"{directory}/{RESTORING_FILE}").close()
-            node.disk.make_dir(f"{directory}/{STAGING}")
-            for path in (directory, str(PurePosixPath(directory).parent)):
-                node.disk.sync_dir(path)
-            for name in sorted(set(node.disk.list(directory)) - {RESTORING_FILE, STAGING, *_HARMLESS_NAMES}):
-                remove(node.disk, f"{directory}/{name}")
-
-
-async def select(
-    repository: Repository,
-    cluster: NewCluster,
-    nodes: Sequence[NodeToRestore],
-    manifest: Manifest,
-    *,
-    is_final: bool,
-    stages: list[StagedLogs] | None = None,
+async def check_restore(
+    repository: Repository | None, cluster: NewCluster, nodes: Sequence[NodeToRestore]
 ) -> list[StagedLogs]:
-    """Return the staged logs of each node, ready to be filled up to `manifest`. `stages` are open already."""
-    stages = stages or [
-        StagedLogs(node.disk, list(node.config.log_dirs), repository.cluster_id, manifest) for node in nodes
-    ]
-    for node, stage in zip(nodes, stages, strict=True):
-        copies = cluster.copies_of(node.config.node_id, manifest)
-        await stage.select(manifest, copies, cluster.image, is_final=is_final)
+    """Raise the refusals of `restore_nodes`, without a change. Return the staged logs, which are not open."""
+    check_nodes(cluster, nodes)
+    stages = [StagedLogs(node) for node in nodes]
+    if lacking := [stage for stage in stages if stage.lack(cluster)]:
+        repository = _required(repository, lacking[0].lack(cluster))
+        check_backup(repository, stages)
+        await check_space(repository, cluster, lacking)
     return stages
 
 
-def other_series(node: NodeToRestore, kept: Container[int]) -> Iterator[str]:
-    """Yield the directories with the staged logs of all series except `kept`."""
-    for staging in (f"{directory}/{STAGING}" for directory in node.config.log_dirs):
-        for name in node.disk.list(staging) if node.disk.exists(staging) else ():
-            if name.isdecimal() and int(name) not in kept:
-                yield f"{staging}/{name}"
-
-
-def remove_other_series(nodes: Sequence[NodeToRestore], kept: Container[int]) -> None:
+def check_nodes(cluster: NewCluster, nodes: Sequence[NodeToRestore], *, is_standby: bool = False) -> None:
+    """Raise BackupError or StorageError unless the configurations and directories allow a restore."""
     for node in nodes:
-        for directory in other_series(node, kept):
-            remove(node.disk, directory)
+        _check_directories(node, is_standby=is_standby)
+        if ("broker" in node.config.roles) != (node.config.node_id in cluster.brokers):
+            raise BackupError(
+                f"The roles of node {node.config.node_id} don't fit the brokers "
+                f"{','.join(map(str, cluster.brokers))}. Name all brokers of the new cluster with --brokers."
+            )
+        if not is_standby:
+            _check_quorum(node)
 
 
-async def _forget_deleted_transactions(stages: Sequence[StagedLogs]) -> bool:
-    """Remove the logs that must be read again from their start. Return whether there were any."""
-    found = [
-        (stage, copy)
-        for stage in stages
-        for copy in stage.copies.values()
-        if copy.id in stage.logs and has_deleted_transaction(stage.logs[copy.id], copy)
-    ]
-    for stage, copy in found:
-        await stage.discard(copy.id)
-    for stage in stages if found else ():
-        await close_logs(stage.logs.values())
-    return bool(found)
+def check_backup(repository: Repository, stages: Sequence[StagedLogs]) -> None:
+    """Raise BackupError if a node has staged logs of another cluster."""
+    for stage in stages:
+        if (staged_id := stage.checkpoint.cluster_id) not in ("", repository.cluster_id):
+            raise BackupError(
+                f"{stage.node.config.metadata_log_dir} has a restore of the cluster {staged_id}, but the URL "
+                f"has the backup of {repository.cluster_id}. Check the URL, or empty the directories."
+            )
+
+
+def claim(stage: StagedLogs) -> None:
+    """Mark a node's directories as being restored, and undo the formatting of an earlier promotion."""
+    disk = stage.node.disk
+    for directory in stage.node.directories:
+        disk.make_dir(directory)
+        disk.open(f"{directory}/{RESTORING_FILE}").close()
+        disk.sync_dir(directory)
+        disk.remove(f"{directory}/{META_PROPERTIES_FILE}")
+        if disk.exists(f"{directory}/{RETIRED_STAGING}"):
+            disk.rename(f"{directory}/{RETIRED_STAGING}", f"{directory}/{STAGING}")
+        disk.make_dir(f"{directory}/{STAGING}")
+        for path in (directory, str(PurePosixPath(directory).parent)):
+            disk.sync_dir(path)
+    stage.take_back()
+    for directory in stage.node.directories:
+        for name in sorted(set(disk.list(directory)) - {RESTORING_FILE, STAGING, *_HARMLESS_NAMES}):
+            remove(disk, f"{directory}/{name}")
+
+
+def _required(repository: Repository | None, lack: str) -> Repository:
+    if repository is None:
+        raise BackupError(f"{lack} Choose another point, or add the URL of the backup.")
+    return repository
+
+
+async def _finish_logs(stage: StagedLogs, cluster: NewCluster) -> None:
+    disk = stage.node.disk
+    config = stage.node.config
+    log_dirs = cycle(config.log_dirs)
+    starts: dict[PartitionLog, int] = {}
+
+    def create(partition: TopicPartition, start_offset: int) -> PartitionLog:
+        directory = f"{next(log_dirs)}/{STAGING}/{partition}"
+        return create_replica(disk, directory, cluster, partition, start_offset)
+
+    cuts = await stage.cut(cluster)
+    for partition, copy in cluster.copies_of(config.node_id).items():
+        log, tail = cuts.get(partition) or (create(partition, copy.end_offset), ())
+        finish_replica(log, tail, cluster)
+        starts[log] = (
+            copy.log_start_offset if copy.has_history else max(copy.start_offset, log.log_start_offset)
+        )
+    for index, runs in metadata_logs(cluster, config.node_id).items():
+        log = create(TopicPartition(REMOTE_LOG_METADATA_TOPIC, index), 0)
+        starts[log] = 0
+        for run in runs:
+            append_new(log, run)
+    for directory in config.log_dirs:
+        inside = {log: start for log, start in starts.items() if log.directory.rsplit("/", 2)[0] == directory}
+        await _publish(disk, directory, inside)
 
 
 def _format(node: NodeToRestore, cluster: NewCluster) -> None:
     options = replace(node.quorum, cluster_id=cluster.id, restored=list(records_of(cluster.image)))
-    for staging in (f"{directory}/{STAGING}" for directory in node.directories):
-        if node.disk.exists(staging):
-            node.disk.remove_tree(staging)
+    for directory in node.directories:
+        node.disk.rename(f"{directory}/{STAGING}", f"{directory}/{RETIRED_STAGING}")
     format_node(node.config, options, node.disk, current_ports().entropy, wall_ms(), lambda line: None)
     for directory in node.directories:
         node.disk.remove(f"{directory}/{RESTORING_FILE}")
         node.disk.sync_dir(directory)
 
 
-def _check(node: NodeToRestore, cluster: NewCluster) -> None:
-    if ("broker" in node.config.roles) != (node.config.node_id in cluster.brokers):
-        raise BackupError(
-            f"The roles of node {node.config.node_id} don't fit the brokers "
-            f"{','.join(map(str, cluster.brokers))}. Name all brokers of the new cluster with --brokers."
-        )
+def _check_quorum(node: NodeToRestore) -> None:
     is_dynamic = "controller" in node.config.roles and not node.config.voters
     if is_dynamic and not (
         node.quorum.standalone or node.quorum.initial_controllers or node.quorum.no_initial_controllers
@@ -170,22 +173,29 @@ def _check(node: NodeToRestore, cluster: NewCluster) -> None:
             "A controller of a dynamic quorum needs --standalone, --initial-controllers or "
             "--no-initial-controllers."
         )
+    check_format_options(node_to_format(node.config), node.quorum, current_ports().entropy)
+
+
+def _check_directories(node: NodeToRestore, *, is_standby: bool) -> None:
+    """A standby undoes no promotion, because a service manager may start it again after one."""
+    metadata_log = names_in(node.disk, f"{node.config.metadata_log_dir}/{METADATA_PARTITION_DIRECTORY}")
+    has_started = any(name.endswith(LOG) for name in metadata_log)
     for directory in node.directories:
-        names = set(node.disk.list(directory) if node.disk.exists(directory) else ()) - _HARMLESS_NAMES
-        is_interrupted = RESTORING_FILE in names and META_PROPERTIES_FILE not in names
-        if names and not is_interrupted:
+        names = set(names_in(node.disk, directory)) - _HARMLESS_NAMES
+        is_unfinished = RESTORING_FILE in names or (RETIRED_STAGING in names and not is_standby)
+        if names and (has_started or not is_unfinished):
             raise BackupError(
                 f"{directory} is not empty, and a restore overwrites nothing. Choose an empty directory."
             )
 
 
-async def _publish(disk: Disk, directory: str, logs: list[PartitionLog]) -> None:
-    """Give the logs their names, and leave the log directory as a clean shutdown does."""
+async def _publish(disk: Disk, directory: str, logs: dict[PartitionLog, int]) -> None:
+    """Give the logs their names and start offsets, and leave the directory as a clean shutdown does."""
     await close_logs(logs)
     for log in logs:
         disk.rename(log.directory, f"{directory}/{log.partition}", durable=False)
     disk.sync_dir(directory)
-    starts = {log.partition: log.log_start_offset for log in logs}
+    starts = {log.partition: start for log, start in logs.items()}
     ends = {log.partition: log.log_end_offset for log in logs}
     for name, offsets in ((LOG_STARTS, starts), (RECOVERY_POINTS, ends), (HIGH_WATERMARKS, ends)):
         disk.replace(f"{directory}/{name}", offsets_text(offsets))

@@ -1,21 +1,35 @@
-"""Writes the log of one replica, with the code that a follower uses."""
+"""Writes the log of one replica, with the code that a follower uses. The functions raise OSError."""
 
+from collections.abc import Iterable
+from functools import cache
+from itertools import pairwise, takewhile
 from typing import Final
 
-from ottla.backup.repository.manifest import PartitionCopy
+from ottla.backup.restoring.batches import apply_point
+from ottla.backup.restoring.checkpoint import StagedLog
 from ottla.backup.restoring.new_cluster import NewCluster
+from ottla.backup.restoring.segment_files import TAIL, require_file, runs_in
 from ottla.client.runtime.ports import current_ports, wall_ms
 from ottla.host.ports import Disk
 from ottla.protocol.ids import LeaderEpoch, Offset, TopicPartition
-from ottla.protocol.records.batch import batches, read_header, set_base_offset, set_leader_epoch
+from ottla.protocol.records.batch import (
+    batches,
+    read_any_header,
+    read_header,
+    set_base_offset,
+    set_leader_epoch,
+)
 from ottla.protocol.records.batch_builder import build_batch, empty_batch
 from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.control import build_end_transaction
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.records import Record
+from ottla.server.core.log.checkpoints import PARTITION_METADATA, partition_metadata
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.loading import open_log
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
+from ottla.server.core.log.segment_files import LOG, file_name, offset_of
 from ottla.server.core.state_machine.now import Now
 
 _SEGMENT_BYTES_MIN: Final = 128 * 1024 * 1024
@@ -25,28 +39,77 @@ _INDEX_INTERVAL_BYTES: Final = 64 * 1024
 _ANY_EPOCH: Final = LeaderEpoch(2**31 - 1)
 
 
-def open_replica(
-    disk: Disk,
-    directory: str,
-    partition: TopicPartition,
-    topic_config: LogConfig,
-    *,
-    start_offset: int,
-    durable_end: int = 0,
-    is_clean: bool = False,
-) -> PartitionLog:
-    """Open or create a log, and recover its records from `durable_end` on. Raises OSError."""
-    config = LogConfig(
+@cache
+def replica_config(topic_config: LogConfig) -> LogConfig:
+    return LogConfig(
         segment_bytes=max(topic_config.segment_bytes, _SEGMENT_BYTES_MIN),
         segment_ms=topic_config.segment_ms,
         index_interval_bytes=_INDEX_INTERVAL_BYTES,
         file_delete_delay_ms=0,
     )
+
+
+def create_replica(
+    disk: Disk, directory: str, cluster: NewCluster, partition: TopicPartition, start_offset: int
+) -> PartitionLog:
+    """Create an empty log at `start_offset`. A log with history begins after that, as a new follower does."""
+    disk.make_dir(directory)
+    disk.replace(f"{directory}/{PARTITION_METADATA}", partition_metadata(cluster.topic_id(partition.topic)))
+    log = _open(disk, directory, partition, start_offset=start_offset)
+    if prefix := cluster.prefix(partition):  # or the log would misjudge the transactions that are open there
+        log.restart_after(prefix._replace(start=prefix.end), now())
+    return log
+
+
+def reopen_replica(disk: Disk, directory: str, staged: StagedLog, *, is_clean: bool) -> PartitionLog:
+    """Open a log as its checkpoint has it, also after a promotion. Raises CorruptBatch if it is damaged."""
+    end = staged.end_offset if staged.cut is None else staged.cut
+    first = min(staged.segments, default=staged.start_offset)
+    require_file(disk, f"{directory}/{PARTITION_METADATA}", 1)
+    for base, following in pairwise([*staged.segments, staged.end_offset]):
+        if base < end:
+            require_file(
+                disk, f"{directory}/{file_name(base, LOG)}", staged.segments[base] * (following <= end)
+            )
+    for name in disk.list(directory):
+        offset = offset_of(name)
+        if offset is not None and (offset < first or (offset >= max(end, first + 1) and not is_clean)):
+            disk.remove(f"{directory}/{name}")
+    partition = TopicPartition(staged.partition.topic, staged.partition.partition)
+    log = _open(
+        disk, directory, partition, start_offset=staged.start_offset, durable_end=end, is_clean=is_clean
+    )
+    truncate(log, end)
+    if end < staged.end_offset:
+        require_file(disk, directory + TAIL, 1)
+        for run in runs_in(disk.file(directory + TAIL)):
+            append_new(log, run)
+    if log.log_end_offset != staged.end_offset:
+        raise CorruptBatch(f"It ends at offset {log.log_end_offset} instead of {staged.end_offset}.")
+    return log
+
+
+def truncate(log: PartitionLog, offset: int) -> None:
+    """Let a log end with its last batch below `offset`, which may lie in a gap."""
+    log.truncate_to(Offset(offset), now())
+    log.truncate_to(Offset(log.segments.active.next_offset()), now())
+
+
+def _open(
+    disk: Disk,
+    directory: str,
+    partition: TopicPartition,
+    *,
+    start_offset: int,
+    durable_end: int = 0,
+    is_clean: bool = False,
+) -> PartitionLog:
+    """Open or create a log, and recover its records from `durable_end` on."""
     steps = open_log(
         disk,
         directory,
         partition,
-        config,
+        replica_config(LogConfig()),
         entropy=current_ports().entropy,
         now=now(),
         clean=is_clean,
@@ -69,16 +132,17 @@ def append_new(log: PartitionLog, run: Buffer) -> None:
         log.segments.active.time_index.write()
 
 
-def has_deleted_transaction(log: PartitionLog, copy: PartitionCopy) -> bool:
-    """Return whether the log knows an open transaction of which the restore point has no record.
-
-    Only a log that is older than the start of the copy can know it. Its abort would make replicas differ.
-    """
-    return any(producer.last_data_offset < copy.start_offset for producer in _open_transactions(log))
-
-
-def finish_replica(log: PartitionLog, copy: PartitionCopy, cluster: NewCluster) -> None:
-    """Give a log the start and the end of the restore point, and abort its open transactions."""
+def finish_replica(log: PartitionLog, tail: Iterable[bytes], cluster: NewCluster) -> None:
+    """Give a log the end of the restore point, and the epochs of its history. `tail` has its next batches."""
+    copy = cluster.manifest.copy_of(log.partition)
+    reopened: set[int] = set()
+    for run in takewhile(lambda run: read_any_header(run).base_offset < copy.end_offset, tail):
+        append_new(log, apply_point(memoryview(run), copy, cluster.manifest.restore_point, reopened))
+    if (prefix := cluster.prefix(log.partition)) and prefix.epochs:
+        # Without the epochs of the history, Apache Kafka would delete its segments as diverged.
+        remote = [entry for entry in prefix.epochs if entry.start_offset < prefix.end]
+        local = [entry for entry in log.epochs.entries() if entry.epoch > remote[-1].epoch]
+        log.epochs.reset(remote + local, prefix.start)
     time_ms = cluster.manifest.point_ms
     end = cluster.manifest.restored_end(copy)
     if log.log_end_offset < end:  # an empty batch keeps the offsets from being used again
@@ -88,7 +152,7 @@ def finish_replica(log: PartitionLog, copy: PartitionCopy, cluster: NewCluster) 
         )
         append_new(log, empty_batch(read_header(batch)))
     assert log.log_end_offset == end, "the log has all batches of the restore point"
-    for producer in _open_transactions(log):
+    for producer in _open_transactions(log, copy.log_start_offset):
         marker = build_end_transaction(
             False,
             producer_id=producer.producer_id,
@@ -99,12 +163,18 @@ def finish_replica(log: PartitionLog, copy: PartitionCopy, cluster: NewCluster) 
         set_base_offset(marker, log.log_end_offset)
         set_leader_epoch(marker, LeaderEpoch(cluster.leader_epoch))
         append_new(log, marker)
-    log.advance_log_start(Offset(copy.start_offset))
+    if any(log.producers()):  # a producer that has outlived its site is ahead of the log's sequences
+        log.forget_producers(now())
 
 
 def now() -> Now:
     return Now(0, wall_ms())
 
 
-def _open_transactions(log: PartitionLog) -> list[ProducerEntry]:
-    return [producer for producer in sorted(log.producers()) if producer.transaction_start != NO_OFFSET]
+def _open_transactions(log: PartitionLog, start_offset: int) -> list[ProducerEntry]:
+    """Leave out transactions whose records are deleted, because only some replicas know them."""
+    return [
+        producer
+        for producer in sorted(log.producers())
+        if producer.transaction_start != NO_OFFSET and producer.last_data_offset >= start_offset
+    ]

@@ -1,255 +1,245 @@
-"""The logs of one node that are being restored from one series, by a standby or by a restore.
+"""The logs of one node that a standby or a restore fills, in `LOG_DIR/restore/ID`.
 
-They lie in `LOG_DIR/restore/SERIES/COPY_ID`, until a restore gives them their names. A checkpoint says how
-far they are durable. It covers only batches as the cluster had them. So a restore of any point can use them:
-it truncates each log where that point begins to differ, and appends the rest.
+They have the batches as the cluster had them, so one log serves all restore points that it covers.
+A promotion cuts each log where its point begins to differ, and keeps the rest in a tail file. The next `open`
+puts the tails back. So a promotion can be repeated with another point.
 """
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from typing import Final
-
-import msgspec
 
 from ottla.backup.errors import BackupError
-from ottla.backup.repository.manifest import Manifest, PartitionCopy
-from ottla.backup.restoring.new_cluster import topic_configs
-from ottla.backup.restoring.replica import append_new, now, open_replica
-from ottla.host.ports import Disk
+from ottla.backup.repository.points import time_text
+from ottla.backup.restoring.checkpoint import Checkpoint, StagedLog, Target
+from ottla.backup.restoring.held_points import POINTS, HeldPoint, HeldPoints
+from ottla.backup.restoring.new_cluster import NewCluster
+from ottla.backup.restoring.node import STAGING, NodeToRestore, remove
+from ottla.backup.restoring.replica import (
+    append_new,
+    create_replica,
+    now,
+    reopen_replica,
+    replica_config,
+    truncate,
+)
+from ottla.backup.restoring.segment_files import check_segment, require_file, runs_in, save_tail
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.protocol.records.batch import read_any_header
 from ottla.protocol.records.buffer import Buffer
-from ottla.server.core.log.checkpoints import PARTITION_METADATA, partition_metadata
-from ottla.server.core.log.config import LogConfig
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.partition_log import PartitionLog
-from ottla.server.core.metadata.image import MetadataImage
-from ottla.server.runtime.loop.disk_steps import complete
 from ottla.server.runtime.partitions.closing import close_logs
-
-STAGING: Final = "restore"
-CHECKPOINT: Final = "checkpoint.json"
-
-
-class DurableLog(msgspec.Struct, array_like=True):
-    """Where a log lies, and which of its offsets are on disk."""
-
-    log_dir: str
-    start_offset: int
-    end_offset: int
-
-
-class Checkpoint(msgspec.Struct):
-    """The content of the file `CHECKPOINT`, in the first log directory."""
-
-    cluster_id: str
-    series_began_ms: int
-    number: int = 0
-    """The copies in `logs` have all batches of the manifests up to this one."""
-    logs: dict[int, DurableLog | None] = {}
-    """By copy id. None for a copy without batches."""
-    is_clean: bool = False
-    """Whether the logs were closed."""
 
 
 class StagedLogs:
-    """Call `select`, then `append` in the order of the manifests. Methods raise OSError."""
+    """Call `open`, and for each restore point `begin`, `append` and `complete`. Methods raise OSError."""
 
-    def __init__(self, disk: Disk, log_dirs: list[str], cluster_id: str, manifest: Manifest) -> None:
-        self._disk = disk
-        self._log_dirs = log_dirs
-        self._folder = series_folder(manifest)
-        self._path = f"{log_dirs[0]}/{self._folder}/{CHECKPOINT}"
-        self._checkpoint = Checkpoint(cluster_id, manifest.series_began_ms)
-        found = read_checkpoint(disk, self._path)
-        if found is not None and found.series_began_ms == manifest.series_began_ms:
-            self._checkpoint = found
-        self.number = self._checkpoint.number
-        """The copies in `known` have all batches of the manifests up to this one."""
-        self.known = set(self._checkpoint.logs)
-        self.copies: dict[TopicPartition, PartitionCopy] = {}
-        self.logs: dict[int, PartitionLog] = {}
-        self._manifest = manifest
-        self._image: MetadataImage
+    def __init__(self, node: NodeToRestore) -> None:
+        """Read the checkpoint. This changes nothing, so it needs no lock."""
+        self.node = node
+        self.held = HeldPoints(node)
+        self.checkpoint = Checkpoint()
+        with suppress(BackupError):  # then everything is read again
+            self.checkpoint = self.held.checkpoint()
+        self._disk = node.disk
+        self._open: dict[int, PartitionLog] = {}
+        self._filling: dict[TopicPartition, StagedLog] = {}
 
-    async def select(
-        self,
-        manifest: Manifest,
-        copies: Mapping[TopicPartition, PartitionCopy],
-        image: MetadataImage,
-        *,
-        is_final: bool,
-    ) -> None:
-        """Keep what the logs of `copies` share with `manifest`, and remove everything else.
+    def holds(self, time_ms: int) -> bool:
+        """Return whether the node holds the restore point with exactly this time, and knows of no damage."""
+        with suppress(BackupError):
+            logs = map(self.checkpoint.logs.get, self.held.point(time_ms).log_ids.values())
+            return all(staged and not staged.damage for staged in logs)
+        return False
 
-        With `is_final`, that excludes the batches that the restore point changes.
-        """
-        self._manifest = manifest
-        self._image = image
-        self.copies = dict(copies)
-        self.number = min(self.number, manifest.stable_number if is_final else manifest.number)
-        wanted = {copy.id for copy in copies.values()}
-        present = self.known | self.logs.keys()
-        for copy_id in present - wanted:
-            await self._forget(copy_id)
-        for partition, copy in copies.items():
-            if copy.id in present and not self._cut(partition, copy, is_final=is_final):
-                await self._forget(copy.id)
+    def logs_of(self, cluster: NewCluster) -> dict[TopicPartition, StagedLog]:
+        """Return the logs of the cluster's restore point. Raises BackupError if the node does not hold it."""
+        node_id = self.node.config.node_id
+        time_ms = cluster.manifest.point_ms
+        if (
+            time_ms not in self.held.times()
+            or (point := self.held.point(time_ms)).manifest != cluster.manifest
+        ):
+            raise BackupError(f"Node {node_id} does not hold the restore point {time_text(time_ms)}.")
+        logs = {}
+        for partition, copy in cluster.copies_of(node_id).items():
+            if (staged := self.checkpoint.logs.get(point.log_ids.get(copy.id, 0))) is None:
+                raise BackupError(f"Node {node_id} has no log of {partition}. Name the standby's --brokers.")
+            logs[partition] = staged
+        return logs
+
+    def lack(self, cluster: NewCluster) -> str:
+        """Return why the node can't be promoted to the cluster's restore point, or the empty string."""
+        try:
+            return next((staged.damage for staged in self.logs_of(cluster).values() if staged.damage), "")
+        except BackupError as error:
+            return str(error)
+
+    def directory(self, staged: StagedLog) -> str:
+        return f"{self.node.log_dir(staged.log_dir or 0)}/{STAGING}/{staged.id}"
+
+    def take_back(self) -> None:
+        """Move the logs that a promotion has given their names back to the staging directories."""
+        for staged in self.checkpoint.logs.values():
+            named = f"{self.node.log_dir(staged.log_dir or 0)}/{staged.partition}"
+            if (
+                staged.cut is not None
+                and self._disk.exists(named)
+                and not self._disk.exists(self.directory(staged))
+            ):
+                self._disk.rename(named, self.directory(staged))
+
+    async def open(self, *, keeps_unfinished: bool = True) -> None:
+        """Open the logs as the checkpoint has them. A log that is not all there gets its `damage`."""
+        self._disk.make_dir(f"{self.node.state_directory}/{POINTS}")
+        if self.checkpoint.target is None:
+            self.held.keep_only(())
+        self._remove_logs(unused_since_ms=1, kept=self.checkpoint.current if keeps_unfinished else ())
+        for staged in self.checkpoint.logs.values():
+            if staged.log_dir is not None and not staged.damage:
+                try:
+                    self._open[staged.id] = reopen_replica(
+                        self._disk, self.directory(staged), staged, is_clean=self.checkpoint.is_clean
+                    )
+                except CorruptBatch as error:
+                    self._note_damage(staged, error)
+            staged.cut = None
         await self.save()
         self._remove_strays()
 
-    def missing_steps(self, copies: Mapping[TopicPartition, PartitionCopy]) -> list[int]:
-        """Return the numbers of the manifests that have the batches which the logs of `copies` lack."""
-        known = {partition.topic for partition, copy in copies.items() if copy.id in self.known}
-        new = {partition.topic for partition, copy in copies.items() if copy.id not in self.known}
-        return sorted({*self._manifest.steps_of(known, after=self.number), *self._manifest.steps_of(new)})
+    def begin(self, cluster_id: str, cluster: NewCluster, planned: Sequence[StagedLog]) -> None:
+        """Make the logs of `Checkpoint.plan` the current ones."""
+        checkpoint = self.checkpoint
+        checkpoint.cluster_id = cluster_id
+        checkpoint.target = Target.of(cluster.manifest)
+        checkpoint.current = [staged.id for staged in planned]
+        checkpoint.logs |= {staged.id: staged for staged in planned}
+        checkpoint.last_id = max([checkpoint.last_id, *checkpoint.current])
+        self._filling = {TopicPartition(log.partition.topic, log.partition.partition): log for log in planned}
 
-    def written_end(self, copy: PartitionCopy) -> int:
-        """Return the end of the log of `copy` at the checkpoint, or 0. This needs no `select`."""
-        durable = self._checkpoint.logs.get(copy.id)
-        return 0 if durable is None else durable.end_offset
-
-    def needed_from(self, copy: PartitionCopy) -> int:
-        """Return the first offset that the log of `copy` lacks."""
-        return self.logs[copy.id].log_end_offset if copy.id in self.logs else copy.start_offset
-
-    def append(self, partition: TopicPartition, run: Buffer) -> None:
-        if (copy := self.copies.get(partition)) is not None:
+    def append(self, cluster: NewCluster, partition: TopicPartition, run: Buffer) -> None:
+        """Append the next batches of a partition, if the node has a replica of it."""
+        if (staged := self._filling.get(partition)) is None:
+            return
+        if staged.log_dir is None:
+            staged.log_dir = self._emptiest_log_dir()
             # The start offset may lie inside the first batch.
-            append_new(self.log_of(partition, min(copy.start_offset, read_any_header(run).base_offset)), run)
-
-    def log_of(self, partition: TopicPartition, start_offset: int) -> PartitionLog:
-        """Return the log of a selected partition. A new one starts at `start_offset`."""
-        copy_id = self.copies[partition].id
-        if copy_id not in self.logs:
-            counts = (
-                Counter(self.log_dir_of(log) for log in self.logs.values())
-                if self._log_dirs[1:]
-                else Counter()
+            start = min(staged.copy.start_offset, read_any_header(run).base_offset)
+            self._open[staged.id] = create_replica(
+                self._disk, self.directory(staged), cluster, partition, start
             )
-            directory = f"{min(self._log_dirs, key=counts.__getitem__)}/{self._folder}/{copy_id}"
-            self._disk.make_dir(directory)
-            topic_id = self._manifest.topics[partition.topic].id
-            self._disk.replace(f"{directory}/{PARTITION_METADATA}", partition_metadata(topic_id))
-            self.logs[copy_id] = open_replica(
-                self._disk, directory, partition, self._config(partition), start_offset=start_offset
-            )
-        return self.logs[copy_id]
+        log = self._open[staged.id]
+        config = cluster.log_config(partition.topic)
+        log.update_config(replica_config(config))
+        if log.segments.active.size >= config.segment_bytes:
+            log.roll(now())
+        append_new(log, run)
+        staged.end_offset = log.log_end_offset
 
-    def log_dir_of(self, log: PartitionLog) -> str:
-        return log.directory.rsplit("/", 3)[0]
+    async def advance(self, number: int) -> None:
+        """Called when the current logs have the batches of the manifests up to `number`."""
+        for staged in self._filling.values():
+            staged.number = max(staged.number, number)
+        await self.save()
 
-    def advance(self, number: int) -> None:
-        """Called when all selected copies have the batches of the manifests up to `number`."""
-        self.number = number
-        self.known = {copy.id for copy in self.copies.values()}
+    async def complete(self, cluster: NewCluster) -> None:
+        """Called when the current logs have all batches of the restore point. The node then holds it."""
+        point = cluster.manifest
+        for staged in self._filling.values():
+            staged.used_ms = max(staged.used_ms, point.point_ms)
+        await self.advance(point.number)
+        log_ids = {staged.copy.id: staged.id for staged in self._filling.values()}
+        self.held.add(HeldPoint(point, log_ids), cluster.history)
 
-    def follow_starts(self) -> None:
-        """Delete the segments that the cluster has deleted."""
-        for copy in self.copies.values():
-            if (log := self.logs.get(copy.id)) is not None:
-                log.advance_log_start(Offset(min(copy.start_offset, log.log_end_offset)))
-                log.delete_before_log_start(now())
+    async def keep_window(self, first_ms: int, last_ms: int) -> None:
+        """Remove the points outside of these times, and the logs and segments that only they have needed."""
+        times = [time_ms for time_ms in self.held.times() if first_ms <= time_ms <= last_ms]
+        self.held.keep_only(times)
+        self._remove_logs(unused_since_ms=times[0], kept=self.checkpoint.current)
+        oldest = self.held.point(times[0])
+        shortened = [
+            log
+            for _, copy in oldest.manifest.copies()
+            if (log := self._open.get(oldest.log_ids.get(copy.id, 0)))
+            and log.advance_log_start(Offset(min(copy.start_offset, log.log_end_offset)))
+        ]
+        if shortened:
+            await self.save()
+        for log in shortened:
+            log.delete_before_log_start(now())
 
-    async def discard(self, copy_id: int) -> None:
-        """Remove the log of a copy, so that the next `StagedLogs` reads it again from its start."""
-        directory = self.logs[copy_id].directory
-        await self._forget(copy_id)
-        remove(self._disk, directory)
+    def check_active_segments(self) -> None:
+        """Give each log its `damage` whose next batches would go to a deleted file."""
+        for log_id, log in list(self._open.items()):
+            try:
+                require_file(self._disk, log.segments.active.file.path, size=0)
+            except CorruptBatch as error:
+                self._note_damage(self.checkpoint.logs[log_id], error)
 
-    async def _forget(self, copy_id: int) -> None:
-        """Drop a copy, so that it is read again from its start. Its directory stays until `select` ends."""
-        self.known.discard(copy_id)
-        if (log := self.logs.pop(copy_id, None)) is not None:
-            await complete(log.changes.finished())
+    def scrub(self) -> Iterator[None]:
+        """Validate all segments, in steps of at most 1 MiB. A log with an invalid one gets its `damage`."""
+        for log_id, log in list(self._open.items()):
+            try:
+                for segment in list(log.segments):
+                    steps = check_segment(self._disk, segment)
+                    while log_id in self._open and segment in log.segments and next(steps, False):
+                        yield
+            except CorruptBatch as error:
+                self._note_damage(self.checkpoint.logs[log_id], error)
+
+    async def cut(self, cluster: NewCluster) -> dict[TopicPartition, tuple[PartitionLog, Iterator[bytes]]]:
+        """Truncate the logs with records of the restore point, and return each with its removed batches."""
+        cuts = {}
+        for partition, staged in self.logs_of(cluster).items():
+            copy = cluster.manifest.copy_of(partition)
+            if (log := self._open.get(staged.id)) and copy.start_offset < min(
+                copy.end_offset, staged.end_offset
+            ):
+                staged.cut = min(cluster.manifest.unchanged_end(copy), staged.end_offset)
+                cuts[partition] = log, staged.cut, save_tail(self._disk, log, staged.cut)
+        await self.save()
+        for log, offset, _ in cuts.values():
+            truncate(log, offset)
+        return {partition: (log, runs_in(tail)) for partition, (log, _, tail) in cuts.items()}
 
     async def save(self, *, closes: bool = False) -> None:
-        """Make the known logs durable, and write the checkpoint. After `closes`, the object is unusable."""
+        """Make the logs durable, and write the checkpoint. After `closes`, the object is unusable."""
         if closes:
-            await close_logs(self.logs.values())
-        for log in () if closes else self.logs.values():
-            if log.recovery_point < log.log_end_offset:
-                await complete(log.changes.finished())
+            await close_logs(self._open.values())
+        for log_id, log in self._open.items():
+            if not closes and log.recovery_point < log.log_end_offset:
                 log.sync()
-        logs: dict[int, DurableLog | None] = dict.fromkeys(sorted(self.known))
-        for copy_id in self.known & self.logs.keys():
-            log = self.logs[copy_id]
-            logs[copy_id] = DurableLog(self.log_dir_of(log), log.log_start_offset, log.log_end_offset)
-        saved = msgspec.structs.replace(self._checkpoint, number=self.number, logs=logs, is_clean=closes)
-        if saved != self._checkpoint and (logs or self._checkpoint.logs):
-            for log_dir in self._log_dirs:
-                self._disk.make_dir(f"{log_dir}/{self._folder}")
-                for path in (log_dir, f"{log_dir}/{STAGING}", f"{log_dir}/{self._folder}"):
-                    self._disk.sync_dir(path)
-            self._disk.replace(self._path, msgspec.json.encode(saved))
-            self._checkpoint = saved
+            staged = self.checkpoint.logs[log_id]
+            staged.start_offset = start = log.log_start_offset
+            needed = log.segments.between(start, staged.end_offset) if start < staged.end_offset else []
+            staged.segments = {segment.base_offset: segment.size for segment in needed}
+        for directory in self.node.directories:
+            self._disk.sync_dir(f"{directory}/{STAGING}")
+        self.checkpoint.is_clean = closes
+        self.held.save(self.checkpoint)
 
-    def _cut(self, partition: TopicPartition, copy: PartitionCopy, *, is_final: bool) -> bool:
-        """Open and truncate the log of a known copy. Return False if it must be read again from its start."""
-        durable = self._checkpoint.logs.get(copy.id)
-        if copy.id not in self.logs:
-            if durable is None:
-                return self._was_empty_since(copy)
-            if not self._reopen(partition, copy.id, durable):
-                return False
-        log = self.logs[copy.id]
-        log.truncate_to(Offset(self._manifest.unchanged_end(copy) if is_final else copy.end_offset), now())
-        log.truncate_to(Offset(log.segments.active.next_offset()), now())  # that may have been in a gap
-        return log.log_start_offset <= copy.start_offset <= log.log_end_offset
+    def _note_damage(self, staged: StagedLog, error: CorruptBatch) -> None:
+        staged.damage = f"The log of {staged.partition} in {self.directory(staged)} is damaged: {error}"
+        self._open.pop(staged.id, None)
 
-    def _was_empty_since(self, copy: PartitionCopy) -> bool:
-        """Return whether a copy without a log has no batches. At an earlier point, it may have had some."""
-        return self._manifest.number >= self._checkpoint.number or copy.start_offset == copy.end_offset
+    def _emptiest_log_dir(self) -> int:
+        indexes = range(len(self.node.config.log_dirs))
+        counts = Counter(staged.log_dir for staged in (self._filling.values() if len(indexes) > 1 else ()))
+        return min(indexes, key=counts.__getitem__)
 
-    def _reopen(self, partition: TopicPartition, copy_id: int, durable: DurableLog) -> bool:
-        directory = f"{durable.log_dir}/{self._folder}/{copy_id}"
-        if durable.log_dir not in self._log_dirs or not self._disk.exists(directory):
-            return False
-        log = self.logs[copy_id] = open_replica(
-            self._disk,
-            directory,
-            partition,
-            self._config(partition),
-            start_offset=durable.start_offset,
-            durable_end=durable.end_offset,
-            is_clean=self._checkpoint.is_clean,
-        )
-        log.truncate_to(Offset(durable.end_offset), now())
-        return log.log_end_offset == durable.end_offset
+    def _remove_logs(self, unused_since_ms: int, kept: Sequence[int]) -> None:
+        for log_id in sorted(self.checkpoint.logs.keys() - kept):
+            if self.checkpoint.logs[log_id].used_ms < unused_since_ms:
+                self._open.pop(log_id, None)
+                self._disk.remove_tree(self.directory(self.checkpoint.logs.pop(log_id)))
 
     def _remove_strays(self) -> None:
-        kept = {log.directory for log in self.logs.values()} | {self._path}
-        for folder in (f"{log_dir}/{self._folder}" for log_dir in self._log_dirs):
-            for name in self._disk.list(folder) if self._disk.exists(folder) else ():
-                if (path := f"{folder}/{name}") not in kept:
+        """Remove the tail files, and the logs that no checkpoint has covered."""
+        kept = {
+            self.directory(staged) for staged in self.checkpoint.logs.values() if staged.log_dir is not None
+        }
+        for staging in (f"{directory}/{STAGING}" for directory in self.node.directories):
+            for name in self._disk.list(staging):
+                if name != POINTS and (path := f"{staging}/{name}") not in kept:
                     remove(self._disk, path)
-
-    def _config(self, partition: TopicPartition) -> LogConfig:
-        return LogConfig.of(topic_configs(self._image, partition.topic))
-
-
-def series_folder(manifest: Manifest) -> str:
-    """Return the path of the staged logs of a series, relative to a log directory."""
-    return f"{STAGING}/{manifest.series:06}"
-
-
-def check_backup(disk: Disk, log_dir: str, cluster_id: str) -> None:
-    """Raise BackupError if a log directory has staged logs of another cluster."""
-    staging = f"{log_dir}/{STAGING}"
-    for series in filter(str.isdecimal, disk.list(staging) if disk.exists(staging) else ()):
-        found = read_checkpoint(disk, f"{staging}/{series}/{CHECKPOINT}")
-        if found is not None and found.cluster_id != cluster_id:
-            raise BackupError(
-                f"{log_dir} has a restore of the cluster {found.cluster_id}, but the URL has the backup of "
-                f"{cluster_id}. Check the URL, or empty the directories."
-            )
-
-
-def read_checkpoint(disk: Disk, path: str) -> Checkpoint | None:
-    with suppress(FileNotFoundError, msgspec.DecodeError):  # then everything is read again
-        return msgspec.json.decode(disk.read_all(path), type=Checkpoint)
-    return None
-
-
-def remove(disk: Disk, path: str) -> None:
-    (disk.remove_tree if disk.is_dir(path) else disk.remove)(path)

@@ -1,112 +1,176 @@
-"""Keeps the directories of a standby cluster up to date, so that a restore reads only the newest objects."""
+"""Keeps the directories of a standby cluster up to date, so that a promotion needs nothing else."""
 
 import asyncio
 import logging
-from collections.abc import Sequence
-from contextlib import aclosing
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import aclosing, suppress
+from itertools import islice
 from typing import Final
 
-from ottla.backup.errors import DamagedObject
+from ottla.backup.copying.clocks import TOLERANCE_MS
+from ottla.backup.errors import BackupError, DamagedObject
 from ottla.backup.progress import ProgressCallback, no_progress
-from ottla.backup.repository.manifest import Manifest
-from ottla.backup.repository.points import last_manifests
+from ottla.backup.repository.manifest import Manifest, MirroredHistory
+from ottla.backup.repository.points import last_manifests, time_text
 from ottla.backup.repository.repository import Repository
-from ottla.backup.restoring.filling import fill
+from ottla.backup.restoring.checkpoint import Target
+from ottla.backup.restoring.filling import fill, is_stored
 from ottla.backup.restoring.new_cluster import NewCluster
-from ottla.backup.restoring.nodes import NodeToRestore, check_nodes, claim, remove_other_series, select
+from ottla.backup.restoring.node import NodeToRestore
+from ottla.backup.restoring.nodes import check_backup, check_nodes, claim
 from ottla.backup.restoring.space import check_space
 from ottla.backup.restoring.staged_logs import StagedLogs
+from ottla.backup.restoring.tier_check import TierCheck
 from ottla.client.runtime.ports import wall_ms
 from ottla.host.ports import StoreUnavailable
 
-_INTERVAL_S: Final = 5
+WINDOW_MS: Final = 3_600_000
+AGE_MAX_MS: Final = 15 * 60_000
+"""An idle cluster gets a restore point every five minutes."""
+_SCRUB_STEPS: Final = 32
 _log = logging.getLogger("ottla.backup")
 
 
 class Standby:
-    """Follows a backup. `restore_nodes` on the same directories promotes the standby.
+    """Follows a backup, and holds each restore point of a window. `restore_nodes` promotes its directories.
 
-    A new base is copied beside the current series while the backup writes it, and then replaces that series.
+    It never moves to an older point, whatever happens to the backup's store. Methods also raise OSError.
     """
 
     def __init__(
         self,
-        repository: Repository,
+        open_backup: Callable[[], Awaitable[Repository]],
         nodes: Sequence[NodeToRestore],
         brokers: Sequence[int] | None,
-        delay_ms: int = 0,
+        window_ms: int = WINDOW_MS,
     ) -> None:
         """`brokers` are all brokers of the standby cluster. Default: those of the backup."""
-        self._repository = repository
-        self._nodes = nodes
+        self._open_backup = open_backup
+        self._repository: Repository | None = None
         self._brokers = brokers
-        self._delay_ms = delay_ms
-        self._stages: dict[int, list[StagedLogs]] = {}
-        """By series."""
-        self._is_claimed = False
-        self.point: Manifest | None = None
-        """The latest restore point that the directories have."""
+        self._window_ms = window_ms
+        self._stages = [StagedLogs(node) for node in nodes]
+        self._is_open = False
+        self._newest: NewCluster | None = None
+        self._scrubbing: Iterator[None] = iter(())
+        self._tier_checks: list[TierCheck] = []
+        self._tier_problem = "The standby has not checked its directories yet."
 
-    async def run(self, progress: ProgressCallback = no_progress) -> None:
-        """Follow until cancelled, also through outages of the store. Raises BackupError and OSError."""
-        self._repository.remembers_lengths = True
-        problem = ""
+    @property
+    def point(self) -> Manifest | None:
+        """The newest restore point that the directories hold."""
+        return self._newest.manifest if self._newest else None
+
+    def problem(self) -> str | None:
+        """Return why a promotion would fail now, or lose more than the last minutes."""
+        if self._newest is None:
+            return "The standby has no restore point yet."
+        point_ms = self._newest.manifest.point_ms
+        if abs(wall_ms() - point_ms) > AGE_MAX_MS:
+            return f"The standby is behind: it has the state of {time_text(point_ms)}."
+        return self._lack(self._newest) or self._tier_problem or None
+
+    async def run(self, progress: ProgressCallback = no_progress, interval_s: float = 5) -> None:
+        """Follow until cancelled. Raises BackupError only while the standby holds no restore point."""
+        await self._resume()
+        logged = ""
         while True:
+            problem = ""
             try:
                 await self.catch_up(no_progress if self.point else progress)
-            except (StoreUnavailable, DamagedObject) as error:  # the backup replaces a damaged series
-                if str(error) != problem:
-                    _log.warning("The standby falls behind, and keeps trying. %s", error)
-                problem = str(error)
-            else:
-                if problem:
-                    _log.warning("The standby follows the backup again.")
-                problem = ""
-            await asyncio.sleep(_INTERVAL_S)
+            except (StoreUnavailable, BackupError) as error:
+                if not (self.point or isinstance(error, StoreUnavailable | DamagedObject)):
+                    raise
+                self._repository = None
+                problem = f"The standby falls behind, and keeps trying. {error}"
+            await self.rehearse()
+            if (problem := problem or self.problem() or "") != logged:
+                _log.warning("%s", problem or "The standby is ready.")
+            logged = problem
+            await asyncio.sleep(interval_s)
 
     async def catch_up(self, progress: ProgressCallback = no_progress) -> None:
-        """Copy everything that is new. Raises BackupError and OSError."""
-        lasts = await self._last_manifests()
-        if not lasts or not lasts[-1].point_count:
-            if self.point is not None:  # an unmounted store looks like one without a restore point
-                await self._repository.check_present(self.point.series)
+        """Copy all new restore points, and build damaged logs again. Raises KafkaError."""
+        await self._resume()
+        repository = self._repository = self._repository or await self._open_backup()
+        check_backup(repository, self._stages)
+        repository.remembers_lengths = bool(self.point and await is_stored(repository, Target.of(self.point)))
+        for series, number in await self._new_points(repository):
+            point = await repository.manifest(series, number)
+            if self._newest and self._newest.manifest.history_object == point.history_object:
+                cluster = self._cluster_at(point, self._newest.history)
+            else:
+                cluster = self._cluster_at(point, await repository.history(point))
+            if not self._is_open:
+                check_nodes(cluster, [stage.node for stage in self._stages], is_standby=True)
+                await check_space(repository, cluster, self._stages)
+                await self._open()
+            await fill(repository, cluster, self._stages, progress)
+            self._newest = cluster
+            for stage in self._stages:
+                await stage.keep_window(point.point_ms - self._window_ms, point.point_ms)
+
+    async def rehearse(self) -> None:
+        """Validate the next part of the logs, and open the next segment in the mirror."""
+        if self._newest is None:
             return
-        point = await self._repository.manifest(lasts[-1].series, lasts[-1].point_number)
-        cluster = NewCluster(point, self._brokers or point.restore_point.brokers, label="")
-        if not self._is_claimed:
-            check_nodes(self._repository, cluster, self._nodes)
-            await check_space(self._repository, cluster, self._nodes, is_final=False)
-            claim(self._nodes)
-            self._is_claimed = True
-        await self._follow(point, cluster, progress)
-        self.point = point
-        series = {last.series for last in lasts}
-        self._stages = {number: stages for number, stages in self._stages.items() if number in series}
-        remove_other_series(self._nodes, series)
-        for unfinished in lasts[:-1]:
-            await self._follow(unfinished, cluster, no_progress)
+        if len(list(islice(self._scrubbing, _SCRUB_STEPS))) < _SCRUB_STEPS:
+            self._scrubbing = (step for stage in self._stages for step in stage.scrub())
+        for stage in self._stages:
+            if stage.lack(self._newest):  # a promotion after a kill must know it too
+                await stage.save()
+        self._tier_checks = self._tier_checks or [
+            TierCheck(stage.node, mirror_of=stage.checkpoint.cluster_id) for stage in self._stages
+        ]
+        problems = await asyncio.gather(*(check.problem(self._newest) for check in self._tier_checks))
+        self._tier_problem = max(problems)
 
     async def close(self) -> None:
-        """Close the logs, so that the next process need not recover them. Raises OSError."""
-        for stages in self._stages.values():
-            for stage in stages:
-                await stage.save(closes=True)
+        """Close the logs, so that the next process need not recover them."""
+        for stage in self._stages if self._is_open else ():
+            await stage.save(closes=True)
 
-    async def _last_manifests(self) -> list[Manifest]:
-        """Return the ends of the bases without a restore point, and then of the series that has one."""
-        lasts = []
-        at_ms = wall_ms() - self._delay_ms if self._delay_ms else None
-        async with aclosing(last_manifests(self._repository, at_ms)) as manifests:
-            async for last in manifests:
-                lasts.append(last)
-                if last.point_count:
-                    break
-        return lasts
+    async def _resume(self) -> None:
+        """Continue with the points that an earlier process has left, which needs no store."""
+        held = self._stages[-1].held
+        if self._is_open or not held.times():
+            return
+        with suppress(BackupError):  # the next restore point replaces a damaged one
+            point = held.point(held.times()[-1]).manifest
+            self._newest = self._cluster_at(point, held.history(point))
+        if self._newest:
+            check_nodes(self._newest, [stage.node for stage in self._stages], is_standby=True)
+            await self._open()
 
-    async def _follow(self, manifest: Manifest, cluster: NewCluster, progress: ProgressCallback) -> None:
-        stages = self._stages.pop(manifest.series, None)  # logs that are half opened must not be closed
-        stages = await select(self._repository, cluster, self._nodes, manifest, is_final=False, stages=stages)
-        self._stages[manifest.series] = stages
-        await fill(self._repository, manifest, stages, progress, is_final=False)
-        for stage in stages:
-            stage.follow_starts()
+    async def _open(self) -> None:
+        for stage in self._stages:
+            claim(stage)
+            await stage.open()
+        self._is_open = True
+
+    async def _new_points(self, repository: Repository) -> list[tuple[int, int]]:
+        """Return the series and numbers of the points to fill for, oldest first.
+
+        These are all new points of the window, because a promotion needs a point that all machines hold.
+        """
+        async with aclosing(last_manifests(repository)) as lasts:
+            last = await anext((last async for last in lasts if last.point_count), None)
+        if self._newest is None or self._newest.manifest.point_ms > wall_ms() + TOLERANCE_MS:
+            return [(last.series, last.point_number)] if last else []  # a wrong clock has made such a point
+        held_ms = self._newest.manifest.point_ms
+        if last is None or last.point_ms < held_ms:
+            raise StoreUnavailable(f"The backup has no restore point since {time_text(held_ms)}.")
+        if self._lack(self._newest):
+            return [(last.series, last.point_number)]
+        points = []
+        first_ms = max(held_ms + 1, last.point_ms - self._window_ms)
+        while last.point_ms >= first_ms:
+            points.append((last.series, last.point_number))
+            last = await repository.manifest(last.series, last.point_number - 1)
+        return points[::-1]
+
+    def _cluster_at(self, point: Manifest, history: MirroredHistory) -> NewCluster:
+        return NewCluster(point, self._brokers or point.restore_point.brokers, label="", history=history)
+
+    def _lack(self, cluster: NewCluster) -> str:
+        return max(stage.lack(cluster) for stage in self._stages)

@@ -6,7 +6,7 @@ from typing import Final
 
 from ottla.backup.errors import BackupError
 from ottla.backup.progress import ProgressCallback, no_progress
-from ottla.backup.repository.manifest import Manifest
+from ottla.backup.repository.manifest import TIERED, Manifest
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.committed import CommittedRecords
 from ottla.backup.restoring.new_cluster import stored_image, topic_configs
@@ -18,10 +18,11 @@ from ottla.client.core.admin.permissions import check_group_permission, permissi
 from ottla.client.core.admin.topics import create_topic
 from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.authorization import Operation
-from ottla.protocol.errors import ApiError, AuthorizationFailed
+from ottla.protocol.errors import ApiError, AuthorizationFailed, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import is_internal
 from ottla.server.core.log.config import FOREVER
+from ottla.server.runtime.tiering.objects import Objects
 
 RECORD_BYTES_MAX: Final = 64 * 1024 * 1024
 _WHILE_LOADING: Final = {
@@ -60,6 +61,7 @@ class TopicRestore:
         name: str,
         *,
         keeps_expired: bool = False,
+        mirror: Objects | None = None,
     ) -> None:
         if is_internal(name):
             raise BackupError(f"{name} belongs to the brokers. It is restored only with a whole cluster.")
@@ -67,7 +69,7 @@ class TopicRestore:
         self._manifest = manifest
         self._topic = topic
         self._configs = topic_configs(stored_image(manifest, keeps_expired=keeps_expired), topic)
-        self._records = CommittedRecords(repository, manifest, {topic})
+        self._records = CommittedRecords(repository, manifest, {topic}, mirror=mirror)
         self._positions: dict[Reader, int] = {}
         self._tombstones: dict[tuple[int, bytes | None], int] = {}
         """For a compacted topic, the offset of the last tombstone by partition and key."""
@@ -88,7 +90,12 @@ class TopicRestore:
                 f"The topic {self.name} exists, and a restore overwrites nothing. Delete it, or add "
                 "--as NAME."
             )
-        await self._create(admin, validate_only=True)
+        try:
+            await self._create(admin, validate_only=True)
+        except ApiError as error:
+            if error.code is not ErrorCode.INVALID_CONFIG or self._configs.pop(TIERED, None) is None:
+                raise
+            await self._create(admin, validate_only=True)  # the cluster may have no tiered storage
         self._positions = await find_positions(self._repository, self._manifest, self._topic)
         await self._check_permissions(admin)
         if self.name == self._topic:  # the groups of a copy may go on with the original

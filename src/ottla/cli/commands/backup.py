@@ -14,24 +14,30 @@ import click
 
 from ottla.backup.copying.backup import Backup, BackupOptions
 from ottla.backup.copying.status import TIMEOUT_MS, StatusReporter
-from ottla.backup.errors import DamagedObject
+from ottla.backup.errors import ClusterReplaced, DamagedObject
+from ottla.backup.mirror.hand_over import HandOver
+from ottla.backup.mirror.mirror import MirrorStores
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import find_point, last_manifests, restore_points, time_text
 from ottla.backup.repository.repository import Repository
 from ottla.backup.repository.verification import verify
 from ottla.cli.shared.client_properties import ClientProperties, read_properties
 from ottla.cli.toolkit.backup_access import (
+    at_option,
     backup_command,
     duration_ms,
     ends_text,
     key_option,
+    limit_option,
     log_to_stderr,
+    open_backup,
     read_key,
     run_on_backup,
+    tier_settings,
     time_ms,
 )
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.options import FILE, json_option
+from ottla.cli.toolkit.options import FILE, confirm, json_option, yes_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, progress_bar, render, size_text, styled, table
 from ottla.client import Producer
 from ottla.client.configuring.properties import client_properties
@@ -68,7 +74,10 @@ def _own_topic(name: str) -> str:
 @click.option(
     "--exclude", multiple=True, type=_own_topic, metavar="TOPIC", help="Leave out a topic. Can be repeated."
 )
-@click.option("--without-history", is_flag=True, help="Leave out the records that only tiered storage has.")
+@click.option(
+    "--tier", type=FILE, metavar="FILE", help="A broker's properties, which name its tiered storage."
+)
+@click.option("--mirror", metavar="URL", help="With --tier: copy each remote segment once to this store.")
 @click.option("--new-base", is_flag=True, help="Copy everything again, for example after damage.")
 @click.option(
     "--controller-config",
@@ -85,6 +94,7 @@ def run(
     The exit code is 3 if the restore point lacks something, or is in doubt.
     """
     key = _required_key(key_file, is_declined=options["no_encryption"])
+    mirror = _mirror_stores(options["tier"], options["mirror"])
     file = options["controller_config"]
     controller_settings = ClientProperties(read_properties(file)).settings("ottla-backup") if file else None
     producer = Producer(
@@ -115,22 +125,42 @@ def run(
             keep_ms=options["keep"],
             needs_new_base=options["new_base"],
             excluded=frozenset(options["exclude"]),
-            copies_history=not options["without_history"],
+            mirror=mirror,
             controller_settings=controller_settings,
             progress=until_first_point.enter_context(progress_bar("Copying")),
         )
         async with producer, reporting_health(reporter.problem):
-            running = asyncio.create_task(Backup(cluster, repository, chosen, on_point).run())
-            if follow:
-                on_stop_signal(lambda _: running.cancel())
-            await asyncio.wait([running])
-        if not running.cancelled():
-            running.result()
+            await _run_until_stopped(Backup(cluster, repository, chosen, on_point), reporter, follows=follow)
 
     log_to_stderr()
     with ExitStack() as until_first_point:
         run_connected(target, back_up, is_service=follow)
     return EXIT_PROBLEMS if not follow and last and last.restore_point.omissions else 0
+
+
+async def _run_until_stopped(backup: Backup, reporter: StatusReporter, *, follows: bool) -> None:
+    running = asyncio.create_task(backup.run())
+    if follows:
+        on_stop_signal(lambda _: running.cancel())
+    await asyncio.wait([running])
+    if not running.cancelled():
+        if isinstance(running.exception(), ClusterReplaced):
+            await reporter.report_replacement()
+        running.result()
+
+
+def _mirror_stores(tier: str | None, mirror: str | None) -> MirrorStores | None:
+    if bool(tier) != bool(mirror):
+        raise click.UsageError("Give both --tier and --mirror, or neither.")
+    if not (tier and mirror):
+        return None
+    settings = tier_settings(tier)
+    own = os.path.realpath(f"{settings.url}/{settings.key_prefix}")
+    if own == os.path.realpath(mirror.removeprefix("file://")) and "endpoint" not in settings.s3_options:
+        raise click.UsageError(
+            "--mirror names the cluster's own store. Choose an empty one at the second site."
+        )
+    return MirrorStores(settings, store_at(settings.url, settings.s3_options), store_at(mirror, creates=True))
 
 
 def _required_key(key_file: str | None, *, is_declined: bool) -> bytes | None:
@@ -148,9 +178,7 @@ def _required_key(key_file: str | None, *, is_declined: bool) -> bytes | None:
 def _point_line(manifest: Manifest) -> str:
     count = len(manifest.topics)
     size = size_text(manifest.series_bytes)
-    line = f"Restore point {time_text(manifest.point_ms)}: {count} topic{'s' * (count != 1)}, {size}."
-    without = ", ".join(manifest.without_history)
-    return f"{line} Without the tiered history of {without}." if without else line
+    return f"Restore point {time_text(manifest.point_ms)}: {count} topic{'s' * (count != 1)}, {size}."
 
 
 def _point_json(manifest: Manifest) -> dict[str, Any]:
@@ -161,17 +189,14 @@ def _point_json(manifest: Manifest) -> dict[str, Any]:
         "bytes": manifest.series_bytes,
         "brokers": manifest.restore_point.brokers,
         "omissions": manifest.restore_point.omissions,
-        "without_history": manifest.without_history,
     }
 
 
 @command.command("list")
 @click.argument("url")
 @key_option
-@click.option(
-    "--limit", type=click.IntRange(1), default=10, metavar="N", help="Show the latest N. Default: 10."
-)
-@click.option("--at", "at_ms", type=time_ms, metavar="TIME", help="Show the restore points up to this time.")
+@limit_option
+@at_option
 @json_option
 def list_points(url: str, key_file: str | None, limit: int, at_ms: int | None, as_json: bool) -> None:
     """Show the restore points and their sizes."""
@@ -210,8 +235,6 @@ def _list_screen(
     if not restore_points:
         return [f"The backup of the cluster {cluster_id} has no restore point yet."]
     warnings = [*restore_points[0]["omissions"], *(gap for row in series for gap in row["gaps"])]
-    if without := ", ".join(restore_points[0]["without_history"]):
-        warnings.append(f"The latest restore point was made without the tiered history of {without}.")
     return [
         f"The backup of the cluster {cluster_id}. Each series begins with a full copy.\n",
         table(
@@ -273,6 +296,51 @@ def verify_objects(url: str, key_file: str | None, as_json: bool) -> int:
     )
     is_usable = any(result.restore_points for result in results)
     return 0 if is_usable and not any(result.damage for result in results) else EXIT_PROBLEMS
+
+
+@command.command("hand-over")
+@cluster_options("[URL]")
+@key_option
+@click.option("--mirror", metavar="URL", help="The mirror, which the restored brokers have as their store.")
+@click.option("--erase", is_flag=True, help="Later: delete the old backup, and unlisted remote segments.")
+@yes_option
+def hand_over(
+    target: TargetCluster,
+    url: str | None = None,
+    *,
+    key_file: str | None,
+    mirror: str | None,
+    erase: bool,
+    yes: bool,
+) -> None:
+    """End a drill: let the restored cluster change the mirror, and stop the old backup at URL for good.
+
+    Leave out URL if the old backup is lost.
+    """
+    if not (url or mirror):
+        raise click.UsageError("Name the URL of the old backup, its --mirror, or both.")
+
+    async def change(cluster: Cluster) -> None:
+        backup = await open_backup(url, key_file) if url else None
+        handing = HandOver(cluster, backup, store_at(mirror) if mirror else None)
+        await handing.check(erases=erase)
+        print(f"The restored cluster {handing.cluster_id} is at {target.bootstrap}.")
+        if url:
+            print(
+                f"All restore points at {url} will be deleted."
+                if erase
+                else f"The backup at {url} will stop for good."
+            )
+        if mirror and erase:
+            print(f"The segments at {mirror} that the cluster does not list will be deleted.")
+        elif mirror:
+            print(f"The cluster will write to {mirror}, and delete expired history there.")
+        if not yes:
+            confirm("Continue?")
+        await (handing.erase() if erase else handing.run())
+        print("Erased." if erase else "Handed over. Now start a backup with a new URL and a new mirror.")
+
+    run_connected(target, change)
 
 
 @command.command("key")

@@ -104,8 +104,7 @@ def _counts(state: ClusterState) -> str:
 def _backup(state: ClusterState) -> list[str]:
     if state.backup is None:
         return []
-    line = f"The latest restore point is {duration_text(state.backup.age_ms)} old."
-    return [f"{line} It was made without tiered history." if state.backup.topics_without_history else line]
+    return [f"The latest restore point is {duration_text(state.backup.age_ms)} old."]
 
 
 def _power_cut(state: ClusterState) -> list[str]:

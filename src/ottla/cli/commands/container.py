@@ -152,7 +152,7 @@ def _prepare(properties: Path, environment: Mapping[str, str]) -> list[str]:
             from ottla.cli.toolkit.container_restore import ContainerRestore, standby_arguments  # slow
 
             if arguments := standby_arguments(environment, config):
-                return ["restore", *arguments, f"--config={properties}"]
+                return ["standby", "run", *arguments, f"--config={properties}"]
             os.environ.update(environment)  # the key and the store's credentials can be arguments too
             restore = ContainerRestore(environment)
             cluster_id = restore.cluster_id

@@ -1,9 +1,9 @@
-"""What `ottla backup` and `ottla restore` share: the URL, the key, and the reporting of errors."""
+"""What `ottla backup`, `restore` and `standby` share: the URL, the key, and the reporting of errors."""
 
 import asyncio
 import logging
 import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from pathlib import Path
 from typing import Final, TypeVar
 
@@ -22,6 +22,10 @@ from ottla.ottla_command import ottla_command
 from ottla.overview.phrases import duration_text
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_duration, parse_time
+from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.tiering import StoreSettings, store_settings
+from ottla.server.node.configuration.files import file_properties
 
 KEY_VARIABLE: Final = "OTTLA_BACKUP_KEY"
 _KEY_LENGTH_MIN: Final = 16
@@ -57,10 +61,33 @@ def time_ms(text: str) -> int:
 
 
 def duration_ms(text: str) -> int:
-    """Convert the value of `--keep` or `--delay`."""
+    """Convert the value of `--keep` or `--window`."""
     if parsed_ms := parse_duration(text):
         return parsed_ms
     raise click.BadParameter(f"{text!r} is no duration, such as 30d or 12h.")
+
+
+at_option = click.option(
+    "--at",
+    "at_ms",
+    type=time_ms,
+    metavar="TIME",
+    help="The latest restore point up to this time, such as '2026-03-01 14:30' or 15m.",
+)
+limit_option = click.option(
+    "--limit", type=click.IntRange(1), default=10, metavar="N", help="Show the latest N. Default: 10."
+)
+keep_expired_option = click.option(
+    "--keep-expired",
+    "keeps_expired",
+    is_flag=True,
+    help="Set retention.ms=-1, so that brokers keep old records.",
+)
+
+
+def tier_settings(file: str) -> StoreSettings:
+    """Read the settings of tiered storage from a broker's properties. Raises ConfigException."""
+    return store_settings(BrokerValues(file_properties(file)))
 
 
 def warn_about_point(manifest: Manifest, *, keeps_expired: bool, option: str) -> None:
@@ -69,12 +96,8 @@ def warn_about_point(manifest: Manifest, *, keeps_expired: bool, option: str) ->
         click.echo(printable(f"Warning: {omission}"), err=True)
     if excluded := ", ".join(manifest.restore_point.excluded):
         click.echo(printable(f"Warning: The backup was made without these topics: {excluded}"), err=True)
-    if without := ", ".join(manifest.without_history):
-        click.echo(
-            printable(f"Warning: The backup was made without the tiered history of: {without}"), err=True
-        )
-    if tiered := ", ".join(tiered_topics(manifest)):
-        advice = "Their records are restored to the disks. Afterwards, set remote.storage.enable=true again."
+    if not manifest.history_object and (tiered := ", ".join(tiered_topics(manifest))):
+        advice = "The backup has no mirror, so all their records are restored to the disks."
         click.echo(printable(f"Warning: These topics were tiered: {tiered}. {advice}"), err=True)
     if (age_ms := wall_ms() - manifest.point_ms) > _OLD_MS and not keeps_expired:
         click.echo(
@@ -104,19 +127,30 @@ def log_to_stderr() -> None:
     logging.basicConfig(format="[%(asctime)s] %(levelname)s %(message)s")
 
 
+async def open_backup(url: str, key_file: str | None) -> Repository:
+    """Open an existing backup. Raises BackupError and StoreUnavailable."""
+    return await Repository.open(store_at(url), read_key(key_file))
+
+
+def run_reporting(work: Coroutine[None, None, Result]) -> Result:
+    """Return the result of `work`, and report its refusal as an error of the command."""
+    log_to_stderr()
+    try:
+        return asyncio.run(work)
+    except (BackupError, StoreUnavailable, CorruptBatch) as error:
+        raise click.ClickException(str(error)) from None
+
+
 def run_on_backup(url: str, key_file: str | None, work: Callable[[Repository], Awaitable[Result]]) -> Result:
     """Open an existing backup, and return the result of `work`."""
 
     async def run() -> Result:
-        return await work(await Repository.open(store_at(url), read_key(key_file)))
+        try:
+            return await work(await open_backup(url, key_file))
+        except DamagedObject as damage:
+            advice = f"To find the intact restore points: {backup_command('verify', url, key_file)}"
+            raise BackupError(
+                f"{damage}\n{advice}\nA restore can leave out damaged objects with --skip-damage."
+            ) from None
 
-    log_to_stderr()
-    try:
-        return asyncio.run(run())
-    except DamagedObject as damage:
-        advice = f"To find the intact restore points: {backup_command('verify', url, key_file)}"
-        raise click.ClickException(
-            f"{damage}\n{advice}\nA restore can leave out damaged objects with --skip-damage."
-        ) from None
-    except (BackupError, StoreUnavailable) as error:
-        raise click.ClickException(str(error)) from None
+    return run_reporting(run())

@@ -8,21 +8,23 @@ from datetime import UTC
 import click
 
 from ottla.backup.errors import BackupError
+from ottla.backup.repository.manifest import Manifest, MirroredHistory
 from ottla.backup.repository.points import find_point, time_text
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster, restored_cluster_id
-from ottla.backup.restoring.nodes import NodeToRestore, check_nodes, restore_nodes
-from ottla.backup.restoring.space import check_space, make_room
+from ottla.backup.restoring.node import NodeToRestore
+from ottla.backup.restoring.nodes import restore_nodes
 from ottla.backup.restoring.stage import Stage, confirming_emptiness, find_stage
-from ottla.cli.toolkit.backup_access import ends_text, read_key, warn_about_point
-from ottla.host.object_stores.urls import store_at
+from ottla.backup.restoring.staged_logs import StagedLogs
+from ottla.cli.toolkit.backup_access import ends_text, open_backup, warn_about_point
+from ottla.cli.toolkit.node_restore import HAND_OVER, check_history
+from ottla.cli.toolkit.standby import lock
 from ottla.host.ports import Disk
 from ottla.host.system_calls import raise_open_files_limit
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_time
 from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.node.first_start.quorum_founder import is_own_address
-from ottla.server.node.storage.directory_locks import DirectoryLocks
 from ottla.server.node.storage.formatter import RESTORING_FILE, FormatOptions
 from ottla.server.node.storage.log_directories import load_log_directories
 
@@ -67,31 +69,43 @@ class ContainerRestore:
                 await self._restore(node._replace(quorum=_quorum_options(node.config, stage)))
 
     async def _restore(self, node: NodeToRestore) -> None:
-        if not self._url:
-            raise BackupError("This node must be restored. Set OTTLA_RESTORE_URL.")
-        repository = await Repository.open(store_at(self._url), read_key(self._key_file))
-        manifest = await find_point(repository, self._point_ms)
-        time = time_text(manifest.point_ms)
-        if manifest.point_ms != self._point_ms:  # nodes could choose different points of a running backup
-            raise BackupError(f"OTTLA_RESTORE_AT is no restore point. The latest one before it is {time}.")
+        stage = StagedLogs(node)
+        repository, manifest, history = await self._find_point(stage)
         warn_about_point(
             manifest, keeps_expired=self._keeps_expired, option="OTTLA_RESTORE_KEEP_EXPIRED=true"
         )
-        click.echo(f"Restoring the state of {time} ...")
-        cluster = NewCluster(manifest, self._brokers, self._label, keeps_expired=self._keeps_expired)
-        check_nodes(repository, cluster, [node])
-        await check_space(repository, cluster, [node], is_final=True)
+        click.echo(f"Restoring the state of {time_text(manifest.point_ms)} ...")
+        cluster = NewCluster(
+            manifest, self._brokers, self._label, history=history, keeps_expired=self._keeps_expired
+        )
+        await check_history(cluster, [node], only_warns=bool(stage.held.times()))
         raise_open_files_limit()
-        for directory in node.directories:
-            node.disk.make_dir(directory)
-        with DirectoryLocks(node.directories):
-            await make_room(repository, cluster, [node])
+        with lock([node]):
             await restore_nodes(repository, cluster, [node], _ProgressLog())
         click.echo(ends_text(manifest))
+        if cluster.is_tiered:
+            click.echo(HAND_OVER)
+
+    async def _find_point(self, stage: StagedLogs) -> tuple[Repository | None, Manifest, MirroredHistory]:
+        """Open the backup only if no standby has left the restore point in the node's directories."""
+        if stage.holds(self._point_ms):
+            manifest = stage.held.point(self._point_ms).manifest
+            return None, manifest, stage.held.history(manifest)
+        if times := stage.held.times():
+            window = f"{time_text(times[0])} to {time_text(times[-1])}"
+            click.echo(f"OTTLA_RESTORE_AT is none of the standby's intact points, from {window}.")
+        if not self._url:
+            raise BackupError("This node must be restored. Set OTTLA_RESTORE_URL.")
+        repository = await open_backup(self._url, self._key_file)
+        manifest = await find_point(repository, self._point_ms)
+        if manifest.point_ms != self._point_ms:  # nodes could choose different points of a running backup
+            time = time_text(manifest.point_ms)
+            raise BackupError(f"OTTLA_RESTORE_AT is no restore point. The latest one before it is {time}.")
+        return repository, manifest, await repository.history(manifest)
 
 
 def standby_arguments(variables: Mapping[str, str], config: NodeConfig) -> list[str] | None:
-    """Return the arguments of `ottla restore`, if the container runs a standby. Raises BackupError."""
+    """Return the arguments of `ottla standby run`, if the container runs a standby. Raises BackupError."""
     if not _flag(variables, "OTTLA_RESTORE_FOLLOW"):
         return None
     if not variables.get("OTTLA_RESTORE_URL"):
@@ -100,14 +114,12 @@ def standby_arguments(variables: Mapping[str, str], config: NodeConfig) -> list[
         raise BackupError("To promote the standby to OTTLA_RESTORE_AT, remove OTTLA_RESTORE_FOLLOW.")
     options = {
         "brokers": ",".join(map(str, _brokers(variables.get("OTTLA_RESTORE_BROKERS", "")))),
-        "delay": variables.get("OTTLA_RESTORE_DELAY"),
+        "window": variables.get("OTTLA_RESTORE_WINDOW"),
         "key-file": variables.get("OTTLA_RESTORE_KEY_FILE"),
         "metrics": config.values.text("ottla.metrics.listener").removeprefix("http://"),
     }
     arguments = [f"--{name}={value}" for name, value in options.items() if value]
-    if "controller" in config.roles and not config.voters:
-        arguments.append("--no-initial-controllers")  # the promotion chooses the founder of the quorum
-    return [variables["OTTLA_RESTORE_URL"], "--follow", *arguments]
+    return [variables["OTTLA_RESTORE_URL"], *arguments]
 
 
 class _ProgressLog:

@@ -1,4 +1,4 @@
-"""Runs a standby for `ottla restore --follow`, and stops it for its promotion."""
+"""Runs a standby for `ottla standby run`, and stops it for its promotion."""
 
 import asyncio
 import os
@@ -10,8 +10,8 @@ from typing import Final
 import click
 
 from ottla.backup.repository.points import time_text
-from ottla.backup.restoring.staged_logs import STAGING
-from ottla.backup.restoring.standby import Standby
+from ottla.backup.restoring.node import STAGING, NodeToRestore
+from ottla.backup.restoring.standby import AGE_MAX_MS, Standby
 from ottla.cli.toolkit.output import progress_bar
 from ottla.client.runtime.ports import wall_ms
 from ottla.host.health_socket import reporting_health
@@ -31,16 +31,13 @@ _PROMOTION: Final = f"{STAGING}/promote"
 """A restore creates this file to stop the standby that has locked the directories."""
 _CHECK_INTERVAL_S: Final = 0.1
 _STOP_WITHIN_S: Final = 60
-_AGE_MAX_MS: Final = 15 * 60_000
-"""An idle cluster gets a restore point every five minutes."""
 
 
 class _Status:
     """The metrics and the health of a standby."""
 
-    def __init__(self, standby: Standby, delay_ms: int) -> None:
+    def __init__(self, standby: Standby) -> None:
         self._standby = standby
-        self._age_max_ms = delay_ms + _AGE_MAX_MS
         self._started_ms = wall_ms()
 
     def routes(self) -> list[Route]:
@@ -49,21 +46,17 @@ class _Status:
         return [Route("GET", path, handler) for path, handler in handlers.items()]
 
     async def problem(self) -> str | None:
-        if self._standby.point is None:
-            return "The standby has no restore point yet."
-        if self._age_ms() > self._age_max_ms:
-            return f"The standby is behind: it has the state of {time_text(self._standby.point.point_ms)}."
-        return None
+        return self._standby.problem()
 
     def _age_ms(self) -> int:
         return wall_ms() - (self._standby.point.point_ms if self._standby.point else self._started_ms)
 
     async def _get_metrics(self, _: Request) -> Response:
-        has_point = bool(self._standby.point)
-        age_max_s = self._age_max_ms / 1000
+        is_ready = self._standby.problem() is None
+        age_max_s = AGE_MAX_MS / 1000
         return metrics_response(
             [
-                gauge("ottla_standby_ready", "1 once the standby has a restore point.", has_point),
+                gauge("ottla_standby_ready", "1 while the standby can be promoted.", is_ready),
                 gauge("ottla_standby_age_seconds", "The age of its restore point.", self._age_ms() / 1000),
                 gauge("ottla_standby_age_max_seconds", "The age at which it is behind.", age_max_s),
             ]
@@ -78,9 +71,10 @@ class _Status:
         return Response(HTTPStatus.OK, b"ready\n", "text/plain")
 
 
-async def follow(standby: Standby, directory: str, delay_ms: int, metrics: Listener | None) -> None:
-    """Run a standby until a signal or a promotion stops it. `directory` is its first directory."""
-    status = _Status(standby, delay_ms)
+async def follow(standby: Standby, node: NodeToRestore, metrics: Listener | None) -> None:
+    """Run a standby until a signal or a promotion stops it. `node` is its first node."""
+    directory = node.config.metadata_log_dir
+    status = _Status(standby)
     with suppress(FileNotFoundError):
         os.remove(f"{directory}/{_PROMOTION}")
     async with AsyncExitStack() as stack:
@@ -106,17 +100,23 @@ async def follow(standby: Standby, directory: str, delay_ms: int, metrics: Liste
     await standby.close()
 
 
-async def lock_for_restore(directories: Sequence[str]) -> DirectoryLocks:
+def lock(nodes: Sequence[NodeToRestore]) -> DirectoryLocks:
+    """Create and lock the directories of nodes. Raises StorageError and OSError."""
+    directories = [directory for node in nodes for directory in node.directories]
+    for directory in directories:
+        nodes[0].disk.make_dir(directory)
+    return DirectoryLocks(directories)
+
+
+async def lock_for_restore(nodes: Sequence[NodeToRestore]) -> DirectoryLocks:
     """Lock directories. If a standby has them, ask it to stop first. Raises StorageError and OSError."""
+    directory = nodes[0].config.metadata_log_dir
     deadline_s = asyncio.get_running_loop().time() + _STOP_WITHIN_S
     while True:
         try:
-            return DirectoryLocks(directories)
+            return lock(nodes)
         except StorageError:
-            if (
-                not os.path.isdir(f"{directories[0]}/{STAGING}")
-                or asyncio.get_running_loop().time() > deadline_s
-            ):
+            if not os.path.isdir(f"{directory}/{STAGING}") or asyncio.get_running_loop().time() > deadline_s:
                 raise
-        os.close(os.open(f"{directories[0]}/{_PROMOTION}", os.O_CREAT, 0o644))
+        os.close(os.open(f"{directory}/{_PROMOTION}", os.O_CREAT, 0o644))
         await asyncio.sleep(_CHECK_INTERVAL_S)

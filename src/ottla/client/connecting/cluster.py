@@ -26,13 +26,14 @@ from ottla.client.core.call import (
 from ottla.client.core.cluster_view import ClusterView, NodeAddress, metadata_request
 from ottla.client.core.coordinators import find_coordinator
 from ottla.client.core.health import Health
-from ottla.client.core.restored_cluster import ClusterRestored, is_restored
+from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.client.core.settings import ClientSettings
 from ottla.client.runtime.ports import current_ports
 from ottla.metrics.collector import Collector
 from ottla.net.backoff import Backoff
 from ottla.net.channel import Channel, Disconnected, Traffic
 from ottla.protocol.errors import ApiError, AuthenticationFailed, ErrorCode
+from ottla.protocol.uuid import is_restored
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.metadata_response import MetadataResponse
 

@@ -4,11 +4,7 @@ Such a cluster has the topic ids of the lost cluster, and gives the offsets of l
 whatever was derived from offsets is valid only together with the cluster id.
 """
 
-from typing import Final
-
 from ottla.protocol.errors import ApiError
-
-RESTORED_ID_PREFIX: Final = "restored"
 
 
 class ClusterRestored(ApiError, codes="INCONSISTENT_CLUSTER_ID"):
@@ -16,7 +12,3 @@ class ClusterRestored(ApiError, codes="INCONSISTENT_CLUSTER_ID"):
 
     See [what to do](../operations/backup.md#state-outside-the-cluster).
     """
-
-
-def is_restored(cluster_id: str | None) -> bool:
-    return cluster_id is not None and cluster_id.startswith(RESTORED_ID_PREFIX)

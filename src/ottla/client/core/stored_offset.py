@@ -3,9 +3,10 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ottla.client.core.restored_cluster import ClusterRestored, is_restored
+from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.uuid import is_restored
 
 Offsets = Mapping[TopicPartition, int | tuple[int, str]]
 """The next offset to read in each partition, preferably with the id of the cluster that it is from."""

@@ -23,8 +23,8 @@ class BackupStatus(NamedTuple):
     """The age at which the next restore point is overdue."""
     omissions: int
     """The number of things that the restore point lacks, or that put it in doubt."""
-    topics_without_history: int = 0
-    """The number of tiered topics whose remote records the user has left out."""
+    is_replaced: int = False
+    """Whether the backup was handed over to a restored cluster."""
 
     @property
     def age_ms(self) -> int:

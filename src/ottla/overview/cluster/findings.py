@@ -22,6 +22,12 @@ def findings(state: ClusterState) -> list[Finding]:
 
 
 def _backup(state: ClusterState) -> Iterator[Finding]:
+    if state.backup and state.backup.is_replaced:
+        problem = Text("This cluster is replaced by a cluster that was restored from its backup.")
+        yield Finding(
+            Severity.BAD, problem, Suggestion(Text("Stop its nodes, so that no client writes here."))
+        )
+        return
     advice = Suggestion(Text("Check that the backup runs, and read its log."))
     if state.backup_error:
         problem = Text("The age of the backup is unknown. {error}", error=state.backup_error)

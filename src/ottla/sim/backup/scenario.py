@@ -6,7 +6,7 @@ from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import last_manifests, restore_points
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
-from ottla.backup.restoring.nodes import NodeToRestore
+from ottla.backup.restoring.node import NodeToRestore
 from ottla.client.core.admin.features import Direction, update_features
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.backup.follower import FollowingBackup

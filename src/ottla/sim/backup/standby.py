@@ -2,13 +2,15 @@
 
 import asyncio
 from contextlib import suppress
+from functools import partial
 
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
-from ottla.backup.restoring.nodes import NodeToRestore, restore_nodes
+from ottla.backup.restoring.node import NodeToRestore
+from ottla.backup.restoring.nodes import restore_nodes
 from ottla.backup.restoring.standby import Standby
-from ottla.host.ports import StoreUnavailable
+from ottla.host.ports import Disk, StoreUnavailable
 from ottla.protocol.records.batch import batches
 from ottla.server.core.log.checkpoints import HIGH_WATERMARKS, LOG_STARTS
 from ottla.server.node.configuration.node_config import NodeConfig
@@ -34,9 +36,10 @@ async def promote_standby(
     for count in sorted(random.randint(1, len(objects)) for _ in range(_PROCESSES)):
         seen = SimStore()
         seen.objects = dict(objects[:count])
-        repository = await Repository.open(seen, None)
         seen.faults = random
-        standby = Standby(repository, [node._replace(disk=Mount(disk))], cluster.brokers)
+        standby = Standby(
+            partial(Repository.open, seen, None), [node._replace(disk=Mount(disk))], cluster.brokers
+        )
         with suppress(StoreUnavailable, TimeoutError):
             await asyncio.wait_for(standby.catch_up(), random.uniform(0, _LIFE_MAX_S))
         if random.random() < 0.5:
@@ -44,15 +47,22 @@ async def promote_standby(
         random.choice([disk.kill, disk.cut_power])()
     repository = await Repository.open(store, None)
     await restore_nodes(repository, cluster, [node._replace(disk=Mount(disk))])
-    fresh = Mount(SimDisk(world.loop, random, disk.trace))
+    await compare_with_fresh_restore(world, repository, cluster, node._replace(disk=Mount(disk)))
+
+
+async def compare_with_fresh_restore(
+    world: SimWorld, repository: Repository, cluster: NewCluster, node: NodeToRestore
+) -> None:
+    """Raise Violation unless a promoted node has what a restore into empty directories gives it."""
+    fresh = Mount(SimDisk(world.loop, world.random, world.trace))
     await restore_nodes(repository, cluster, [node._replace(disk=fresh)])
-    promoted = _contents(Mount(disk), node.config, cluster.manifest)
+    promoted = _contents(node.disk, node.config, cluster.manifest)
     for name, expected in _contents(fresh, node.config, cluster.manifest).items():
         if promoted.get(name) != expected:
             raise Violation(Invariant.DATA_INTEGRITY, f"a promoted standby differs from a restore in {name}")
 
 
-def _contents(disk: Mount, config: NodeConfig, manifest: Manifest) -> dict[str, object]:
+def _contents(disk: Disk, config: NodeConfig, manifest: Manifest) -> dict[str, object]:
     """Return the starts and ends of all logs, and the batches from each start on."""
     [log_dir] = config.log_dirs
     names = disk.list(log_dir)

@@ -12,7 +12,6 @@ from typing import Final, Literal, Self, TypeVar
 import sqlalchemy as sa
 
 from ottla import __version__
-from ottla.client.core.restored_cluster import is_restored
 from ottla.client.core.stored_offset import StoredOffset
 from ottla.config.config_exception import invalid
 from ottla.config.settings import not_empty, setting
@@ -31,6 +30,7 @@ from ottla.connect.connectors.sql.statements import Statement, Write, execute
 from ottla.connect.connectors.sql.tables import Columns, TableName, Tables, find_column
 from ottla.connect.connectors.typed_fields import debezium
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.uuid import is_restored
 
 _BINDINGS_MAX: Final = 10_000
 Result = TypeVar("Result")

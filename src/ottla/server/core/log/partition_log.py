@@ -605,6 +605,11 @@ class PartitionLog(ReadableLog):
         """Copy the producer state of `original`. A loaded log knows only the last batch of each producer."""
         self._state.adopt(original.producers())
 
+    def forget_producers(self, now: Now) -> None:
+        """Begin a new segment without any producer state, so that no recovery finds the producers again."""
+        self._producers.forget_all()
+        self.roll(now)
+
     def note_first_attempt(self, header: BatchHeader, now: Now) -> int:
         """Remember a batch of an unknown producer. Return the sequence that its first batch must have."""
         return self._state.note_first_attempt(header, now.wall_ms)

@@ -67,6 +67,13 @@ class ProducerLog:
         self.snapshots.adopt(offset, snapshot)
         self.snapshot_offset = offset
 
+    def forget_all(self) -> None:
+        """Remove all producers, and store that in the snapshot at the end. Earlier snapshots stay."""
+        self.state.clear()
+        self.snapshots.remove(self.end_offset)
+        self.snapshots.adopt(self.end_offset, bytes(self.state.snapshot.encode()))
+        self.snapshot_offset = self.end_offset
+
     def snapshot_at(self, segments: Segments, offset: int, now_ms: int) -> bytes:
         """Return the snapshot at the start of a segment. Raises ColdRead, CorruptBatch and OSError."""
         if offset not in self.snapshots.offsets:  # someone has deleted the file

@@ -4,7 +4,8 @@ Copies can overlap, because each replica rolls its segments at other offsets. Af
 copy can also have records that the log no longer has. Leader epochs show where a copy and the log diverge.
 """
 
-from collections.abc import Iterator, Sequence
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -57,6 +58,18 @@ class History:
         return sum(span.size for span in self.spans)
 
 
+def spans_between(
+    copies: Iterable[SegmentCopy], epochs: Sequence[EpochStart], start: int, end: int
+) -> list[Span]:
+    """Return the spans of all offsets from `start` up to `end`, in a log with these `epochs`.
+
+    `copies` are finished, and in any order.
+    """
+    overlapping = (copy for copy in copies if start < copy.end_offset and copy.base_offset < end)
+    usable = (Span(copy.base_offset, _shared_end(copy, epochs, end), copy) for copy in overlapping)
+    return list(_cover(sorted(usable), start, end))
+
+
 def share_of(size: int, base_offset: int, end_offset: int, start: int) -> int:
     """Estimate how many bytes of a segment are at or after the offset `start`."""
     return size * (end_offset - max(start, base_offset)) // max(end_offset - base_offset, 1)
@@ -69,7 +82,9 @@ def _shared_end(copy: SegmentCopy, epochs: Sequence[EpochStart], log_end: int) -
     """
     if not epochs or copy.end_offset <= epochs[0].start_offset:
         return min(copy.end_offset, log_end)  # the log knows nothing that contradicts the copy
-    of_log = _ranges(epochs, log_end)
+    first = bisect_left(epochs, copy.epochs[0].epoch, key=lambda entry: entry.epoch)
+    last = bisect_left(epochs, copy.epochs[-1].epoch, key=lambda entry: entry.epoch)
+    of_log = _ranges(epochs[first : last + 2], log_end)
     shared_end = copy.base_offset
     for epoch, offsets in _ranges(copy.epochs, copy.end_offset).items():
         own = of_log.get(epoch, range(0))

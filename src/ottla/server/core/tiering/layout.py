@@ -20,6 +20,8 @@ from ottla.server.core.tiering.records import SegmentCopy
 LOG: Final = ".log"
 INDEXES: Final = ".indexes"
 MANIFEST: Final = ".rsm-manifest"
+OWNER: Final = "owner"
+"""The object that names the only cluster, or backup, that may change the store."""
 BLOCK_BYTES: Final = 1024 * 1024
 """A download has whole chunks of about this size in all."""
 _CHECKSUM: Final = Struct(">I")
@@ -86,6 +88,10 @@ class Manifest(msgspec.Struct, rename="camel", omit_defaults=True):
     def block_bytes(self) -> int:
         """The bytes of the segment in each block but the last."""
         return self._chunks_per_block * self.chunk_index.original_chunk_size
+
+    @property
+    def block_count(self) -> int:
+        return -(-self.chunk_count // self._chunks_per_block)
 
     def chunks_of(self, block: int) -> dict[int, range]:
         """Return the positions in `.log` of the chunks in a block, by their numbers."""

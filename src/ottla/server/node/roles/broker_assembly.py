@@ -263,6 +263,7 @@ class _Assembly:
 
         return build_tiering(
             self._resources,
+            self._services.cluster_id,
             image,
             self._broker_channels("tiering"),
             self._create_topics,

@@ -27,6 +27,7 @@ from ottla.server.runtime.tiering.tier import Tier
 
 def build_tiering(
     resources: Resources,
+    cluster_id: str,
     image: Callable[[], MetadataImage],
     channels: BrokerChannels,
     create_topics: Callable[[Iterable[CreatableTopic]], None],
@@ -41,7 +42,7 @@ def build_tiering(
     downloads = _throttle(values, "fetch")
     try:
         store = resources.platform.object_store or store_at(settings.url, settings.s3_options)
-        objects = Objects(store, settings, clock, uploads, downloads)
+        objects = Objects(store, settings, clock, uploads, downloads, cluster_id=cluster_id)
     except (ConfigException, StoreUnavailable) as error:
         raise StorageError(str(error)) from None
     problems = Problems(clock)

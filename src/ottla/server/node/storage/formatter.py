@@ -112,7 +112,9 @@ def format_storage(
     _refuse_formatted(found, options, print_line)
     for directory in found.empty:
         if not options.restored and disk.exists(f"{directory}/{RESTORING_FILE}"):
-            raise StorageError(f"A restore into {directory} is not complete. Run `ottla restore` again.")
+            raise StorageError(
+                f"A restore into {directory} is not complete. Repeat it, or promote the standby."
+            )
     if not found.empty:
         print_line("All of the log directories are already formatted.")
         return

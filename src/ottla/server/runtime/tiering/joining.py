@@ -1,17 +1,13 @@
 """Lets a follower continue after the records that its leader has only in the store (`TierStateMachine`)."""
 
-from ottla.protocol.ids import Offset
 from ottla.protocol.wire.messages.offset_for_leader_epoch_request import (
     OffsetForLeaderEpochRequest,
     OffsetForLeaderPartition,
     OffsetForLeaderTopic,
 )
-from ottla.server.core.log import producer_snapshots
-from ottla.server.core.log.checkpoint_file import CheckpointDamaged
-from ottla.server.core.log.leader_epochs import decode_epochs
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.replication.follower import OffsetSpec
-from ottla.server.core.tiering.layout import INDEXES, RemoteDamage, object_key
+from ottla.server.core.tiering.layout import RemoteDamage
 from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy
 from ottla.server.runtime.tiering.peer_requests import LeaderRequests, PeerUnavailable
 from ottla.server.runtime.tiering.tier import Tier
@@ -40,7 +36,7 @@ class PrefixSearch:
         for copy in sorted(candidates, key=lambda copy: copy.end_offset, reverse=is_longest):
             if await self._belongs_to_leader(copy):
                 try:
-                    return await self._prefix_of(copy, start)
+                    return await self._tier.objects.prefix(copy, start)
                 except RemoteDamage as found:  # a later copy will do as well
                     damage = found
         raise damage or PeerUnavailable(f"No copy of {partition} reaches the offset {local_start} yet.")
@@ -56,13 +52,3 @@ class PrefixSearch:
         found = response.topics[0].partitions[0]
         self._leader.check(found.error_code)
         return bool(found.leader_epoch == epoch and found.end_offset >= copy.end_offset)
-
-    async def _prefix_of(self, copy: SegmentCopy, start: int) -> RemotePrefix:
-        indexes = (await self._tier.objects.open(copy)).indexes
-        key = object_key("", copy, INDEXES)
-        try:
-            producer_snapshots.decode(indexes.producer_snapshot)
-            epochs = decode_epochs(key, indexes.leader_epoch)
-        except (producer_snapshots.SnapshotDamaged, CheckpointDamaged) as damage:
-            raise RemoteDamage(f"The object {key} is damaged: {damage}.") from None
-        return RemotePrefix(Offset(start), Offset(copy.end_offset), epochs, indexes.producer_snapshot)

@@ -106,7 +106,7 @@ class MetadataTopic:
             catalog.next_offset = max(start, await leader.offset(OffsetSpec.EARLIEST))
         else:
             leader.check(fetched.error_code)
-            _apply(memoryview(fetched.records or b""), catalog, leader.partition)
+            apply_batches(memoryview(fetched.records or b""), catalog, leader.partition)
         if catalog.next_offset == start:
             raise PeerUnavailable(f"The leader of {leader.partition} has no record at offset {start}.")
 
@@ -134,31 +134,32 @@ class MetadataTopic:
     def _topic(self) -> Topic:
         topic = self._image().topics.by_name(REMOTE_LOG_METADATA_TOPIC)
         if topic is None:
-            self._create_topics([self._new_topic()])
+            self._create_topics([new_topic(self._settings, len(self._image().brokers.sorted()))])
             raise PeerUnavailable(f"The topic {REMOTE_LOG_METADATA_TOPIC} does not exist yet.")
         return topic
 
-    def _new_topic(self) -> CreatableTopic:
-        settings = self._settings
-        replicas = settings.replication_factor or min(3, len(self._image().brokers.sorted()))
-        configs = {
-            "cleanup.policy": "delete",
-            "retention.ms": settings.retention_ms,
-            "retention.bytes": -1,
-            "min.insync.replicas": settings.min_isr or (replicas + 1) // 2,
-            # Brokers delete segments because of these records, so a power cut must not remove any.
-            "flush.messages": 1,
-            "unclean.leader.election.enable": "false",
-        }
-        return CreatableTopic(
-            name=REMOTE_LOG_METADATA_TOPIC,
-            num_partitions=settings.partitions,
-            replication_factor=replicas,
-            configs=[CreatableTopicConfig(name=name, value=str(value)) for name, value in configs.items()],
-        )
+
+def new_topic(settings: MetadataTopicSettings, broker_count: int) -> CreatableTopic:
+    """Describe the topic for a cluster that does not have it yet."""
+    replicas = settings.replication_factor or min(3, broker_count)
+    configs = {
+        "cleanup.policy": "delete",
+        "retention.ms": settings.retention_ms,
+        "retention.bytes": -1,
+        "min.insync.replicas": settings.min_isr or (replicas + 1) // 2,
+        # Brokers delete segments because of these records, so a power cut must not remove any.
+        "flush.messages": 1,
+        "unclean.leader.election.enable": "false",
+    }
+    return CreatableTopic(
+        name=REMOTE_LOG_METADATA_TOPIC,
+        num_partitions=settings.partitions,
+        replication_factor=replicas,
+        configs=[CreatableTopicConfig(name=name, value=str(value)) for name, value in configs.items()],
+    )
 
 
-def _apply(data: memoryview, catalog: Catalog, partition: TopicPartition) -> None:
+def apply_batches(data: memoryview, catalog: Catalog, partition: TopicPartition) -> None:
     """Apply whole batches. A record that can't be decoded stops the catalog, because it may list a copy."""
     try:
         for position, header in batches(data):

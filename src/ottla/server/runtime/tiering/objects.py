@@ -10,8 +10,14 @@ from typing import Final, NamedTuple, TypeVar
 import msgspec
 
 from ottla.host.ports import ObjectStore, StoreUnavailable
+from ottla.protocol.ids import Offset
 from ottla.protocol.records.crc32c import crc32c
+from ottla.protocol.uuid import is_restored
 from ottla.server.config.tiering import StoreSettings
+from ottla.server.core.log import producer_snapshots
+from ottla.server.core.log.checkpoint_file import CheckpointDamaged
+from ottla.server.core.log.leader_epochs import decode_epochs
+from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.replication.throttle import UNLIMITED, Throttle
 from ottla.server.core.tiering import layout
 from ottla.server.core.tiering.layout import INDEXES, LOG, MANIFEST, Indexes, Manifest, RemoteDamage
@@ -45,8 +51,12 @@ class Objects:
         clock: Clock,
         uploads: Throttle,
         downloads: Throttle,
+        *,
+        cluster_id: str,
     ) -> None:
         """Raises ConfigException if the keys can't be read."""
+        self._cluster_id = cluster_id
+        self._owner_key = settings.key_prefix + layout.OWNER
         self.counts: defaultdict[str, TierCounts] = defaultdict(TierCounts)
         """By topic."""
         self._store = store
@@ -83,9 +93,12 @@ class Objects:
         manifest = layout.new_manifest(copy, stored, self._chunk_bytes, cipher.overhead, cipher.wrapped_key)
         counts.copies += 1
         try:
+            await self._check_owner()
             await self._store.put(self._key(copy, LOG), blocks())
-            await self._store.put(self._key(copy, INDEXES), _only(layout.encode_indexes(stored, checksums)))
-            await self._store.put(self._key(copy, MANIFEST), _only(msgspec.json.encode(manifest)))
+            await self._store.put(
+                self._key(copy, INDEXES), only_part(layout.encode_indexes(stored, checksums))
+            )
+            await self._store.put(self._key(copy, MANIFEST), only_part(msgspec.json.encode(manifest)))
         except StoreUnavailable:
             counts.copy_errors += 1
             raise
@@ -109,8 +122,36 @@ class Objects:
         manifest, cipher = await self._download(copy, MANIFEST, None, read_manifest)
         return await self._download(copy, INDEXES, None, read_indexes)
 
-    async def block(self, copy: SegmentCopy, stored: StoredCopy, number: int) -> bytes:
-        """Download a block of the segment."""
+    async def prefix(self, copy: SegmentCopy, start: int) -> RemotePrefix:
+        """Download what a replica needs to continue after a copy. Its log starts at the offset `start`."""
+        indexes = (await self.open(copy)).indexes
+        key = self._key(copy, INDEXES)
+        try:
+            producer_snapshots.decode(indexes.producer_snapshot)
+            epochs = decode_epochs(key, indexes.leader_epoch)
+        except (producer_snapshots.SnapshotDamaged, CheckpointDamaged) as damage:
+            raise RemoteDamage(f"The object {key} is damaged: {damage}.") from None
+        return RemotePrefix(Offset(start), Offset(copy.end_offset), epochs, indexes.producer_snapshot)
+
+    async def mirror(self, copy: SegmentCopy, target: ObjectStore) -> None:
+        """Check the objects of a copy, and write them unchanged to `target`, without the key prefix."""
+        stored = await self.open(copy)
+        indexes = await self._download(copy, INDEXES, None, bytes)
+        manifest = await self._download(copy, MANIFEST, None, bytes)
+        key = partial(layout.object_key, "", copy)
+        numbers = range(stored.manifest.block_count)
+        await target.put(
+            key(LOG), (await self.block(copy, stored, number, is_raw=True) for number in numbers)
+        )
+        await target.put(key(INDEXES), only_part(indexes))
+        # The manifest appears last and atomically, so a listing shows whether the copy is complete.
+        if not await target.create(key(MANIFEST), manifest):
+            await target.put(key(MANIFEST), only_part(manifest))
+
+    async def block(
+        self, copy: SegmentCopy, stored: StoredCopy, number: int, *, is_raw: bool = False
+    ) -> bytes:
+        """Download and check a block of the segment. With `is_raw`, return the block as it is stored."""
         chunks = stored.manifest.chunks_of(number)
         positions = range(chunks[min(chunks)].start, chunks[max(chunks)].stop)
         block_bytes = stored.manifest.block_bytes
@@ -124,7 +165,7 @@ class Objects:
                 parts.append(stored.cipher.decrypt(data))
             if sum(map(len, parts)) != min(block_bytes, copy.size - number * block_bytes):
                 raise ValueError("it is too short")
-            return b"".join(parts)
+            return content if is_raw else b"".join(parts)
 
         await self._throttle(self._download_throttle, len(positions))
         return await self._download(copy, LOG, positions, unseal)
@@ -134,12 +175,26 @@ class Objects:
         counts = self.counts[copies[0].partition.topic]
         counts.deletes += len(copies)
         try:
+            await self._check_owner()
             await self._store.delete(
                 [self._key(copy, suffix) for copy in copies for suffix in (MANIFEST, INDEXES, LOG)]
             )
         except StoreUnavailable:
             counts.delete_errors += len(copies)
             raise
+
+    async def owner(self) -> str | None:
+        """Return who may change the store, or None if the store does not say."""
+        return await read_owner(self._store, self._owner_key)
+
+    async def _check_owner(self) -> None:
+        """A restored cluster has the topic ids of its original, and would expire the original's objects."""
+        owner = await self.owner()
+        if owner != self._cluster_id and (owner is not None or is_restored(self._cluster_id)):
+            raise StoreUnavailable(
+                f"The cluster {self._cluster_id} may only read its store, whose owner is "
+                f"{owner or 'not named'}. After a restore that is no drill, run `ottla backup hand-over`."
+            )
 
     async def _download(
         self, copy: SegmentCopy, suffix: str, positions: range | None, decode: Callable[[bytes], Result]
@@ -163,6 +218,12 @@ class Objects:
             throttle.record(size, self._clock.mono_ms())
 
 
+async def read_owner(store: ObjectStore, key: str = layout.OWNER) -> str | None:
+    """Return the content of the object that names the owner of a store. Raises StoreUnavailable."""
+    content = await store.get(key)
+    return None if content is None else content.decode(errors="replace").strip()
+
+
 @contextmanager
 def _counting_fetch(counts: TierCounts) -> Iterator[None]:
     counts.fetches += 1
@@ -173,5 +234,6 @@ def _counting_fetch(counts: TierCounts) -> Iterator[None]:
         raise
 
 
-async def _only(content: bytes) -> AsyncIterator[bytes]:
+async def only_part(content: bytes) -> AsyncIterator[bytes]:
+    """Return the argument of `ObjectStore.put` for a small object."""
     yield content

@@ -1,0 +1,176 @@
+"""Lets a series leave the history of tiered partitions to the mirror."""
+
+import asyncio
+from collections.abc import Iterable, Iterator
+from math import inf
+from typing import Final
+
+from ottla.backup.copying.leaders import Leaders
+from ottla.backup.errors import UnstableCluster
+from ottla.backup.mirror.mirror import Mirror
+from ottla.backup.repository.manifest import Manifest, MirroredHistory, PartitionCopy
+from ottla.backup.repository.repository import Repository
+from ottla.client.core.admin.offsets import EARLIEST_LOCAL
+from ottla.protocol.ids import Offset, TopicPartition
+from ottla.server.core.log import producer_snapshots
+from ottla.server.core.log.leader_epochs import EpochStart
+from ottla.server.core.log.producer_entry import NO_OFFSET
+from ottla.server.core.log.remote_prefix import RemotePrefix
+from ottla.server.core.tiering.history import Span, spans_between
+from ottla.server.core.tiering.records import SegmentCopy
+
+_LIST_BYTES_PER_S: Final = 1000
+"""Each change writes the whole list again, so a long list changes less often."""
+_INTERVAL_MAX_S: Final = 3600
+
+
+class SeriesHistory:
+    """The list of mirrored segments of one series. It only grows, so the last list serves all points."""
+
+    def __init__(
+        self,
+        mirror: Mirror,
+        leaders: Leaders,
+        repository: Repository,
+        last: Manifest,
+        *,
+        is_only_series: bool,
+    ) -> None:
+        """A base waits for the whole mirror, unless it is the only series. Then it names what it lacks."""
+        self._mirror = mirror
+        self._leaders = leaders
+        self._repository = repository
+        self._manifest = last
+        self._is_only_series = is_only_series
+        self._is_loaded = False
+        self._written = MirroredHistory()
+        self._listed: dict[bytes, SegmentCopy] = {}
+        self._prefixes: dict[int, RemotePrefix] = {}
+        self._holes: dict[int, list[Span]] = {}
+        """By copy id, the offsets that neither the series nor its list has."""
+        self._due_s = -inf
+        self._interval_s = 0.0
+        self._awaits_mirror = False
+        """Whether the list lacks copies that the mirror was still about to get."""
+        mirror.in_use[last.series] = self._listed.values()
+
+    def close(self) -> None:
+        self._mirror.in_use.pop(self._manifest.series, None)
+
+    def omissions(self) -> Iterator[str]:
+        yield from self._mirror.problems()
+        for partition, copy in self._manifest.copies():
+            if holes := [hole for hole in self._holes.get(copy.id, ()) if hole.end > copy.log_start_offset]:
+                yield (
+                    f"The backup lacks history of {partition} between the offsets {holes[0].start} and "
+                    f"{holes[-1].end - 1}, which is not in the mirror."
+                )
+
+    async def update(self, partitions: list[TopicPartition]) -> None:
+        """Move the starts of these tiered partitions over their mirrored segments, if that is due.
+
+        Call this before the catch-up, so that no listed segment is newer than the next restore point.
+
+        Raises:
+            UnstableCluster: A base must wait for the mirror.
+        """
+        if not (partitions or self._manifest.history_object or self._prefixes):
+            return
+        await self._load()
+        now_s = asyncio.get_running_loop().time()
+        local_starts = await self._leaders.offsets(partitions, EARLIEST_LOCAL)
+        is_base = not self._manifest.point_count
+        is_behind = any(self._manifest.copy_of(at).end_offset < start for at, start in local_starts.items())
+        has_completed = self._awaits_mirror and self._mirror.is_available and not self._mirror.pending
+        if not (is_base or is_behind or has_completed or now_s >= self._due_s):
+            return
+        self._due_s = -inf  # after a failure, no manifest may be written before the list
+        await self._mirror.refresh()
+        for partition, local_start in local_starts.items():
+            await self._advance(partition, local_start)
+            if is_base and self._manifest.copy_of(partition).end_offset < local_start:
+                raise UnstableCluster(f"A full copy waits for the mirror. {self._mirror.outage}".strip())
+        await self._write()
+        self._awaits_mirror = any(self._holes.values()) and bool(
+            self._mirror.pending or not self._mirror.is_available
+        )
+        self._due_s = now_s + self._interval_s
+
+    async def _load(self) -> None:
+        if not self._is_loaded:
+            self._written = await self._repository.history(self._manifest)
+            self._listed.update((copy.id, copy) for copy in self._written.copies)
+            self._prefixes = dict(self._written.prefixes)
+            self._mirror.adopt(self._written.copies)
+            self._is_loaded = True
+
+    async def _write(self) -> None:
+        tiered = [copy.id for _, copy in self._manifest.copies() if copy.has_history]
+        self._prefixes = {copy_id: self._prefixes[copy_id] for copy_id in tiered}
+        count = self._mirror.catalog.partition_count or self._written.metadata_partitions
+        history = MirroredHistory(list(self._listed.values()), dict(self._prefixes), count)
+        if history != self._written or not self._manifest.history_object:
+            size = await self._repository.write_history(self._manifest, history)
+            self._interval_s = min(size / _LIST_BYTES_PER_S, _INTERVAL_MAX_S)
+            self._written = history
+
+    async def _advance(self, partition: TopicPartition, local_start: int) -> None:
+        copy = self._manifest.copy_of(partition)
+        partition_id = self._manifest.id_of(partition)
+        is_behind = copy.end_offset < local_start
+        prefix = await self._find_prefix(partition, local_start) if copy.start_offset < local_start else None
+        mirrored = [
+            remote
+            for remote in self._mirror.copies[partition_id].values()
+            if remote.end_offset > copy.log_start_offset
+        ]
+        self._listed.update((remote.id, remote) for remote in mirrored)
+        is_first_base = self._is_only_series and not self._manifest.point_count
+        if prefix and ((is_behind and is_first_base) or not _holes(mirrored, prefix, copy.start_offset)):
+            self._start_after(copy, prefix, last_epoch=prefix.epochs[-1].epoch if prefix.epochs else -1)
+        elif is_behind and self._mirror.is_available and partition_id not in self._mirror.pending:
+            # The cluster has lost the missing segments, so there is nothing to wait for.
+            self._start_after(copy, prefix or _prefix_without_producers(mirrored, local_start), last_epoch=-1)
+        if copy.has_history:
+            self._holes[copy.id] = _holes(mirrored, self._prefixes[copy.id], copy.log_start_offset)
+
+    async def _find_prefix(self, partition: TopicPartition, local_start: int) -> RemotePrefix | None:
+        """Return the shortest mirrored prefix that reaches the leader's disk, as a new follower would."""
+        mirrored = self._mirror.copies[self._manifest.id_of(partition)].values()
+        reaching = [remote for remote in mirrored if remote.end_offset >= local_start]
+        for remote in sorted(reaching, key=lambda remote: remote.end_offset):
+            if (
+                self._mirror.is_available
+                and await self._leaders.epoch_end(partition, remote.epochs[-1].epoch) >= remote.end_offset
+                and (prefix := await self._mirror.prefix(remote))
+            ):
+                return prefix
+        return None
+
+    def _start_after(self, copy: PartitionCopy, prefix: RemotePrefix, last_epoch: int) -> None:
+        self._prefixes[copy.id] = prefix
+        copy.start_offset = prefix.end
+        if copy.end_offset < prefix.end:
+            producers = producer_snapshots.decode(prefix.producer_snapshot)
+            copy.end_offset = prefix.end
+            copy.last_batch_epoch = last_epoch
+            copy.open_transactions = {
+                producer.producer_id: producer.transaction_start
+                for producer in producers
+                if producer.transaction_start != NO_OFFSET
+            }
+            ids = (producer.producer_id for producer in producers)
+            self._manifest.producer_id_max = max([self._manifest.producer_id_max, *ids])
+
+
+def _holes(copies: Iterable[SegmentCopy], prefix: RemotePrefix, start: int) -> list[Span]:
+    return [span for span in spans_between(copies, prefix.epochs, start, prefix.end) if span.copy is None]
+
+
+def _prefix_without_producers(copies: Iterable[SegmentCopy], end: int) -> RemotePrefix:
+    """Return what the other copies reveal of a prefix whose last segment is lost."""
+    epochs: list[EpochStart] = []
+    for entry in sorted({entry for copy in copies for entry in copy.epochs if entry.start_offset < end}):
+        if not epochs or entry.epoch > epochs[-1].epoch:
+            epochs = [*(earlier for earlier in epochs if earlier.start_offset < entry.start_offset), entry]
+    return RemotePrefix(Offset(0), Offset(end), epochs, bytes(producer_snapshots.SnapshotContent().encode()))

@@ -1,0 +1,91 @@
+"""Ends the drill of a restored cluster: makes it the owner of the mirror, and stops the old backup."""
+
+from ottla.backup.errors import BackupError
+from ottla.backup.mirror.cluster_catalog import ClusterCatalog
+from ottla.backup.mirror.stores import delete_all, keys_of, mirror_owner, segment_keys, top_names
+from ottla.backup.repository.points import last_manifests
+from ottla.backup.repository.repository import Repository
+from ottla.client.connecting.cluster import Cluster
+from ottla.host.ports import ObjectStore
+from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
+from ottla.protocol.uuid import is_restored, uuid_text
+from ottla.server.core.tiering.layout import OWNER
+from ottla.server.runtime.tiering.objects import only_part, read_owner
+
+
+class HandOver:
+    """Call `check`, and then `run` or `erase`. All can be repeated, and raise KafkaError."""
+
+    def __init__(self, cluster: Cluster, backup: Repository | None, mirror: ObjectStore | None) -> None:
+        """`cluster` is the restored cluster. Its original may have had no mirror, or have lost its backup."""
+        self._cluster = cluster
+        self._backup = backup
+        self._mirror = mirror
+        self.cluster_id = ""
+
+    async def check(self, *, erases: bool = False) -> None:
+        """Raise BackupError unless the cluster was restored from these stores. Changes nothing."""
+        view = await self._cluster.refresh(None)
+        self.cluster_id = view.cluster_id or ""
+        if not is_restored(self.cluster_id):
+            raise BackupError(
+                f"The cluster {self.cluster_id} was not restored. Name a broker of the new cluster."
+            )
+        topics = {name: topic.id for name, topic in view.topics.items()}
+        is_done = True
+        if self._backup and await self._backup.successor() != self.cluster_id:
+            is_done = False
+            await self._check_backup(self._backup, set(topics.values()))
+        if self._mirror and await read_owner(self._mirror) != self.cluster_id:
+            is_done = False
+            await self._check_mirror(
+                self._mirror, {f"{name}-{uuid_text(id_)}" for name, id_ in topics.items()}
+            )
+        if erases and not is_done:
+            raise BackupError("The stores are not handed over yet. Run the command without --erase first.")
+
+    async def run(self) -> None:
+        if self._backup:
+            await self._backup.name_successor(self.cluster_id)
+        if self._mirror and await read_owner(self._mirror) != self.cluster_id:
+            await self._mirror.put(OWNER, only_part(self.cluster_id.encode()))
+
+    async def erase(self) -> None:
+        """Delete all series of the old backup, and the remote segments that the cluster does not list."""
+        if self._mirror:
+            keys = await segment_keys(self._mirror)  # first, because brokers list a copy before its upload
+            catalog = ClusterCatalog(self._cluster)
+            await catalog.catch_up()
+            if keys and not catalog.partition_count:
+                raise BackupError(
+                    f"The cluster has no topic {REMOTE_LOG_METADATA_TOPIC}. Nothing was erased."
+                )
+            await delete_all(self._mirror, keys - {key for copy in catalog.copies() for key in keys_of(copy)})
+        if self._backup:
+            for series in await self._backup.series():
+                await self._backup.delete(series)
+
+    async def _check_backup(self, backup: Repository, topic_ids: set[bytes]) -> None:
+        if successor := await backup.successor():
+            raise BackupError(f"The backup was handed over to the cluster {successor} already.")
+        copied = {topic.id async for last in last_manifests(backup) for topic in last.topics.values()}
+        if backup.cluster_id == self.cluster_id or (copied and not copied & topic_ids):
+            raise BackupError(
+                f"The cluster was not restored from the backup of {backup.cluster_id}. Name the old backup."
+            )
+
+    async def _check_mirror(self, mirror: ObjectStore, topic_directories: set[str]) -> None:
+        owner = await read_owner(mirror)
+        names = set(await top_names(mirror)) - {OWNER}
+        if not owner:
+            is_accepted = not names or owner == ""  # an interrupted hand-over has emptied the object
+        elif self._backup:
+            is_accepted = owner == mirror_owner(self._backup.cluster_id)
+        else:
+            is_old_mirror = owner.startswith(mirror_owner("")) and owner != mirror_owner(self.cluster_id)
+            is_accepted = is_old_mirror and (not names or bool(names & topic_directories))
+        if not is_accepted:
+            raise BackupError(
+                "The store is neither empty nor the mirror that this cluster was restored with: its owner is "
+                f"{owner or 'not named'}. Nothing was changed."
+            )

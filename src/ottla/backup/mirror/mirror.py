@@ -1,0 +1,258 @@
+"""Copies each remote segment once from the cluster's store to the mirror, and keeps the mirror intact."""
+
+import asyncio
+from bisect import bisect_left, insort
+from collections import defaultdict
+from collections.abc import AsyncIterator, Container, Iterable
+from contextlib import asynccontextmanager
+from math import inf
+from typing import Final, NamedTuple
+
+from ottla.backup.errors import BackupError
+from ottla.backup.gathering import gather_all
+from ottla.backup.mirror.cluster_catalog import ClusterCatalog
+from ottla.backup.mirror.stores import delete_all, keys_of, mirror_owner, open_tier, segment_keys, top_names
+from ottla.backup.progress import ProgressCallback, no_progress
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.runtime.ports import current_ports
+from ottla.host.ports import ObjectStore
+from ottla.protocol.errors import KafkaError
+from ottla.server.config.tiering import StoreSettings
+from ottla.server.core.log.remote_prefix import RemotePrefix
+from ottla.server.core.tiering.layout import OWNER, RemoteDamage
+from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy
+from ottla.server.runtime.tiering.objects import read_owner
+
+_LISTING_INTERVAL_S: Final = 3600
+_STALLED_S: Final = 900
+_PREFIX_TIMEOUT_S: Final = 30
+_CONCURRENT_COPIES: Final = 8
+_BLOCKS_PER_STEP: Final = 8
+
+
+class MirrorStores(NamedTuple):
+    """The store of the cluster with a broker's settings for it, and the mirror."""
+
+    settings: StoreSettings
+    source: ObjectStore
+    target: ObjectStore
+
+
+class Mirror:
+    """The mirror of one cluster. Failures of the stores and of the cluster only show in `problems`."""
+
+    def __init__(
+        self, cluster: Cluster, cluster_id: str, stores: MirrorStores, excluded: Container[str]
+    ) -> None:
+        """Raises ConfigException if the key pairs can't be read."""
+        self.catalog = ClusterCatalog(cluster)
+        self.copies = defaultdict[PartitionId, dict[bytes, SegmentCopy]](dict)
+        """The copies in the mirror that the cluster or a series of this process has listed, by their ids."""
+        self.pending: dict[PartitionId, list[SegmentCopy]] = {}
+        """The copies that wait for their transfer, oldest first."""
+        self.in_use: dict[int, Iterable[SegmentCopy]] = {}
+        """By series, the copies that its next restore points will list."""
+        self.outage = ""
+        """Why the last attempt to use the stores has failed, if it has."""
+        self._cluster = cluster
+        self._cluster_id = cluster_id
+        self._excluded = excluded
+        self._store = stores.target
+        self._source = open_tier(stores.settings, stores.source)
+        self._target = open_tier(stores.settings._replace(key_prefix=""), stores.target)
+        self._seen: set[bytes] = set()
+        """The ids of the copies in `copies`, `pending` and `_failures`."""
+        self._failures: dict[SegmentCopy, str] = {}
+        self._unverified: list[SegmentCopy] = []
+        self._verified_blocks = 0
+        """How much of the last copy in `_unverified` was read."""
+        self._listed_s = -inf
+        self._clock = asyncio.get_running_loop().time
+        self._progress_s = self._clock()
+
+    @property
+    def is_available(self) -> bool:
+        return self._listed_s > -inf and not self.outage
+
+    def problems(self) -> list[str]:
+        """Return a sentence for each reason why the mirror lacks history."""
+        found = []
+        if self.outage or self._clock() - self._progress_s > _STALLED_S:
+            found.append(f"The history is not mirrored. {self.outage or 'A store does not respond.'}")
+        if self._failures:
+            count = len(self._failures)
+            found.append(f"The mirror lacks {count} of the remote segments. {min(self._failures.values())}")
+        return found
+
+    async def follow(self, interval_s: float) -> None:
+        """Work until the task is cancelled."""
+        while True:
+            await self.catch_up(verified_steps=1)
+            await asyncio.sleep(interval_s)
+
+    async def catch_up(self, verified_steps: int, progress: ProgressCallback = no_progress) -> None:
+        """Verify about 8 MiB per step, and transfer all new copies, the newest of each partition first."""
+        async with self._attempt():
+            await self._check_owner()
+            if self._clock() - self._listed_s >= _LISTING_INTERVAL_S:
+                await self._list()
+            await self._verify(verified_steps * _BLOCKS_PER_STEP)
+            await self._find_new()
+            if self._failures:
+                await self._transfer(next(iter(self._failures)))
+            self._note_progress()
+            completed = 0
+            while self.pending:
+                completed += await self._transfer_newest()
+                progress(completed, completed + sum(map(len, self.pending.values())))
+                await self._check_owner()
+                await self._find_new()
+
+    async def refresh(self) -> None:
+        """Add the cluster's newest copies to `pending`."""
+        if self.is_available:
+            async with self._attempt():
+                await self._find_new()
+
+    def adopt(self, copies: Iterable[SegmentCopy]) -> None:
+        """Add the copies that a series lists. Later series keep them even if the cluster loses its list."""
+        for copy in copies:
+            if copy.id not in self._seen:
+                self._seen.add(copy.id)
+                self.copies[copy.partition][copy.id] = copy
+
+    async def prefix(self, copy: SegmentCopy) -> RemotePrefix | None:
+        """Return the state of a log after a mirrored copy, or None if the mirror can't serve the copy now."""
+        async with self._attempt(), asyncio.timeout(_PREFIX_TIMEOUT_S):
+            try:
+                return await self._target.prefix(copy, start=0)
+            except RemoteDamage:
+                self._transfer_again([copy])
+        return None
+
+    async def expire(self, listed: Iterable[SegmentCopy]) -> None:
+        """Delete the copies that are neither `listed` nor in the cluster. Raises KafkaError."""
+        await self._check_owner()
+        keys = await segment_keys(self._store)
+        await self.catalog.catch_up()
+        kept = {
+            copy.id: copy
+            for copies in (listed, self.catalog.copies(), *self.in_use.values())
+            for copy in copies
+        }
+        for copy in self._mirrored():
+            if copy.id not in kept:
+                del self.copies[copy.partition][copy.id]
+                self._seen.discard(copy.id)
+        await delete_all(self._store, keys - {key for copy in kept.values() for key in keys_of(copy)})
+
+    async def claim(self) -> None:
+        """Become the owner of an empty mirror. Raises BackupError for other stores, and StoreUnavailable."""
+        own = mirror_owner(self._cluster_id)
+        # Later, an empty mirror is a share that is no longer mounted.
+        if self._listed_s == -inf and not await top_names(self._store):
+            await self._store.create(OWNER, own.encode())
+        if (owner := await read_owner(self._store)) != own:
+            raise BackupError(
+                f"The mirror does not belong to {own}: its owner is {owner or 'not named'}. Mount the right "
+                "store, or start the backup with an empty directory or prefix as --mirror."
+            )
+
+    async def _check_owner(self) -> None:
+        if (await self._cluster.refresh([])).cluster_id != self._cluster_id:
+            raise BackupError("The brokers belong to another cluster.")
+        await self.claim()
+
+    @asynccontextmanager
+    async def _attempt(self) -> AsyncIterator[None]:
+        try:
+            yield
+        except (KafkaError, TimeoutError) as error:
+            self.outage = str(error) or "The mirror does not respond."
+
+    def _note_progress(self) -> None:
+        self.outage = ""
+        self._progress_s = self._clock()
+
+    def _mirrored(self) -> list[SegmentCopy]:
+        return [copy for copies in self.copies.values() for copy in copies.values()]
+
+    async def _list(self) -> None:
+        """Find out from the objects which copies the mirror has, and try all failed copies again."""
+        keys = await segment_keys(self._store)
+        await self.catalog.catch_up()
+        self.adopt(filter(self._is_wanted, self.catalog.copies()))
+        self._transfer_again([copy for copy in self._mirrored() if not keys.issuperset(keys_of(copy))])
+        self._enqueue(self._failures)
+        self._listed_s = self._clock()
+
+    async def _find_new(self) -> None:
+        await self.catalog.catch_up()
+        new = (copy for copy in self.catalog.pop_changed() if copy.id not in self._seen)
+        self._enqueue(filter(self._is_wanted, new))
+
+    def _is_wanted(self, copy: SegmentCopy) -> bool:
+        return copy.state is CopyState.FINISHED and copy.partition.topic not in self._excluded
+
+    def _transfer_again(self, copies: Iterable[SegmentCopy]) -> None:
+        self._enqueue(copy for copy in copies if self.copies[copy.partition].pop(copy.id, None))
+
+    def _enqueue(self, copies: Iterable[SegmentCopy]) -> None:
+        for copy in sorted(copies, key=_end):
+            self._seen.add(copy.id)
+            insort(self.pending.setdefault(copy.partition, []), copy, key=_end)
+
+    async def _transfer_newest(self) -> int:
+        """Transfer the newest pending copies of each partition, and return their number."""
+        slots = asyncio.Semaphore(_CONCURRENT_COPIES)
+
+        async def transfer(copy: SegmentCopy) -> None:
+            async with slots:
+                await self._transfer(copy)
+            waiting = self.pending[copy.partition]
+            del waiting[waiting.index(copy, bisect_left(waiting, copy.end_offset, key=_end))]
+            if not waiting:
+                del self.pending[copy.partition]
+            self._note_progress()
+
+        depth = max(1, 4 * _CONCURRENT_COPIES // len(self.pending))
+        newest = [copy for waiting in self.pending.values() for copy in reversed(waiting[-depth:])]
+        await gather_all(map(transfer, newest))
+        return len(newest)
+
+    async def _transfer(self, copy: SegmentCopy) -> None:
+        try:
+            await self._source.mirror(copy, self._store)
+        except RemoteDamage as damage:
+            await self.catalog.catch_up()
+            self._failures.pop(copy, None)  # so that the failures take turns
+            if self.catalog.is_finished(copy):  # otherwise the copy has expired
+                self._failures[copy] = str(damage)
+        else:
+            self._failures.pop(copy, None)
+            self.copies[copy.partition][copy.id] = copy
+
+    async def _verify(self, blocks: int) -> None:
+        """Read the next blocks. A pass begins at a random copy, so that short runs reach all copies too."""
+        if not self._unverified and (copies := self._mirrored()):
+            first = current_ports().entropy.below(len(copies))
+            self._unverified = copies[first:] + copies[:first]
+        while self._unverified and blocks > 0:
+            copy = self._unverified[-1]
+            try:
+                stored = await self._target.open(copy)
+                for number in range(self._verified_blocks, stored.manifest.block_count)[:blocks]:
+                    await self._target.block(copy, stored, number)
+                    self._verified_blocks += 1
+                    blocks -= 1
+                if self._verified_blocks < stored.manifest.block_count:
+                    return
+            except RemoteDamage:
+                self._transfer_again([copy])
+                blocks -= 1
+            self._unverified.pop()
+            self._verified_blocks = 0
+
+
+def _end(copy: SegmentCopy) -> int:
+    return copy.end_offset

@@ -1,0 +1,52 @@
+"""Reads tiered storage outside of a broker. The functions raise StoreUnavailable."""
+
+from ottla.host.object_stores.urls import store_at
+from ottla.host.ports import ObjectStore
+from ottla.server.config.tiering import StoreSettings
+from ottla.server.core.replication.throttle import Throttle
+from ottla.server.core.tiering.layout import INDEXES, LOG, MANIFEST, object_key
+from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.runtime.loop.clock import Clock
+from ottla.server.runtime.tiering.objects import Objects
+
+_DELETIONS_MAX = 1000
+
+
+def open_tier(settings: StoreSettings, store: ObjectStore | None = None) -> Objects:
+    """Return a reader of the store that `settings` name, or of `store`. Also raises ConfigException."""
+    unlimited = Throttle(windows=1, window_ms=1000)
+    store = store or store_at(settings.url, settings.s3_options)
+    return Objects(store, settings, Clock(), uploads=unlimited, downloads=unlimited, cluster_id="")
+
+
+def mirror_owner(cluster_id: str) -> str:
+    """Return the owner of a cluster's mirror. It is no cluster id, so no broker changes the mirror."""
+    return f"the backup of {cluster_id}"
+
+
+async def top_names(store: ObjectStore) -> list[str]:
+    """Return the names at the root of a store, without those that a new file system has."""
+    return [name for name in await store.names("") if not name.startswith((".", "lost+found"))]
+
+
+def keys_of(copy: SegmentCopy) -> list[str]:
+    stem = object_key("", copy, "")
+    return [stem + suffix for suffix in (MANIFEST, INDEXES, LOG)]
+
+
+async def segment_keys(store: ObjectStore) -> set[str]:
+    """Return the keys of all objects of remote segments."""
+    return {
+        f"{topic}/{index}/{name}"
+        for topic in await store.names("")
+        if "-" in topic  # before its id
+        for index in filter(str.isdecimal, await store.names(topic))
+        for name in await store.names(f"{topic}/{index}")
+        if name.endswith((MANIFEST, INDEXES, LOG))
+    }
+
+
+async def delete_all(store: ObjectStore, keys: set[str]) -> None:
+    ordered = sorted(keys)
+    for start in range(0, len(ordered), _DELETIONS_MAX):
+        await store.delete(ordered[start : start + _DELETIONS_MAX])

@@ -1,0 +1,63 @@
+"""Checks that a restored broker could read its history, with its own store settings and key pairs."""
+
+import asyncio
+from collections import deque
+from typing import Final
+
+from ottla.backup.mirror.stores import mirror_owner, open_tier
+from ottla.backup.restoring.new_cluster import NewCluster
+from ottla.backup.restoring.node import NodeToRestore
+from ottla.config.config_exception import ConfigException
+from ottla.host.ports import StoreUnavailable
+from ottla.server.config.tiering import URL, has_tiered_storage, store_settings
+from ottla.server.core.tiering.layout import RemoteDamage
+from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.runtime.tiering.objects import Objects
+
+_TIMEOUT_S: Final = 15
+
+
+class TierCheck:
+    """Opens the oldest and the newest segment of each new list, and then one more at each call."""
+
+    def __init__(self, node: NodeToRestore, mirror_of: str | None = None) -> None:
+        """With `mirror_of`, the store must also be the mirror of that cluster, and not its own store."""
+        self._node = node
+        self._mirror_of = mirror_of
+        self._objects: Objects | None = None
+        self._history_object = ""
+        self._copies: list[SegmentCopy] = []
+        self._due = deque[SegmentCopy]()
+        self._turn = 0
+
+    async def problem(self, cluster: NewCluster) -> str:
+        """Return why the node can't read the history, or the empty string. A failed segment is retried."""
+        config = self._node.config
+        if "broker" not in config.roles or not cluster.is_tiered:
+            return ""
+        try:
+            async with asyncio.timeout(_TIMEOUT_S):
+                await self._check(cluster)
+        except (ConfigException, StoreUnavailable, RemoteDamage, TimeoutError) as error:
+            cause = str(error) or "Its store does not respond."
+            return f"Node {config.node_id} can't read the history of the tiered topics. {cause}"
+        return ""
+
+    async def _check(self, cluster: NewCluster) -> None:
+        values = self._node.config.values
+        if not has_tiered_storage(values):
+            raise ConfigException(f"Set {URL} to the mirror of the backup.")
+        objects = self._objects = self._objects or open_tier(store_settings(values), self._node.object_store)
+        if self._mirror_of and await objects.owner() != mirror_owner(self._mirror_of):
+            raise ConfigException(f"Its store is not the mirror of {mirror_owner(self._mirror_of)}.")
+        if cluster.manifest.history_object != self._history_object:
+            self._history_object = cluster.manifest.history_object
+            self._copies = sorted(cluster.remote_copies, key=lambda copy: copy.max_timestamp)
+            failed = [copy for copy in self._due if copy in self._copies]
+            self._due = deque(failed[:1] + self._copies[:1] + self._copies[-1:])
+        elif self._copies and not self._due:
+            self._turn += 1
+            self._due.append(self._copies[self._turn % len(self._copies)])
+        while self._due:
+            await objects.open(self._due[0])
+            self._due.popleft()

@@ -1,0 +1,201 @@
+"""`ottla standby`: keep a second site ready for disaster recovery, and promote it."""
+
+import json
+import os
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import islice
+
+import click
+
+from ottla.backup.errors import BackupError
+from ottla.backup.repository.points import find_point, time_text
+from ottla.backup.restoring.drill import copy_standby
+from ottla.backup.restoring.held_points import HeldPoints
+from ottla.backup.restoring.new_cluster import NewCluster
+from ottla.backup.restoring.node import NodeToRestore
+from ottla.backup.restoring.nodes import check_nodes
+from ottla.backup.restoring.space import require_space
+from ottla.backup.restoring.staged_logs import StagedLogs
+from ottla.backup.restoring.standby import WINDOW_MS, Standby
+from ottla.cli.toolkit.backup_access import (
+    at_option,
+    duration_ms,
+    keep_expired_option,
+    key_option,
+    limit_option,
+    open_backup,
+    run_reporting,
+)
+from ottla.cli.toolkit.new_nodes import NewNodes, node_options
+from ottla.cli.toolkit.node_restore import (
+    check_history,
+    cluster_at,
+    conclude,
+    require_exact_point,
+    write_nodes,
+)
+from ottla.cli.toolkit.options import FILE, json_option
+from ottla.cli.toolkit.output import progress_bar
+from ottla.cli.toolkit.standby import follow, lock
+from ottla.protocol.errors import KafkaError
+from ottla.web.listeners import Listener, parse_listener
+
+
+@click.group()
+def command() -> None:
+    """Keep a second site ready for disaster recovery. With --config, run a command on each node."""
+
+
+def _listener(text: str) -> Listener:
+    try:
+        return parse_listener(f"http://{text}")
+    except ValueError:
+        raise click.BadParameter(f"{text!r} is no address, such as localhost:9404.") from None
+
+
+@command.command()
+@click.argument("url")
+@key_option
+@click.option(
+    "--window",
+    "window_ms",
+    type=duration_ms,
+    metavar="DURATION",
+    help="Hold the restore points of this time before the newest. Default: 1h.",
+)
+@click.option("--metrics", type=_listener, metavar="HOST:PORT", help="Serve /metrics and /ready there.")
+@node_options(formats=False)
+def run(
+    new: NewNodes, url: str, key_file: str | None, window_ms: int | None, metrics: Listener | None
+) -> None:
+    """Follow the backup at URL, and keep the directories of the nodes up to date."""
+    with new.on_disk() as nodes, lock(nodes):
+        standby = Standby(partial(open_backup, url, key_file), nodes, new.brokers, window_ms or WINDOW_MS)
+        run_reporting(follow(standby, nodes[0], metrics))
+
+
+@command.command("list")
+@limit_option
+@at_option
+@node_options(formats=False)
+@json_option
+def list_points(new: NewNodes, limit: int, at_ms: int | None, as_json: bool) -> None:
+    """Show the restore points that the standby holds. This needs neither the backup nor its key."""
+    with new.on_disk() as nodes:
+        times = _held_times(nodes, at_ms)
+        oldest = time_text(next(_intact(nodes, times), 0))
+        newest = [time_text(time_ms) for time_ms in islice(_intact(nodes, times[::-1]), limit)]
+    if not newest:
+        raise click.ClickException("Each restore point needs a damaged log. Read the log of the standby.")
+    lines = [f"The standby holds restore points since {oldest}. The latest:", *newest]
+    print(
+        json.dumps({"oldest": oldest, "restore_points": newest}, indent=2) if as_json else "\n  ".join(lines)
+    )
+
+
+@command.command()
+@click.argument("url", required=False)
+@key_option
+@at_option
+@keep_expired_option
+@node_options(formats=True)
+@json_option
+def promote(
+    new: NewNodes,
+    *,
+    url: str | None,
+    key_file: str | None,
+    at_ms: int | None,
+    keeps_expired: bool,
+    as_json: bool,
+) -> None:
+    """Stop the standby, and make its directories those of a new cluster.
+
+    Only a restore point that the standby does not hold needs the URL of the backup. Give all nodes the same
+    --at, --brokers and --label. Until a node has started, you can promote it again, to another point.
+    """
+
+    async def restore(nodes: list[NodeToRestore]) -> NewCluster:
+        repository = None
+        if url and not (at_ms and any(_intact(nodes, [at_ms]))):
+            try:
+                repository = await open_backup(url, key_file)
+                point = await find_point(repository, at_ms)
+            except KafkaError as error:
+                raise BackupError(
+                    f"{error} For the points that the standby holds, leave out the URL."
+                ) from None
+            cluster = cluster_at(new, point, await repository.history(point), keeps_expired=keeps_expired)
+        else:
+            cluster = _held_cluster(new, nodes, at_ms, keeps_expired=keeps_expired)
+        require_exact_point(cluster, nodes, at_ms)
+        await check_history(cluster, nodes, only_warns=True)
+        await write_nodes(repository, cluster, nodes)
+        return cluster
+
+    with new.on_disk() as nodes:
+        conclude(new, run_reporting(restore(nodes)), as_json=as_json)
+
+
+@command.command()
+@click.option(
+    "--from", "source", type=FILE, metavar="PATH", required=True, help="The standby's --dir or --config."
+)
+@at_option
+@keep_expired_option
+@node_options(formats=True)
+@json_option
+def drill(new: NewNodes, source: str, at_ms: int | None, keeps_expired: bool, as_json: bool) -> None:
+    """Promote a copy of a standby, in other directories. The standby goes on following."""
+
+    async def restore(originals: list[NodeToRestore], nodes: list[NodeToRestore]) -> NewCluster:
+        if shared := _real_directories(originals) & _real_directories(nodes):
+            raise BackupError(f"{min(shared)} belongs to the standby. Give the drill its own directories.")
+        labelled = replace(new, label=f"drill {new.label}")  # never the cluster id of a real promotion
+        cluster = _held_cluster(labelled, originals, at_ms, keeps_expired=keeps_expired)
+        require_exact_point(cluster, nodes, at_ms)
+        check_nodes(cluster, nodes)
+        logs = [log for original in originals for log in StagedLogs(original).logs_of(cluster).values()]
+        require_space(nodes, sum(sum(log.segments.values()) for log in logs))
+        await check_history(cluster, nodes, only_warns=False)
+        with lock(nodes), progress_bar("Copying the standby") as progress:
+            for original, node in zip(originals, nodes, strict=True):
+                await copy_standby(cluster, original, node, progress)
+        await write_nodes(None, cluster, nodes)
+        return cluster
+
+    standby = replace(new, config=source, overrides=[]) if new.config else replace(new, directory=source)
+    with standby.on_disk() as originals, new.on_disk() as nodes:
+        conclude(new, run_reporting(restore(originals, nodes)), as_json=as_json)
+
+
+def _held_times(nodes: Sequence[NodeToRestore], at_ms: int | None) -> list[int]:
+    """Return the times of the restore points up to `at_ms` that all nodes hold. There is at least one."""
+    times = sorted(set.intersection(*(set(HeldPoints(node).times()) for node in nodes)))
+    if not times:
+        raise click.ClickException(f"{nodes[0].config.metadata_log_dir} has no standby with a restore point.")
+    if at_ms is not None and at_ms < times[0]:
+        raise click.ClickException(
+            f"The standby's oldest restore point is {time_text(times[0])}. Older ones need the backup."
+        )
+    return [time_ms for time_ms in times if at_ms is None or time_ms <= at_ms]
+
+
+def _held_cluster(
+    new: NewNodes, nodes: Sequence[NodeToRestore], at_ms: int | None, *, keeps_expired: bool
+) -> NewCluster:
+    held = HeldPoints(nodes[0])
+    point = held.point(_held_times(nodes, at_ms)[-1]).manifest
+    return cluster_at(new, point, held.history(point), keeps_expired=keeps_expired)
+
+
+def _intact(nodes: Sequence[NodeToRestore], times: Sequence[int]) -> Iterator[int]:
+    """Yield those of `times` at which all nodes hold a restore point without known damage."""
+    stages = [StagedLogs(node) for node in nodes]
+    return (time_ms for time_ms in times if all(stage.holds(time_ms) for stage in stages))
+
+
+def _real_directories(nodes: Sequence[NodeToRestore]) -> set[str]:
+    return {os.path.realpath(directory) for node in nodes for directory in node.directories}

@@ -1,0 +1,87 @@
+"""The steps that a restore of nodes, a promotion and a drill share."""
+
+import json
+from collections.abc import Sequence
+from secrets import token_hex
+from typing import Final
+
+import click
+
+from ottla.backup.errors import BackupError
+from ottla.backup.repository.manifest import Manifest, MirroredHistory
+from ottla.backup.repository.points import time_text
+from ottla.backup.repository.repository import Repository
+from ottla.backup.restoring.new_cluster import NewCluster
+from ottla.backup.restoring.node import NodeToRestore
+from ottla.backup.restoring.nodes import check_restore, restore_nodes
+from ottla.backup.restoring.tier_check import TierCheck
+from ottla.cli.toolkit.backup_access import ends_text, warn_about_point
+from ottla.cli.toolkit.new_nodes import NewNodes
+from ottla.cli.toolkit.output import printable, progress_bar
+from ottla.cli.toolkit.standby import lock_for_restore
+from ottla.ottla_command import ottla_command
+from ottla.server.node.local_cluster.configuration import prepare
+
+HAND_OVER: Final = "Until the hand-over, the cluster is a drill, and changes nothing in tiered storage."
+
+
+def cluster_at(
+    new: NewNodes, point: Manifest, history: MirroredHistory, *, keeps_expired: bool
+) -> NewCluster:
+    """Return the cluster that the options and a restore point describe."""
+    brokers = new.brokers or point.restore_point.brokers
+    label = new.label if new.config else token_hex()
+    return NewCluster(point, brokers, label, history=history, keeps_expired=keeps_expired)
+
+
+def require_exact_point(cluster: NewCluster, nodes: Sequence[NodeToRestore], at_ms: int | None) -> None:
+    """Raise BackupError if other machines, with the same options, could choose another restore point."""
+    config = nodes[0].config
+    others = {*cluster.brokers, *config.voters} - {node.config.node_id for node in nodes}
+    is_alone = not others and "controller" in config.roles and len(config.bootstrap_servers) <= 1
+    if not is_alone and at_ms != cluster.manifest.point_ms:
+        raise BackupError(
+            "All nodes need the same restore point, so name it exactly, for example: "
+            f"--at {time_text(cluster.manifest.point_ms)}"
+        )
+
+
+async def check_history(cluster: NewCluster, nodes: Sequence[NodeToRestore], *, only_warns: bool) -> None:
+    """Raise BackupError, or warn, if a broker will not be able to read the mirrored history."""
+    for node in nodes:
+        if problem := await TierCheck(node).problem(cluster):
+            if not only_warns:
+                raise BackupError(f"{problem} Nothing was changed.")
+            click.echo(printable(f"Warning: {problem}"), err=True)
+
+
+async def write_nodes(
+    repository: Repository | None, cluster: NewCluster, nodes: Sequence[NodeToRestore]
+) -> None:
+    """Stop the standby of the directories, and restore the nodes. A refusal leaves the standby running."""
+    await check_restore(repository, cluster, nodes)
+    warn_about_point(cluster.manifest, keeps_expired=cluster.keeps_expired, option="--keep-expired")
+    with await lock_for_restore(nodes), progress_bar("Restoring") as progress:
+        await restore_nodes(repository, cluster, nodes, progress)
+
+
+def conclude(new: NewNodes, cluster: NewCluster, *, as_json: bool, damages: Sequence[str] = ()) -> None:
+    """Write the properties of local nodes, and print the result with the next steps."""
+    if new.local_nodes:
+        prepare(new.local_nodes)
+    point = cluster.manifest
+    time = time_text(point.point_ms)
+    lines = [f"Restored the state of {time}.", ends_text(point)]
+    if cluster.is_tiered:
+        lines.append(f"{HAND_OVER} See: {ottla_command('backup', 'hand-over', '--help')}")
+    if new.config:
+        lines.append(f"The node belongs to the new cluster {cluster.id}. All nodes must show this id.")
+    else:
+        lines += [f"The new cluster has the id {cluster.id}.", f"Start the new cluster: {new.start_command}"]
+    fields = {
+        "time": time,
+        "cluster_id": cluster.id,
+        "restored_ends": point.restored_ends(),
+        "damages": damages,
+    }
+    print(json.dumps(fields, indent=2) if as_json else printable("\n".join(lines), keep="\n"))

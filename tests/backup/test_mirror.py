@@ -1,0 +1,299 @@
+"""History goes from store to store once, and a restored cluster serves it from the mirror."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import Any
+
+import pytest
+
+from ottla.backup.errors import BackupError, ClusterReplaced
+from ottla.backup.mirror.hand_over import HandOver
+from ottla.backup.mirror.mirror import MirrorStores
+from ottla.backup.mirror.stores import open_tier
+from ottla.backup.repository.manifest import Manifest
+from ottla.backup.repository.points import find_point
+from ottla.backup.repository.repository import Repository
+from ottla.backup.restoring.topic import TopicRestore
+from ottla.client import Producer
+from ottla.client.connecting.cluster import cluster_of
+from ottla.server.config.tiering import store_settings
+from ottla.sim.object_store import SimStore
+from ottla.sim.recovery.second_site import CountingStore
+from ottla.sim.world import SimWorld
+from tests.backup.site import ADDRESS, VITALS, Site
+from tests.backup.test_standby import SecondSite
+
+pytestmark = pytest.mark.integration
+
+_SETTINGS = {
+    "ottla.remote.log.storage.url": "/store",
+    "remote.log.manager.task.interval.ms": "2000",
+    "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
+}
+_TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "1", "internal.segment.bytes": "3000"}
+_NAMES = ["Zacarias", "Luis", "Ana", "Eva"]
+
+
+class TieredSite(Site):
+    """Each record has a segment of its own. After a loss, the node has the mirror as its store."""
+
+    def __init__(self, world: SimWorld) -> None:
+        super().__init__(world, _SETTINGS)
+        self.tier = self.machine.object_store = SimStore()
+        self.mirror = CountingStore()
+        self.settings = store_settings(self.machine.config.values)
+
+    async def admit(self, *names: str) -> None:
+        await self.write(*(name.ljust(2_000) for name in names))
+        await asyncio.sleep(5)
+
+    async def names(self, topic: str = VITALS.topic) -> list[str]:
+        return [value.strip() for value in (await self.values(topic)).values()]
+
+    async def back_up(self, **options: Any) -> Manifest:
+        return await super().back_up(
+            **{"mirror": MirrorStores(self.settings, self.tier, self.mirror)} | options
+        )
+
+    def lose_disk(self) -> None:
+        super().lose_disk()
+        self.machine.object_store = self.mirror
+
+    async def hand_over(self, store: SimStore, *, has_backup: bool = True) -> HandOver:
+        backup = await Repository.open(self.store, None) if has_backup else None
+        handing = HandOver(cluster_of(self.admin), backup, store)
+        await handing.check()
+        await handing.run()
+        return handing
+
+
+def with_history(test: Callable[[TieredSite], Awaitable[None]]) -> Callable[[], None]:
+    async def run(world: SimWorld) -> None:
+        site = TieredSite(world)
+        await site.machine.start()
+        await site.admin.create_topic(VITALS.topic, 1, configs=_TIERED)
+        await site.admit(*_NAMES)
+        await asyncio.wait_for(test(site), 600)
+
+    def simulate() -> None:
+        world = SimWorld(1)
+        world.run(run(world))
+        assert not world.uncaught_errors
+
+    return simulate
+
+
+def keys_with(name: str, files: dict[str, bytes]) -> list[str]:
+    return [key for key, content in files.items() if name.encode() + b"  " in content]
+
+
+@with_history
+async def test_history_is_served_without_reaching_the_backup_or_a_disk(site: TieredSite) -> None:
+    await site.back_up()
+    await site.lose_and_restore()
+    assert await site.names() == _NAMES
+    assert not keys_with("Zacarias", site.store.objects | site.machine.disk.contents("/"))
+
+
+@with_history
+async def test_without_a_mirror_a_tiered_topic_is_restored_like_any_other(site: TieredSite) -> None:
+    await site.back_up(mirror=None)
+    await site.lose_and_restore()
+    assert await site.names() == _NAMES
+
+
+@with_history
+async def test_neither_a_new_base_nor_a_new_url_copies_history_again(site: TieredSite) -> None:
+    await site.back_up()
+    await site.back_up(needs_new_base=True)
+    site.store = SimStore()
+    assert not (await site.back_up()).restore_point.omissions
+    assert site.mirror.repeats == 0
+
+
+@with_history
+async def test_a_deleted_topic_comes_back_with_its_history(site: TieredSite) -> None:
+    point = await site.back_up()
+    await site.admin.delete_topics([VITALS.topic])
+    await asyncio.sleep(10)
+    await site.back_up(needs_new_base=True, keep_ms=100_000)
+    mirror = open_tier(site.settings, site.mirror)
+    restore = TopicRestore(await site.repository(), point, "vitals", "vitals", mirror=mirror)
+    await restore.prepare(site.admin)
+    async with Producer(batch_size=100, **ADDRESS) as producer:
+        await restore.run(site.admin, producer)
+    assert await site.names() == _NAMES
+
+
+@with_history
+async def test_the_restore_of_a_topic_with_history_asks_for_the_mirror(site: TieredSite) -> None:
+    point = await site.back_up()
+    with pytest.raises(BackupError, match="--tier FILE"):
+        await TopicRestore(await site.repository(), point, "vitals", "copy").prepare(site.admin)
+
+
+@with_history
+async def test_a_point_before_a_deletion_of_records_has_them(site: TieredSite) -> None:
+    point = await site.back_up()
+    await site.admin.delete_records({VITALS: 3})
+    await asyncio.sleep(10)
+    await site.back_up()
+    await site.lose_and_restore(point.point_ms)
+    assert await site.names() == _NAMES
+
+
+@with_history
+async def test_a_deleted_segment_leaves_the_mirror_with_its_last_series(site: TieredSite) -> None:
+    await site.back_up()
+    await site.admin.delete_records({VITALS: 1})
+    for _ in range(2):
+        await asyncio.sleep(10)
+        await site.back_up(keep_ms=8_000)
+    assert not keys_with("Zacarias", site.mirror.objects)
+    await site.lose_and_restore()
+    assert await site.names() == _NAMES[1:]
+
+
+@with_history
+async def test_a_topic_that_is_no_longer_tiered_is_restored_with_its_local_records(site: TieredSite) -> None:
+    await site.back_up()
+    await site.admin.alter_configs(
+        "vitals", {"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"}
+    )
+    await asyncio.sleep(5)
+    await site.back_up()
+    names = await site.names()
+    await site.lose_and_restore()
+    assert await site.names() == names
+
+
+@with_history
+async def test_points_go_on_while_the_mirror_is_unavailable_and_a_base_waits(site: TieredSite) -> None:
+    await site.back_up()
+    site.mirror.is_available = False
+    await site.admit("Rosa", "Juan")
+    with suppress(TimeoutError):
+        await asyncio.wait_for(site.back_up(follows=True, needs_new_base=True), 20)
+    point = await find_point(await site.repository())
+    assert point.series == 1
+    assert "not mirrored" in point.restore_point.omissions[0]
+    site.mirror.is_available = True
+    await site.lose_and_restore()
+    assert await site.names() == [*_NAMES, "Rosa", "Juan"]
+
+
+@pytest.mark.parametrize(("lost", "offset"), [("Luis", 1), ("Ana", 2)])
+def test_a_segment_that_the_cluster_has_lost_is_named_and_holds_up_no_base(lost: str, offset: int) -> None:
+    @with_history
+    async def check(site: TieredSite) -> None:
+        await site.tier.delete(keys_with(lost, site.tier.objects))
+        omissions = (await site.back_up()).restore_point.omissions
+        assert f"between the offsets {offset} and {offset}" in omissions[-1]
+        await site.lose_and_restore()
+        await site.admin.delete_records({VITALS: offset + 1})
+        assert await site.names() == _NAMES[offset + 1 :]
+
+    check()
+
+
+@with_history
+async def test_a_missing_and_a_damaged_object_of_the_mirror_are_copied_again(site: TieredSite) -> None:
+    await site.back_up()
+    intact = dict(site.mirror.objects)
+    await site.mirror.delete(keys_with("Zacarias", intact))
+    site.mirror.objects[keys_with("Luis", intact)[0]] = b"damage"
+    await site.back_up()
+    assert site.mirror.objects == intact
+
+
+@with_history
+async def test_a_backup_claims_only_an_empty_mirror(site: TieredSite) -> None:
+    site.mirror.objects = dict(site.tier.objects)
+    with pytest.raises(BackupError, match="empty directory or prefix"):
+        await site.back_up()
+
+
+@pytest.mark.parametrize("store_name", ["mirror", "tier"])
+def test_a_drill_that_writes_and_deletes_changes_no_object(store_name: str) -> None:
+    @with_history
+    async def check(site: TieredSite) -> None:
+        await site.back_up()
+        site.lose_disk()
+        store = site.machine.object_store = getattr(site, store_name)
+        store.writers.clear()
+        await site.restore()
+        await site.admin.delete_records({VITALS: 1})
+        await site.admit("Rosa", "Juan")
+        await site.admin.delete_topics(["vitals"])
+        await asyncio.sleep(10)
+        assert not store.writers
+
+    check()
+
+
+@with_history
+async def test_after_the_hand_over_the_cluster_tiers_and_expires(site: TieredSite) -> None:
+    await site.back_up()
+    await site.lose_and_restore()
+    await site.admin.delete_records({VITALS: 1})
+    await site.admit("Rosa", "Juan")
+    await site.hand_over(site.mirror, has_backup=False)
+    await asyncio.sleep(10)
+    assert keys_with("Rosa", site.mirror.objects)
+    assert not keys_with("Zacarias", site.mirror.objects)
+
+
+@with_history
+async def test_the_store_of_the_first_site_is_not_handed_over(site: TieredSite) -> None:
+    await site.back_up()
+    await site.lose_and_restore()
+    with pytest.raises(BackupError, match="neither empty nor the mirror"):
+        await site.hand_over(site.tier)
+
+
+@with_history
+async def test_segments_from_after_the_point_stay_unread_until_they_are_erased(site: TieredSite) -> None:
+    point = await site.back_up()
+    await site.admit("Rosa", "Juan")
+    await site.back_up()
+    await site.lose_and_restore(point.point_ms)
+    handing = await site.hand_over(site.mirror)
+    assert keys_with("Rosa", site.mirror.objects)
+    await handing.erase()
+    assert not keys_with("Rosa", site.mirror.objects)
+    assert await site.names() == _NAMES
+
+
+@with_history
+async def test_the_backup_of_a_site_that_returns_changes_nothing(site: TieredSite) -> None:
+    await site.back_up()
+    await (await site.repository()).name_successor("restored")
+    before = site.store.objects | site.mirror.objects
+    await site.admit("Rosa")
+    with pytest.raises(ClusterReplaced):
+        await site.back_up(keep_ms=1)
+    assert site.store.objects | site.mirror.objects == before
+
+
+@with_history
+async def test_a_standby_is_ready_only_while_it_can_read_the_mirror(site: TieredSite) -> None:
+    await site.back_up()
+    problems = []
+    for store in (site.mirror, site.tier, SimStore()):
+        standby = SecondSite(site).process(object_store=store)
+        await standby.catch_up()
+        await standby.rehearse()
+        problems.append(bool(standby.problem()))
+    assert problems == [False, True, True]
+
+
+@with_history
+async def test_a_standby_is_promoted_while_both_stores_are_unavailable(site: TieredSite) -> None:
+    await site.back_up()
+    await (standby := SecondSite(site)).follow()
+    site.store.is_available = site.mirror.is_available = False
+    await standby.promote_alone(site.point_times[-1])
+    await site.admit("Rosa")
+    site.mirror.is_available = True
+    assert await site.names() == [*_NAMES, "Rosa"]
