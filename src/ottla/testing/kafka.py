@@ -126,7 +126,10 @@ class Kafka:
     ) -> list[ConsumerRecord[Any, Any]]:
         records: list[ConsumerRecord[Any, Any]] = []
         async with Consumer(
-            topic, bootstrap_servers=self.bootstrap, allow_auto_create_topics=False
+            topic,
+            bootstrap_servers=self.bootstrap,
+            allow_auto_create_topics=False,
+            default_api_timeout_ms=int(1000 * max(timeout_s, 60)),
         ) as consumer:
             try:
                 async with asyncio.timeout(timeout_s):
