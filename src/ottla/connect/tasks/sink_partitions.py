@@ -67,6 +67,8 @@ class SinkPartitions(RebalanceListener):
         """Whether commits list the records that have overtaken another."""
         self._suspect_ends: dict[TopicPartition, int] = {}
         """The offset after the records of a `flush` that has failed."""
+        self._failed_flush: tuple[Exception, float] | None = None
+        """The error of a flush and the time at which it began, until the sink is open again."""
         self._paused: set[TopicPartition] = set()
         self._interrupters = 0
 
@@ -118,6 +120,7 @@ class SinkPartitions(RebalanceListener):
             for partition, offsets in unflushed.items():
                 self._suspect_ends[partition] = max(offsets.stop, self._suspect_ends.get(partition, 0))
             cause = error.cause if isinstance(error, CallFailed) else error
+            self._failed_flush = cause, began_s
             self._backlog.fail_flush(
                 {name: offsets.start for name, offsets in unflushed.items()}, cause, began_s
             )
@@ -148,6 +151,11 @@ class SinkPartitions(RebalanceListener):
             raise ConnectError("The sink has not recovered from a failed write before a rebalance.") from None
         for partition, offset in starts.items():
             self._backlog.rewind(partition, offset)
+            if self._failed_flush and offset < self._suspect_ends.get(partition, 0):
+                self._backlog.fail_flush(
+                    {partition: offset}, *self._failed_flush
+                )  # it may have stored a part
+        self._failed_flush = None
         self.may_have_lost_records = False
 
     # --- rebalances ------------------------------------------------------------------------------
