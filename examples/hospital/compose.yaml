@@ -132,7 +132,7 @@ services:
 
   connectors:
     <<: *service
-    command: [ottla, connect, apply, /connectors, --yes, "--url=http://connect:8083"]
+    command: [ottla, connect, apply, /connectors, --yes, "--connect=http://connect:8083"]
     restart: on-failure
     depends_on: {connect: *healthy, admissions: *healthy}
     volumes:

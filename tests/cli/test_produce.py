@@ -25,7 +25,8 @@ def kafka() -> Iterator[Kafka]:
 def ottla(kafka: Kafka, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Ottla:
     def command(line: str, stdin: bytes = b"") -> tuple[int, str]:
         monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(stdin)))
-        return run([*line.split(), kafka.bootstrap]), "".join(capsys.readouterr())
+        code = run([*line.split(), kafka.bootstrap])
+        return code, "".join(capsys.readouterr()).replace(f"Cluster: {kafka.bootstrap}\n", "")
 
     return command
 
@@ -83,3 +84,14 @@ def test_a_record_that_the_broker_refuses_fails_the_command(ottla: Ottla, kafka:
 def test_a_missing_topic_is_not_created(ottla: Ottla) -> None:
     code, output = ottla("produce missing", b"x")
     assert (code, "topics create missing" in output) == (1, True)
+
+
+@pytest.mark.parametrize("options", ["", "--registry mock://another"])
+def test_plain_data_needs_an_option_after_a_record_with_a_schema(
+    ottla: Ottla, kafka: Kafka, options: str
+) -> None:
+    topic = kafka.topic()
+    kafka.produce(topic, b"old", b"\0\0\0\0\1\2", None)
+    assert "has a schema id" in ottla(f"produce {topic} {options}", b"{}")[1]
+    assert ottla(f"produce {topic} --no-schema", b"{}")[0] == 0
+    assert len(kafka.read(topic)) == 4

@@ -83,10 +83,10 @@ def with_free_ports() -> Callable[[str], str]:
             'make start ARGS="--port 9092 --registry-port 8081 --console-port 9021 --metrics-port 9404"',
         )
         text = re.sub(
-            "ottla schemas.*?(?= \\|\\||$)", r"\g<0> --url localhost:8081", text, flags=re.MULTILINE
+            "ottla schemas.*?(?= \\|\\||$)", r"\g<0> --registry localhost:8081", text, flags=re.MULTILINE
         )
         text = text.replace("connect start", "connect start --port 8083 --bootstrap-server localhost:9092")
-        text = re.sub("ottla connect (apply |(?=--))", r"\g<0>--url localhost:8083 ", text)
+        text = re.sub("ottla connect (apply |(?=--))", r"\g<0>--connect localhost:8083 ", text)
         return re.sub(r"\b(9[01]9[2-5]|8081|8083|9021|940[4-6])\b", lambda port: ports[port[0]], text)
 
     return adapt

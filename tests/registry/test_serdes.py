@@ -144,7 +144,7 @@ def test_options_of_the_command_can_come_before_its_name(
     url: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     Topic("t", value=Avro(SchemaRegistry(url), VITAL, Vital)).register_blocking()
-    assert main.run(["schemas", "--url", url, "show", "t-value"]) == 0
+    assert main.run(["schemas", "--registry", url, "show", "t-value"]) == 0
     assert '"pulse"' in capsys.readouterr().out
-    assert main.run(["schemas", "--json", "--url", url]) == 0
+    assert main.run(["schemas", "--json", "--registry", url]) == 0
     assert json.loads(capsys.readouterr().out)[0]["subject"] == "t-value"

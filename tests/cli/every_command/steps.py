@@ -166,23 +166,23 @@ SECURITY = [
 
 SCHEMAS = [
     Step("registry $S --port $PORT &", "is ready"),
-    Step("schemas register beds-value first.avsc --url $URL", "beds-value"),
-    Step("schemas register beds-value second.avsc --url $URL --json", '"id": 2'),
-    Step("schemas list --url $URL [--json]", "beds-value"),
-    Step("schemas show beds-value --url $URL [--json]", "long"),
-    Step("schemas diff beds-value --url $URL [--json]", "int.*long"),
-    Step("schemas config beds-value --compatibility FULL --url $URL [--json]", "FULL"),
-    Step("schemas check ward_topics --url $URL [--json]", "vitals-value"),
+    Step("schemas register beds-value first.avsc --registry $URL", "beds-value"),
+    Step("schemas register beds-value second.avsc --registry $URL --json", '"id": 2'),
+    Step("schemas list --registry $URL [--json]", "beds-value"),
+    Step("schemas show beds-value --registry $URL [--json]", "long"),
+    Step("schemas diff beds-value --registry $URL [--json]", "int.*long"),
+    Step("schemas config beds-value --compatibility FULL --registry $URL [--json]", "FULL"),
+    Step("schemas check ward_topics --registry $URL [--json]", "vitals-value"),
 ]
 
 CONSOLE = [Step("console $S --port $PORT &", "is ready")]
 
 CONNECT = [
     Step("connect start $S --port $PORT &", "is ready"),
-    Step("connect apply connectors --url $URL --yes", "lines"),
-    Step("connect snapshot lines public.beds --url $URL --yes", "Only change capture", code=1),
-    Step("connect dismiss lines --url $URL", "Only change capture", code=1),
-    Step("connect show --url $URL [--json]", "lines.*RUNNING", waits=True),
+    Step("connect apply connectors --connect $URL --yes", "lines"),
+    Step("connect snapshot lines public.beds --connect $URL --yes", "Only change capture", code=1),
+    Step("connect dismiss lines --connect $URL", "Only change capture", code=1),
+    Step("connect show --connect $URL [--json]", "lines.*RUNNING", waits=True),
     Step("tail lines $B --no-follow", "one", waits=True),
 ]
 CONNECT_STANDALONE = [
@@ -191,7 +191,7 @@ CONNECT_STANDALONE = [
 ]
 CONNECT_DISTRIBUTED = [
     Step("connect-distributed worker.properties &", "started"),
-    Step("connect apply connectors --url $URL --yes", "lines", waits=True),
+    Step("connect apply connectors --connect $URL --yes", "lines", waits=True),
     Step("tail lines $B --no-follow", "one", waits=True),
 ]
 

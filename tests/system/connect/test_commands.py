@@ -35,7 +35,7 @@ def worker(shared_worker: WorkerProcess) -> Iterator[WorkerProcess]:
 @pytest.fixture
 def connect(worker: WorkerProcess, capsys: pytest.CaptureFixture[str]) -> Command:
     def command(*words: object) -> tuple[int, str]:
-        code = run(["connect", *map(str, words), "--url", worker.url])
+        code = run(["connect", *map(str, words), "--connect", worker.url])
         return code, "".join(capsys.readouterr())
 
     return command
@@ -140,7 +140,7 @@ def test_dead_letters_arrive_after_their_cause_is_corrected(
 
 
 def test_without_a_worker_the_command_says_how_to_start_one(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(["connect", "--url", "127.0.0.1:1"]) == 1
+    assert run(["connect", "--connect", "127.0.0.1:1"]) == 1
     assert "connect start" in capsys.readouterr().err
 
 
@@ -160,7 +160,7 @@ def test_apply_prints_no_control_characters(connect: Command, tmp_path: Path) ->
 
 @pytest.mark.parametrize("url", ["http://[x", "http://ana:tiger@localhost:1", "ftp://localhost"])
 def test_a_wrong_url_is_explained_and_not_repeated(url: str, capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(["connect", "--url", url]) == 2
+    assert run(["connect", "--connect", url]) == 2
     error = capsys.readouterr().err
     assert "A URL must" in error
     assert url not in error

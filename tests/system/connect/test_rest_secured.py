@@ -148,6 +148,6 @@ def test_a_dry_run_of_connect_apply_finds_a_missing_permission(
         f"ssl.truststore.location={follower.cluster.certificates.authority}"
     )
     monkeypatch.setenv("OTTLA_PASSWORD", "secret")
-    login = ["--url", follower.url, "--user", "ben", "--command-config", str(trust)]
+    login = ["--connect", follower.url, "--user", "ben", "--command-config", str(trust)]
     assert run(["connect", "apply", str(files), *login, "--dry-run"]) == 1
     assert "dropped: This request needs the Kafka permission WRITE" in capsys.readouterr().err

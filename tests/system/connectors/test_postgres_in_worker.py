@@ -76,7 +76,7 @@ def test_commands_and_a_button_dismiss_a_warning_and_request_a_snapshot(
     deployment: Deployment, database: Database
 ) -> None:
     def ottla(*arguments: str) -> str:
-        command = [sys.executable, "-m", "ottla", "connect", *arguments, "--url", worker.url]
+        command = [sys.executable, "-m", "ottla", "connect", *arguments, "--connect", worker.url]
         return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout
 
     database.execute("create table orders (id int primary key); insert into orders values (1)")

@@ -50,7 +50,7 @@ def test_an_operator_moves_a_blocked_feed_on_from_the_console(page: Page, tmp_pa
             equals=["sink:lab waits at offset 1 of adt-0"],
             interval_s=0.3,
         )
-        command = [sys.executable, "-m", "ottla", "connect", "--url", deployment.worker.url]
+        command = [sys.executable, "-m", "ottla", "connect", "--connect", deployment.worker.url]
         shown = subprocess.run(command, capture_output=True, text=True, check=False)
         skip = f"readers skip sink:lab --at=adt-0@1 --bootstrap-server {deployment.node.bootstrap}"
         assert (shown.returncode, skip in shown.stdout) == (3, True)

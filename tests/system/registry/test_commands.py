@@ -51,7 +51,7 @@ def test_files_are_registered_compared_and_checked_against_the_code(
     url: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def schemas(*arguments: str) -> tuple[int, str]:
-        return run(["schemas", *arguments, "--url", url]), capsys.readouterr().out
+        return run(["schemas", *arguments, "--registry", url]), capsys.readouterr().out
 
     monkeypatch.chdir(tmp_path)
     stay = json.dumps(record("Stay", bed="Bed"))
@@ -66,7 +66,7 @@ def test_files_are_registered_compared_and_checked_against_the_code(
     assert '-      "type": "int"\n+      "type": "long"' in schemas("diff", "Bed")[1]
     assert json.loads(schemas("show", "Bed", "1", "--json")[1])["id"] == 1
     Path("events.py").write_text(EVENTS.format(stay=stay, bed=json.dumps(record("Bed", number="string"))))
-    checked = ottla("schemas", "check", "events:stays", "--url", url)
+    checked = ottla("schemas", "check", "events:stays", "--registry", url)
     assert checked.returncode == 3
     assert "stays-value: not compatible\n  - `Stay.bed.number` breaks TYPE_MISMATCH" in checked.stdout
 

@@ -102,7 +102,14 @@ class Deployment:
         for name in ("admissions", "connect"):
             await self.wait_for(name, partial(asyncio.to_thread, self.ports.is_open, name))
         report("the connectors")
-        apply = ["ottla", "connect", "apply", str(_CONNECTORS), "--yes", f"--url={self.ports.url('connect')}"]
+        apply = [
+            "ottla",
+            "connect",
+            "apply",
+            str(_CONNECTORS),
+            "--yes",
+            f"--connect={self.ports.url('connect')}",
+        ]
         await self.wait_for(
             "setup", lambda: self.processes.run("setup", Program([*apply, *self._login("admin")]))
         )

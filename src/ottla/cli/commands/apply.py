@@ -12,9 +12,10 @@ from typing import Any
 import click
 
 from ottla.cli.commands.connect.rest_client import worker_client
+from ottla.cli.toolkit.addresses import CONNECT, REGISTRY
 from ottla.cli.toolkit.changes import make_changes, show_changes
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.http_access import Services, service_url_options
+from ottla.cli.toolkit.http_access import Endpoint, service_url_options
 from ottla.cli.toolkit.move_command import DEFAULT_BYTES_PER_S, reach_goal
 from ottla.cli.toolkit.options import confirm, json_option, yes_option
 from ottla.cli.toolkit.output import printable, progress
@@ -35,7 +36,7 @@ from ottla.web.http_client import PeerUnreachable
 
 
 @click.command()
-@cluster_options("DIRECTORY")
+@cluster_options("DIRECTORY", is_change=True)
 @service_url_options
 @click.option("--prune", is_flag=True, help="Delete what the sections of the files do not list.")
 @click.option("--dry-run", is_flag=True, help="Only show the difference.")
@@ -49,7 +50,7 @@ def command(
     dry_run: bool,
     yes: bool,
     as_json: bool,
-    **urls: Any,
+    user: str | None,
 ) -> None:
     """Make a cluster equal to the YAML files in a directory, or to one file.
 
@@ -62,7 +63,7 @@ def command(
     async def apply(cluster: Cluster) -> None:
         async with AsyncExitStack() as clients:
             with progress("Comparing"):
-                planned = await _plan(cluster, files, Services(target, **urls), clients)
+                planned = await _plan(cluster, files, clients, target=target, user=user)
             changes = [change for change in planned if prune or change.action != "delete"]
             undeclared = [change.resource for change in planned if not prune and change.action == "delete"]
             check_plan(changes)
@@ -92,7 +93,7 @@ def command(
 
 
 async def _plan(
-    cluster: Cluster, files: Files, services: Services, clients: AsyncExitStack
+    cluster: Cluster, files: Files, clients: AsyncExitStack, *, target: TargetCluster, user: str | None
 ) -> list[PlannedChange]:
     """Return all changes, in an order in which each finds what it needs."""
 
@@ -118,11 +119,15 @@ async def _plan(
         from ottla.cli.commands.schemas.running import registry_client  # needs the extra `schemas`
         from ottla.operations.apply.schemas import SchemaPlanner
 
+        target.announce(REGISTRY)
         with naming("schemas", ValueError):
-            changes += SchemaPlanner(registry_client(services.endpoint("registry")), declared.schemas).plan()
+            changes += SchemaPlanner(
+                registry_client(Endpoint(target, REGISTRY, user)), declared.schemas
+            ).plan()
     of_connectors = []
     if declared.connectors is not None:
-        worker = await clients.enter_async_context(worker_client(services.endpoint("connect")))
+        target.announce(CONNECT)
+        worker = await clients.enter_async_context(worker_client(Endpoint(target, CONNECT, user)))
         of_connectors = [
             change async for change in plan_connectors(worker, declared.connectors, files.secrets)
         ]

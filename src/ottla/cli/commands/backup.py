@@ -299,7 +299,7 @@ def verify_objects(url: str, key_file: str | None, as_json: bool) -> int:
 
 
 @command.command("hand-over")
-@cluster_options("[URL]")
+@cluster_options("[URL]", is_change=True)
 @key_option
 @click.option("--mirror", metavar="URL", help="The mirror, which the restored brokers have as their store.")
 @click.option("--erase", is_flag=True, help="Later: delete the old backup, and unlisted remote segments.")

@@ -4,6 +4,7 @@ from typing import Any
 
 import click
 
+from ottla.cli.toolkit.addresses import CONNECT, REGISTRY
 from ottla.cli.toolkit.service_command import ServiceCommand, service_options, socket_option
 from ottla.console.config import ConsoleConfig
 from ottla.console.service import running_console
@@ -19,13 +20,10 @@ _COMMAND = ServiceCommand(
 @click.command()
 @service_options(port=9021)
 @socket_option
-@click.option("--registry", metavar="URL", help="The schema registry.")
-@click.option("--connect", metavar="URL", help="A worker of Kafka Connect.")
+@REGISTRY.option
+@CONNECT.option
 @click.option("--read-only", is_flag=True, help="Refuse all changes.")
-def command(registry: str | None, connect: str | None, read_only: bool, **options: Any) -> None:
+def command(read_only: bool, **options: Any) -> None:
     """Run the web console for any Kafka cluster, with the properties in FILE."""
     check_server_is_installed()
-    _COMMAND.run(
-        options,
-        {"schema.registry.url": registry, "connect.url": connect, "read.only": "true" if read_only else None},
-    )
+    _COMMAND.run(options, {"read.only": "true" if read_only else None})

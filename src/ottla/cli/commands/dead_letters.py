@@ -74,7 +74,7 @@ def show(
 
 
 @click.command()
-@cluster_options("TOPIC", complete_topics)
+@cluster_options("TOPIC", complete_topics, is_change=True)
 @_selection_options
 def replay(target: TargetCluster, topic: str, *, yes: bool, **selection: Any) -> int:
     """Give dead letters to the reader that failed, and to no other. Correct their cause first."""
@@ -96,7 +96,7 @@ def replay(target: TargetCluster, topic: str, *, yes: bool, **selection: Any) ->
 
 
 @click.command()
-@cluster_options("TOPIC", complete_topics)
+@cluster_options("TOPIC", complete_topics, is_change=True)
 @_selection_options
 def discard(target: TargetCluster, topic: str, *, yes: bool, **selection: Any) -> int:
     """Close dead letters without a replay. This can't be undone."""

@@ -11,7 +11,7 @@ from ottla.operations.planner.layout import Goal
 
 
 @click.command()
-@cluster_options("ID")
+@cluster_options("ID", is_change=True)
 @move_options
 def command(target: TargetCluster, ids: str, **options: Any) -> None:
     """Move all replicas off the broker ID, which may be running or lost, and unregister it. Then stop it.

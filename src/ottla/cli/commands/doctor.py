@@ -3,12 +3,12 @@
 import asyncio
 import json
 from collections.abc import AsyncIterator, Mapping
-from typing import Final
+from typing import Any, Final
 
 import click
 
-from ottla.cli.shared.client_properties import ClientProperties, read_properties
-from ottla.cli.shared.files import UnreadableFile
+from ottla.cli.shared.client_properties import ClientProperties
+from ottla.cli.toolkit.addresses import BROKERS, resolve_target
 from ottla.cli.toolkit.name_completion import complete_groups, complete_topics
 from ottla.cli.toolkit.options import config_option, json_option
 from ottla.client.core.settings import ClientSettings
@@ -33,29 +33,31 @@ _MODULES: Final = {
 
 @click.command()
 @click.argument("address", required=False, metavar="[HOST:PORT]")
+@BROKERS.option
 @config_option
 @click.option("--topic", shell_complete=complete_topics, help="Also check access to this topic.")
 @click.option("--group", shell_complete=complete_groups, help="Also check access to this consumer group.")
 @json_option
-def command(address: str | None, command_config: str | None, as_json: bool, **resources: str | None) -> int:
+def command(address: str | None, as_json: bool, **options: Any) -> int:
     """Check each step of a client's connection: name, port, protocol, cluster and advertised addresses.
 
-    HOST:PORT is one of the client's bootstrap.servers (localhost:9092). The exit code is 1 if a step fails.
+    HOST:PORT is one of the client's bootstrap.servers. The exit code is 1 if a step fails.
     """
+    if address is not None:
+        options[BROKERS.parameter] = address
+    target = resolve_target(options)
+    properties = target.properties()
     try:
-        properties = {} if command_config is None else read_properties(command_config)
         check_client_properties(properties)
         settings = ClientProperties(properties).settings("doctor")
-    except UnreadableFile as error:
-        raise click.ClickException(error.sentence) from None
     except ConfigException as error:
-        raise click.ClickException(f"{command_config}: {error.sentence}") from None
-    address = address or properties.get("bootstrap.servers", "localhost:9092").partition(",")[0]
+        raise click.ClickException(f"{target.command_config or 'KAFKA_*'}: {error.sentence}") from None
+    address = target.bootstrap.partition(",")[0]
     host, colon, port = address.rpartition(":")
     if not colon or not port.isdecimal():
         raise click.UsageError(f"{address!r} is not HOST:PORT.")
     return asyncio.run(
-        _print_steps(_steps(host.strip("[]"), int(port), settings, **resources), as_json=as_json)
+        _print_steps(_steps(host.strip("[]"), int(port), settings, **options), as_json=as_json)
     )
 
 

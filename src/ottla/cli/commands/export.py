@@ -3,13 +3,13 @@
 from collections.abc import Iterator, Sized
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
 
 import click
 
 from ottla.cli.commands.connect.rest_client import worker_client
+from ottla.cli.toolkit.addresses import CONNECT, REGISTRY, Service
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.http_access import Services, service_url_options
+from ottla.cli.toolkit.http_access import Endpoint, service_url_options
 from ottla.cli.toolkit.output import printable, progress
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.serdes.serde import RegistryError
@@ -27,7 +27,7 @@ from ottla.web.http_client import PeerUnreachable
 @click.command()
 @cluster_options("DIRECTORY")
 @service_url_options
-def command(target: TargetCluster, directory: str, **urls: Any) -> None:
+def command(target: TargetCluster, directory: str, user: str | None) -> None:
     """Write the topics, users, ACLs, quotas, schemas and connectors of a cluster to a new directory.
 
     The files have no passwords or other secrets.
@@ -35,7 +35,6 @@ def command(target: TargetCluster, directory: str, **urls: Any) -> None:
     root = Path(directory)
     if any(root.glob("[!.]*")):
         raise click.ClickException(f"{root} is not empty, and an export overwrites nothing.")
-    services = Services(target, **urls)
     sections: dict[str, Sized | None] = {}
     files: dict[str, str] = {}
 
@@ -49,14 +48,16 @@ def command(target: TargetCluster, directory: str, **urls: Any) -> None:
         sections["users"] = await export_users(cluster)
         sections["acls"] = await export_acls(cluster)
         sections["quotas"] = await export_quotas(cluster)
-        with _optional("schemas", "registry", services):
+        with _optional("schemas", REGISTRY, target):
             from ottla.cli.commands.schemas.running import registry_client  # needs the extra `schemas`
             from ottla.operations.apply.schemas import export_schemas
 
-            sections["schemas"], schema_files = export_schemas(registry_client(services.endpoint("registry")))
+            sections["schemas"], schema_files = export_schemas(
+                registry_client(Endpoint(target, REGISTRY, user))
+            )
             files.update(schema_files)
-        with _optional("connectors", "connect", services):
-            async with worker_client(services.endpoint("connect")) as worker:
+        with _optional("connectors", CONNECT, target):
+            async with worker_client(Endpoint(target, CONNECT, user)) as worker:
                 sections["connectors"] = await export_connectors(worker)
 
     with progress("Exporting"):
@@ -73,7 +74,7 @@ def command(target: TargetCluster, directory: str, **urls: Any) -> None:
 
 
 @contextmanager
-def _optional(section: str, service: str, services: Services) -> Iterator[None]:
+def _optional(section: str, service: Service, target: TargetCluster) -> Iterator[None]:
     """Go on without a service that is unavailable, unless the user has named it."""
     try:
         yield
@@ -85,6 +86,6 @@ def _optional(section: str, service: str, services: Services) -> Iterator[None]:
         ValueError,
         ModuleNotFoundError,
     ) as error:
-        if getattr(services, service):
+        if target.find(service) and not target.is_local_default:
             raise click.ClickException(str(error)) from None
-        click.echo(f"The {section} are left out. To export them, add --{service} URL.", err=True)
+        click.echo(f"The {section} are left out. To export them, add {service.flag} URL.", err=True)

@@ -77,7 +77,7 @@ def show(target: TargetCluster, reader: str | None = None, **view: Any) -> int:
 
 
 @click.command()
-@cluster_options("READER")
+@cluster_options("READER", is_change=True)
 @click.option("--at", required=True, metavar="POSITION", help="The record, such as orders-0@17.")
 @_request_options
 def skip(
@@ -111,7 +111,7 @@ def skip(
 
 
 @click.command("send-again")
-@cluster_options("READER")
+@cluster_options("READER", is_change=True)
 @click.option("--topic", required=True, metavar="TOPIC", help="A topic that READER reads.")
 @click.option("--partition", type=click.IntRange(0), metavar="N", help="Only this partition.")
 @click.option("--offsets", metavar="RANGE", help="One offset of --partition, or a range such as 17-20.")
@@ -152,7 +152,7 @@ def send_again(
 
 
 @click.command()
-@cluster_options("READER")
+@cluster_options("READER", is_change=True)
 @audit_option
 @json_option
 def cancel(target: TargetCluster, reader: str, *, audit_topic: str | None, as_json: bool) -> int:

@@ -10,7 +10,7 @@ from ottla.operations.planner.layout import Goal
 
 
 @click.command()
-@cluster_options()
+@cluster_options(is_change=True)
 @click.option("--topic", "topics", multiple=True, metavar="NAME", help="Only this topic. Repeatable.")
 @click.option(
     "--replication-factor",

@@ -89,7 +89,7 @@ def restore_cluster(
 
 
 @command.command("topics")
-@cluster_options("URL")
+@cluster_options("URL", is_change=True)
 @click.option("--topic", "topics", multiple=True, required=True, metavar="TOPIC", help="Can be repeated.")
 @click.option("--as", "new_name", metavar="NAME", help="The new name of a single topic.")
 @click.option(

@@ -193,9 +193,11 @@ def _open_services(given: StartArguments, brokers: list[str], directory: str) ->
         return url if port and serve_on_demand(command, port, arguments) else ""
 
     registry = serve("registry", registry_port)
-    connect = "http://localhost:8083" if is_plain and not given.secure else ""
+    connect = "http://localhost:8083" if is_plain and not given.secure else "none"
     audit = f"--override=audit.file={directory}/console-audit.log"
-    console = serve("console", console_port, f"--registry={registry}", f"--connect={connect}", audit)
+    console = serve(
+        "console", console_port, f"--registry={registry or 'none'}", f"--connect={connect}", audit
+    )
     return "".join(f"  {name}  {url}\n" for name, url in (("console", console), ("schemas", registry)) if url)
 
 

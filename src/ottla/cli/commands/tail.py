@@ -13,10 +13,11 @@ from typing import Any, Final
 
 import click
 
+from ottla.cli.toolkit.addresses import REGISTRY
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.output import EXIT_PROBLEMS
-from ottla.cli.toolkit.record_schemas import DEFAULT_REGISTRY, record_schemas, registry_option
+from ottla.cli.toolkit.record_schemas import record_schemas
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import wall_ms
@@ -56,7 +57,7 @@ def _time(text: str) -> int:
 
 @click.command()
 @cluster_options("TOPIC", complete_topics)
-@registry_option
+@REGISTRY.option
 @click.option("--json", is_flag=True, help="Print each whole record as one line of JSON.")
 @click.option("--follow/--no-follow", default=True, help="Wait for new records.")
 @click.option("-n", "--last", type=_NUMBER, metavar="COUNT", help="Start at the last COUNT matches (10).")
@@ -70,12 +71,10 @@ def _time(text: str) -> int:
 @click.option("--header", default="", metavar="NAME[=TEXT]", help="Show only records with this header.")
 @click.option("--partition", type=_NUMBER, metavar="NUMBER", help="Read only this partition.")
 @click.option("--uncommitted", is_flag=True, help="Include records of aborted and open transactions.")
-def command(
-    target: TargetCluster, topic: str, registry: str | None, from_beginning: bool, **given: Any
-) -> int:
+def command(target: TargetCluster, topic: str, from_beginning: bool, **given: Any) -> int:
     """Show the newest records of a topic, and then new records as they arrive, until Ctrl+C.
 
-    It decodes JSON, Avro, Protobuf and HL7, by default with the registry at localhost:8081. It joins no group
+    It decodes JSON, Avro, Protobuf and HL7, and uses no registry with --registry none. It joins no group
     and creates no topic. A TIME is like 15m, 2h or 7d ago, or like '2026-03-01 14:30'. Searches ignore case.
     The exit code is 3 if records are left out, for example because a partition is offline.
     """
@@ -84,7 +83,7 @@ def command(
     options = SimpleNamespace(topic=topic, **given)
     if from_beginning:
         options.offset = 0
-    decoder = Decoder(record_schemas(target.properties(), registry, DEFAULT_REGISTRY))
+    decoder = Decoder(record_schemas(target))
     code_after_ctrl_c = 0 if options.follow else 130
 
     async def tail(cluster: Cluster) -> int:

@@ -36,7 +36,7 @@ def show(target: TargetCluster, topic: str | None = None, **view: Any) -> int:
 
 
 @command.command()
-@cluster_options("TOPIC")
+@cluster_options("TOPIC", is_change=True)
 @click.option(
     "--partitions", type=click.IntRange(1, 2**31 - 1), metavar="COUNT", help="Instead of num.partitions."
 )
@@ -61,7 +61,7 @@ def create(
 
 
 @command.command()
-@cluster_options("TOPIC", complete_topics)
+@cluster_options("TOPIC", complete_topics, is_change=True)
 @yes_option
 def delete(target: TargetCluster, topic: str, yes: bool) -> None:
     """Delete a topic with all its records."""

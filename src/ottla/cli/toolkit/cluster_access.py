@@ -5,14 +5,16 @@ import re
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial, wraps
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, TypeVar
 
 import click
 
-from ottla.cli.shared.client_properties import ClientProperties, read_properties
+from ottla.cli.shared.client_properties import ClientProperties
 from ottla.cli.shared.cluster_connection import addresses_of
 from ottla.cli.shared.files import UnreadableFile
-from ottla.cli.toolkit.options import Callback, Decorator, bootstrap_option, config_option
+from ottla.cli.toolkit.addresses import BROKERS, resolve_target
+from ottla.cli.toolkit.addresses import TargetCluster as TargetCluster
+from ottla.cli.toolkit.options import Callback, Decorator, config_option
 from ottla.cli.toolkit.output import suggestion_text
 from ottla.client.administering.groups import NodesUnknown
 from ottla.client.connecting.attempt import CallTimedOut
@@ -26,54 +28,45 @@ from ottla.protocol.errors import KafkaError
 from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.web.cluster_wait import serve_when_cluster_is_ready
 
-DEFAULT_BOOTSTRAP: Final = "localhost:9092"
 _TIMEOUTS: Final = {"default.api.timeout.ms": "10000", "request.timeout.ms": "5000"}
 Completer = Callable[[click.Context, click.Parameter, str], list[str]]
 Result = TypeVar("Result")
 
 
-class TargetCluster(NamedTuple):
-    """The cluster that a command works on."""
-
-    bootstrap: str
-    command_config: str | None
-
-    def properties(self) -> dict[str, str]:
-        """Read the client's properties. Raises UnreadableFile."""
-        return read_properties(self.command_config) if self.command_config else {}
+def target_of(words: Sequence[str], options: dict[str, Any]) -> TargetCluster:
+    """Resolve the addresses in `options`. The last HOST:PORT in `words` is short for `--bootstrap-server`."""
+    if options.get(BROKERS.parameter) is None:
+        addresses = (word for word in reversed(words) if re.fullmatch(r".+:\d+", word))
+        options[BROKERS.parameter] = next(addresses, None)
+    return resolve_target(options)
 
 
-def target_of(
-    words: Sequence[str], bootstrap_server: str | None, command_config: str | None
-) -> TargetCluster:
-    """Return the cluster at `bootstrap_server`, or else at the last HOST:PORT in `words`."""
-    addresses = (word for word in reversed(words) if re.fullmatch(r".+:\d+", word))
-    return TargetCluster(bootstrap_server or next(addresses, DEFAULT_BOOTSTRAP), command_config)
-
-
-def cluster_options(name: str = "", complete: Completer | None = None) -> Decorator:
+def cluster_options(
+    name: str = "", complete: Completer | None = None, *, is_change: bool = False
+) -> Decorator:
     """Add `[HOST:PORT]` and the options for a `TargetCluster`, and report the failures of that cluster.
 
     `name` declares one argument, such as `TOPIC` or the optional `[TOPIC]`, before or after the address.
     The command receives the target first, and then that argument if it is given.
+    With `is_change`, the cluster's address is printed first.
     """
     is_required = name[:1].isalpha()
 
     def decorate(callback: Callback) -> Callback:
         @click.argument("words", nargs=-1, metavar=f"{name} [HOST:PORT]".strip(), shell_complete=complete)
-        @bootstrap_option
+        @BROKERS.option
         @config_option
         @wraps(callback)
-        def with_target(
-            words: Sequence[str], bootstrap_server: str | None, command_config: str | None, **options: Any
-        ) -> Any:
+        def with_target(words: Sequence[str], **options: Any) -> Any:
             is_only_name = is_required and len(words) == 1  # a group id can look like an address
-            target = target_of(() if is_only_name else words, bootstrap_server, command_config)
+            target = target_of(() if is_only_name else words, options)
             names = [word for word in words if word != target.bootstrap]
             if is_required and not names:
                 raise click.UsageError(f"Missing argument {name}.")
             if len(names) > (1 if name else 0):
                 raise click.UsageError(f"Unexpected argument {names[-1]!r}.")
+            if is_change:
+                target.announce()
             with reporting_failures(target):
                 return callback(target, *names, **options)
 

@@ -13,11 +13,8 @@ _TIMEOUT_S = 1
 
 def _completer(fetch_names: Callable[[Cluster], Awaitable[list[str]]]) -> Completer:
     def complete(context: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
-        given = context.params
-        target = target_of(
-            given.get("words") or (), given.get("bootstrap_server"), given.get("command_config")
-        )
         try:
+            target = target_of(context.params.get("words") or (), dict(context.params))
             with reporting_failures(target):
                 names = run_connected(target, fetch_names, _TIMEOUT_S)
         except (click.ClickException, TimeoutError):

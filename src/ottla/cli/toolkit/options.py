@@ -50,11 +50,8 @@ def confirm(question: str) -> None:
 
 FILE = click.Path(readable=False)
 """A parameter type that shells complete as a path. The code that opens the file reports errors."""
-bootstrap_option = click.option(
-    "--bootstrap-server", metavar="LIST", help="The brokers, as HOST:PORT,…  [default: localhost:9092]"
-)
 config_option = click.option(
-    "--command-config", type=FILE, metavar="FILE", help="Client properties, such as those for TLS and SASL."
+    "--command-config", type=FILE, metavar="FILE", help="Client properties: addresses, TLS and SASL."
 )
 json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 override_option = pairs_option("--override", "overrides", help="Set a property, overriding FILE.")

@@ -11,10 +11,18 @@ from typing import Any, NamedTuple
 import click
 
 from ottla.cli.shared.connect.files import read_properties
+from ottla.cli.toolkit.addresses import (
+    BROKERS,
+    CONNECT,
+    NONE,
+    REGISTRY,
+    Service,
+    TargetCluster,
+    resolve_target,
+)
 from ottla.cli.toolkit.options import (
     FILE,
     Decorator,
-    bootstrap_option,
     combined,
     config_option,
     override_option,
@@ -30,7 +38,7 @@ def service_options(port: int) -> Decorator:
     """Return the options of a service whose default port is `port`."""
     return combined(
         click.argument("file", required=False, type=FILE),
-        bootstrap_option,
+        BROKERS.option,
         click.option(
             "--port",
             type=click.IntRange(0, 65_535),
@@ -44,6 +52,16 @@ def service_options(port: int) -> Decorator:
 
 socket_option = click.option("--socket", "sockets", type=int, multiple=True, hidden=True)
 """The file descriptors of the listening sockets that `ottla start` passes on."""
+
+
+def service_target(
+    options: dict[str, Any], properties: dict[str, str], keys: dict[Service, str]
+) -> TargetCluster:
+    """Resolve the addresses of a service, whose own `properties` and overrides can have them under `keys`."""
+    own = properties | dict(options["overrides"])
+    return resolve_target(
+        dict(options), {service: own[key].strip() or NONE for service, key in keys.items() if key in own}
+    )
 
 
 class ServiceCommand(NamedTuple):
@@ -72,10 +90,13 @@ class ServiceCommand(NamedTuple):
 
     def _properties(self, options: dict[str, Any], settings: dict[str, str | None]) -> dict[str, str]:
         properties = read_properties(options["file"]) if options["file"] else {}
-        client = read_properties(options["command_config"]) if options["command_config"] else {}
-        properties |= {self.client_prefix + key: value for key, value in client.items()}
+        keys = {service: service.key for service in (REGISTRY, CONNECT) if service.parameter in options}
+        keys[BROKERS] = self.client_prefix + BROKERS.key
+        target = service_target(options, properties, keys)
+        properties |= {self.client_prefix + key: value for key, value in target.properties().items()}
+        properties |= {key: target.find(service) or "" for service, key in keys.items()}
         given = settings | {
-            f"{self.client_prefix}bootstrap.servers": options["bootstrap_server"],
+            keys[BROKERS]: target.bootstrap,
             "listeners": None if options["port"] is None else f"http://localhost:{options['port']}",
         }
         properties |= {key: value for key, value in given.items() if value is not None}

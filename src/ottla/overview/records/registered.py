@@ -18,6 +18,7 @@ _FAILURES_MAX: Final = 10_000
 _UNKNOWN: Final = Text("The registry does not have its schema.")
 _NO_RESPONSE: Final = Text("The schema registry does not answer.")
 _REFUSED: Final = Text("The schema registry refuses to give its schema.")
+NO_REGISTRY: Final = Text("It seems to have a schema, but no schema registry is configured.")
 REGISTRY_PROBLEMS: Final = (_NO_RESPONSE, _REFUSED)
 """The problems that say nothing about the data."""
 
@@ -52,7 +53,7 @@ class Schemas:
         Raises NoSchema. The error omits the id, because the id could be a part of a masked value.
         """
         if self.registry is None:
-            raise NoSchema(Text("It seems to have a schema, but no schema registry is configured."))
+            raise NoSchema(NO_REGISTRY)
         if id_ in self.registry:
             return self.registry.find_blocking(id_)
         for key in (None, id_):

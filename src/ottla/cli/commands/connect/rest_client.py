@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 import click
 
-from ottla.cli.shared.connect.files import read_properties
+from ottla.cli.toolkit.addresses import CONNECT
 from ottla.cli.toolkit.http_access import Endpoint, endpoint_options
 from ottla.client import Admin
 from ottla.client.configuring.properties import client_properties
@@ -24,7 +24,8 @@ from ottla.web.http_client import HttpClient, PeerUnreachable, own_authorization
 from ottla.web.tls import peer_context, tls_settings
 from ottla.web.users import Credentials
 
-worker_options = endpoint_options("http://localhost:8083")
+worker_options = endpoint_options(CONNECT, is_change=True)
+"""The options of a command that changes connectors."""
 _TIMEOUT_S = 100
 """The HTTP timeout. It is longer than a worker takes for any request."""
 
@@ -58,7 +59,7 @@ def run_with_client(endpoint: Endpoint, work: Callable[[RestClient], Awaitable[i
         return asyncio.run(_run(endpoint, work))
     except PeerUnreachable as error:
         start = ottla_command("connect", "start")
-        sys.stderr.write(f"{error}\nTo start a worker: {start}\nTo name another, use --url.\n")
+        sys.stderr.write(f"{error}\nTo start a worker: {start}\nTo name another, use --connect.\n")
     except (ApplyRefused, ConfigException) as error:
         sys.stderr.write(f"ottla connect: {error}\n")
     return 1
@@ -71,7 +72,7 @@ async def _run(endpoint: Endpoint, work: Callable[[RestClient], Awaitable[int]])
 
 @asynccontextmanager
 async def worker_client(endpoint: Endpoint) -> AsyncIterator[RestClient]:
-    properties = {} if endpoint.command_config is None else read_properties(endpoint.command_config)
+    properties = endpoint.target.properties()
     login = await _login(endpoint, properties)
     url = _url(endpoint.url)
     async with aclosing(

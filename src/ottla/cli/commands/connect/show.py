@@ -6,8 +6,9 @@ from typing import Any, Final
 
 import click
 
-from ottla.cli.commands.connect.rest_client import RestClient, run_with_client, worker_options
-from ottla.cli.toolkit.http_access import Endpoint
+from ottla.cli.commands.connect.rest_client import RestClient, run_with_client
+from ottla.cli.toolkit.addresses import CONNECT
+from ottla.cli.toolkit.http_access import Endpoint, endpoint_options
 from ottla.cli.toolkit.output import Screen, number_text, printable, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.core.dead_letter import reader_name
@@ -21,7 +22,7 @@ Json = dict[str, Any]
 
 
 @click.command("show")
-@worker_options
+@endpoint_options(CONNECT)
 @view_options
 def command(endpoint: Endpoint, **view: Any) -> int:
     """Show the rate, lag and last error of connectors (the default)."""

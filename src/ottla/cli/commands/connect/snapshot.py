@@ -22,7 +22,7 @@ def snapshot(endpoint: Endpoint, connector: str, tables: tuple[str, ...], yes: b
     """
     if not yes:
         confirm("All consumers and sinks get these rows again. Take the snapshot?")
-    progress = ottla_command("connect", "--url", endpoint.url)
+    progress = ottla_command("connect", "--connect", endpoint.url)
     return _request(endpoint, connector, "snapshot", tables, f"The snapshot is requested. See `{progress}`.")
 
 

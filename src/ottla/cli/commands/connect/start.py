@@ -6,8 +6,9 @@ from typing import Any
 import click
 
 from ottla.cli.shared.connect.files import read_properties
+from ottla.cli.toolkit.addresses import BROKERS
 from ottla.cli.toolkit.options import FILE
-from ottla.cli.toolkit.service_command import service_options
+from ottla.cli.toolkit.service_command import service_options, service_target
 from ottla.connect.config.worker_config import DistributedConfig
 
 _FILES = "files"
@@ -35,8 +36,8 @@ _DEFAULTS = {
 def command(**options: Any) -> int:
     """Run a Connect worker.
 
-    FILE has properties, as for connect-distributed.sh. Without FILE, the worker uses the brokers at
-    localhost:9092, writes JSON without schemas, and lets connectors use the directory ./files.
+    FILE has properties, as for connect-distributed.sh. Without FILE, the worker writes JSON without schemas,
+    and lets connectors use the directory ./files.
     """
     from ottla.cli.shared.connect.process import run_until_signal  # slow, and only this subcommand needs it
 
@@ -61,11 +62,12 @@ def _properties(options: dict[str, Any], directory: Path) -> dict[str, str]:
         dict(_DEFAULTS) if options["file"] is None else read_properties(str(directory / options["file"]))
     )
     if options["command_config"] is not None:
-        login = read_properties(str(directory / options["command_config"]))
-        prefixes = ("", "producer.", "consumer.", "admin.")
-        properties |= {prefix + key: text for prefix in prefixes for key, text in login.items()}
+        options = options | {"command_config": str(directory / options["command_config"])}
+    target = service_target(options, properties, {BROKERS: BROKERS.key})
+    prefixes = ("", "producer.", "consumer.", "admin.")
+    properties |= {prefix + key: text for prefix in prefixes for key, text in target.properties().items()}
     given = {
-        "bootstrap.servers": options["bootstrap_server"],
+        "bootstrap.servers": target.bootstrap,
         "listeners": None if options["port"] is None else f"http://localhost:{options['port']}",
         "plugin.path": options["plugin_path"],
     }

@@ -1,6 +1,7 @@
 """The subcommands of `ottla schemas` that work with subjects."""
 
 from difflib import unified_diff
+from functools import partial
 from pathlib import Path
 
 import click
@@ -68,7 +69,7 @@ def diff(client: RestClient, subject: str, versions: tuple[int, ...]) -> Output:
 @click.argument("path", type=click.Path(path_type=Path), metavar="FILE")
 @click.option("--reference", multiple=True, metavar="NAME=SUBJECT[:VERSION]", help="A schema that FILE uses.")
 @click.option("--dry-run", is_flag=True, help="Only check whether the schema is compatible.")
-@with_registry
+@partial(with_registry, is_change=True)
 def register(
     client: RestClient, subject: str, path: Path, reference: tuple[str, ...], dry_run: bool
 ) -> Output:
@@ -97,7 +98,7 @@ def register(
 @click.option(
     "--policy", type=click.Choice(["STRICT", "LENIENT"], case_sensitive=False), help="For JSON Schemas."
 )
-@with_registry
+@partial(with_registry, is_change=True)
 def configure(client: RestClient, subject: str, compatibility: str | None, policy: str | None) -> Output:
     """Show or set the compatibility rules of a subject."""
     path = subject_path(subject, "config")

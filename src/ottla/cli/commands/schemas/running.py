@@ -7,11 +7,10 @@ from typing import Any, NamedTuple
 
 import click
 
-from ottla.cli.shared.connect.files import read_properties
+from ottla.cli.toolkit.addresses import REGISTRY
 from ottla.cli.toolkit.http_access import Endpoint, endpoint_options
 from ottla.cli.toolkit.options import Callback, json_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, printable, render
-from ottla.cli.toolkit.record_schemas import DEFAULT_REGISTRY
 from ottla.client.configuring.security_properties import sasl_arguments
 from ottla.client.schemas.rest_client import Login, RestClient
 from ottla.client.serdes.serde import RegistryError
@@ -30,10 +29,10 @@ class Output(NamedTuple):
     has_problems: bool = False
 
 
-def with_registry(work: Callable[..., Output]) -> Callback:
+def with_registry(work: Callable[..., Output], *, is_change: bool = False) -> Callback:
     """Add the shared options, call `work` with a client of the registry, and print its output."""
 
-    @endpoint_options(DEFAULT_REGISTRY)
+    @endpoint_options(REGISTRY, is_change=is_change)
     @json_option
     @wraps(work)
     def run(endpoint: Endpoint, as_json: bool, **options: Any) -> int:
@@ -43,7 +42,8 @@ def with_registry(work: Callable[..., Output]) -> Callback:
             message = printable(str(error), keep="\n\t")
             is_outage = isinstance(error, RegistryError) and error.is_temporary and error.error_code is None
             if is_outage and message.startswith("The schema registry"):  # not its identity provider
-                message += f"\nTo start a registry: {ottla_command('registry')}\nTo name another, use --url."
+                start = ottla_command("registry")
+                message += f"\nTo start a registry: {start}\nTo name another, use --registry."
             raise click.ClickException(message) from None
         print(json.dumps(output.json, indent=2) if as_json else render(output.screen))
         return EXIT_PROBLEMS if output.has_problems else 0
@@ -52,9 +52,12 @@ def with_registry(work: Callable[..., Output]) -> Callback:
 
 
 def registry_client(endpoint: Endpoint) -> RestClient:
-    properties = {} if endpoint.command_config is None else read_properties(endpoint.command_config)
+    properties = endpoint.target.properties()
     given = sasl_arguments(properties) if "SASL" in properties.get("security.protocol", "").upper() else {}
     login = Login(given.get("sasl_username"), given.get("sasl_password"), given.get("sasl_oauth_token"))
     if endpoint.user:
         login = Login(endpoint.user, endpoint.password())
-    return RestClient(endpoint.url, login, tls_settings(properties, ""), _TIMEOUT_S)
+    elif user_info := properties.get("basic.auth.user.info"):
+        name, _, password = user_info.strip().partition(":")
+        login = Login(name, password)
+    return RestClient(endpoint.url, login, tls_settings(properties, "schema.registry."), _TIMEOUT_S)

@@ -1,0 +1,152 @@
+"""Resolves the addresses of the brokers, the schema registry and Connect, for all of Ottla's commands.
+
+Each address comes from its option, or else from the file of `--command-config`, or else from its variable.
+The local defaults apply only if no address is named at all, so that a command never mixes two installations.
+"""
+
+import os
+from codecs import BOM_UTF8
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from difflib import get_close_matches
+from typing import Any, Final, NamedTuple
+
+import click
+
+from ottla.cli.shared.files import UnreadableFile, read_bytes
+from ottla.cli.toolkit.options import Callback
+from ottla.client.configuring.properties import environment_properties
+from ottla.config.config_exception import ConfigException
+from ottla.config.properties_file import parse_properties
+from ottla.config.providers import resolve_variables
+
+NONE: Final = "none"
+"""The address that turns a service off."""
+
+
+class Service(NamedTuple):
+    """How the address of a service is spelt as an option, as a property and as an environment variable."""
+
+    title: str
+    flag: str
+    key: str
+    variable: str
+    local: str
+
+    @property
+    def parameter(self) -> str:
+        return self.flag.removeprefix("--").replace("-", "_")
+
+    def option(self, callback: Callback) -> Callback:
+        """Add the service's option to a command."""
+        text = (
+            f"{self.title}. Default: {self.key} in --command-config, or {self.variable}. "
+            f"If no address is named at all: {self.local}."
+        )
+        return click.option(self.flag, metavar="LIST" if self is BROKERS else "URL", help=text)(callback)
+
+
+BROKERS: Final = Service(
+    title="Cluster",
+    flag="--bootstrap-server",
+    key="bootstrap.servers",
+    variable="KAFKA_BOOTSTRAP_SERVERS",
+    local="localhost:9092",
+)
+REGISTRY: Final = Service(
+    title="Schema registry",
+    flag="--registry",
+    key="schema.registry.url",
+    variable="SCHEMA_REGISTRY_URL",
+    local="localhost:8081",
+)
+CONNECT: Final = Service(
+    title="Connect worker",
+    flag="--connect",
+    key="connect.url",
+    variable="CONNECT_URL",
+    local="localhost:8083",
+)
+_SERVICES: Final = (BROKERS, REGISTRY, CONNECT)
+
+
+@dataclass(frozen=True, slots=True)
+class TargetCluster:
+    """The cluster that a command works on, with its registry and its Connect worker."""
+
+    _named: Mapping[Service, str]
+    _properties: Mapping[str, str] = field(repr=False)
+    command_config: str | None
+
+    @property
+    def is_local_default(self) -> bool:
+        return set(self._named.values()) <= {NONE}
+
+    @property
+    def bootstrap(self) -> str:
+        return self.address(BROKERS)
+
+    def find(self, service: Service) -> str | None:
+        """Return the brokers or the URL of a service, or None if the command must not use that service."""
+        address = self._named.get(service, service.local if self.is_local_default else NONE)
+        if address == NONE:
+            return None
+        return address if service is BROKERS or "://" in address else f"http://{address}"
+
+    def address(self, service: Service) -> str:
+        """Return the address of a service that the command needs. Raises UsageError."""
+        if (address := self.find(service)) is None:
+            raise click.UsageError(
+                f"Add {service.flag}, or {service.key} in the file of --command-config, or set "
+                f"{service.variable}. The default {service.local} applies only if no other address is named."
+            )
+        return address
+
+    def announce(self, service: Service = BROKERS) -> None:
+        """Print the address at which the command makes its change."""
+        click.echo(f"{service.title}: {self.address(service)}", err=True)
+
+    def properties(self) -> dict[str, str]:
+        """Return the client properties, without the addresses."""
+        keys = {service.key for service in _SERVICES}
+        return {key: value for key, value in self._properties.items() if key not in keys}
+
+
+def resolve_target(options: dict[str, Any], configured: Mapping[Service, str] | None = None) -> TargetCluster:
+    """Remove the addresses and `command_config` from a command's options, and return what they name.
+
+    Args:
+        configured: The addresses in a service's own file. They override only the variables.
+
+    Raises:
+        ClickException: The file is invalid, or an address is empty, as after an unset variable of a shell.
+    """
+    path = options.pop("command_config", None)
+    properties = {} if path is None else _read_command_config(path)
+    named = dict(configured or {})
+    for service in _SERVICES:
+        if (given := options.pop(service.parameter, None)) is not None:
+            named[service] = given.strip()
+        elif service.key in properties:
+            named[service] = properties[service.key].strip()
+        if named.get(service) == "":
+            raise click.UsageError(f"The address in {service.flag} or {service.key} is empty.")
+    variables = {service: text for service in _SERVICES if (text := os.environ.get(service.variable))}
+    if BROKERS in variables and (variables | named)[BROKERS] == variables[BROKERS]:
+        properties = environment_properties() | properties  # no other cluster may get these credentials
+    return TargetCluster(variables | named, properties, path)
+
+
+def _read_command_config(path: str) -> dict[str, str]:
+    try:
+        properties = parse_properties(read_bytes(path).removeprefix(BOM_UTF8))
+        for key in (service.key for service in _SERVICES):
+            if key in properties:
+                properties[key] = resolve_variables(properties)[key]
+            elif misspelt := get_close_matches(key, properties, cutoff=0.93):
+                raise ConfigException(f"Did you mean {key} by {misspelt[0]}?")
+    except UnreadableFile as error:
+        raise click.ClickException(error.sentence) from None
+    except (ConfigException, ValueError) as error:
+        raise click.ClickException(f"{path}: {error}") from None
+    return properties
