@@ -1,12 +1,15 @@
-"""`ottla topics create`, `ottla produce` and `ottla topics delete`."""
+"""The commands that change topics, records and groups."""
 
 import io
 import json
+import time
 from collections.abc import Callable, Iterator
 
 import pytest
 
 from ottla.cli.main import run
+from ottla.client import TopicPartition
+from ottla.client.blocking import Admin, Producer
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.testing import Kafka, broker
@@ -52,7 +55,7 @@ def test_an_invalid_topic_setting_is_reported(ottla: Ottla) -> None:
 def test_a_topic_is_deleted_only_with_a_confirmation(ottla: Ottla, kafka: Kafka) -> None:
     topic = kafka.topic()
     assert ottla(f"topics delete {topic}")[0] == 1
-    assert ottla(f"topics delete {topic} --yes") == (0, f"Deleted topic {topic}.\n")
+    assert ottla(f"topics delete {topic} --yes")[1].endswith(f"Deleted topic {topic}.\n")
     assert ottla(f"topics {topic}")[0] == 1
 
 
@@ -95,3 +98,95 @@ def test_plain_data_needs_an_option_after_a_record_with_a_schema(
     assert "has a schema id" in ottla(f"produce {topic} {options}", b"{}")[1]
     assert ottla(f"produce {topic} --no-schema", b"{}")[0] == 0
     assert len(kafka.read(topic)) == 4
+
+
+def test_a_tombstone_has_a_key_and_a_null_value(ottla: Ottla, kafka: Kafka) -> None:
+    topic = kafka.topic()
+    ottla(f"produce {topic} --tombstone --key a")
+    ottla(f"produce {topic} --tombstone", b"b\n")
+    assert [(record.key, record.value) for record in kafka.read(topic)] == [(b"a", None), (b"b", None)]
+
+
+def test_produce_writes_the_records_that_tail_prints(ottla: Ottla, kafka: Kafka) -> None:
+    source, copy = kafka.topic(), kafka.topic()
+    hl7 = "MSH|^~\\&|||||||ADT^A01|1|P|2.5||||||8859/1\rPID|1||||Muñoz\r".encode("latin-1")
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        for data in (None, b"", b"null", b'"a"', b"1\r\n\x1b", b"\xff\0", b'{"a":1.10}', b"{", hl7):
+            producer.send(source, data, key=data, headers=[("h", data)])
+        producer.send(source, b"", key=b'{"id": 1}')
+    assert ottla(f"produce {copy} --json", ottla(f"tail {source} --json --no-follow")[1].encode())[0] == 0
+    written, copied = (
+        [(record.key, record.value, record.headers) for record in kafka.read(name)] for name in (source, copy)
+    )
+    assert copied == written
+
+
+def test_a_decoded_record_is_written_only_with_a_schema(ottla: Ottla, kafka: Kafka, avro_topic: str) -> None:
+    kafka.produce(avro_topic, b"\0\0\0\0\1\2")
+    line = ottla(f"tail {avro_topic} --json --no-follow --registry {REGISTRY}")[1].encode()
+    assert "needs the subject" in ottla(f"produce {kafka.topic()} --json", line)[1]
+    ottla(f"produce {avro_topic} --json --registry {REGISTRY}", line)
+    assert [record.value for record in kafka.read(avro_topic)] == [b"\0\0\0\0\1\2"] * 2
+
+
+@pytest.mark.parametrize("line", [b"text", b'{"key": "a"}', b'{"value": "!", "valueFormat": "binary"}'])
+def test_a_line_that_is_no_record_is_refused(ottla: Ottla, kafka: Kafka, line: bytes) -> None:
+    assert "Line 1: " in ottla(f"produce {kafka.topic()} --json", line)[1]
+
+
+@pytest.fixture
+def aged(kafka: Kafka) -> str:
+    """A topic with records that are 9.5, 8.5, … 0.5 days old, and a group of its name at offset 4."""
+    topic = kafka.topic(retention_ms=-1)
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        for day in range(10):
+            producer.send(topic, b"x" * 930, timestamp_ms=int(time.time() - (9.5 - day) * 86_400) * 1000)
+    with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 4})
+    return topic
+
+
+@pytest.mark.parametrize(
+    ("change", "count"),
+    [
+        ("alter-config --set retention.ms=30d", 0),
+        ("alter-config --set retention.ms=48h", 8),
+        ("alter-config --set retention.ms=30ms", 10),
+        ("alter-config --set retention.bytes=4kB", 6),
+        ("alter-config --unset retention.ms", 3),
+        ("empty", 10),
+        ("delete", 10),
+    ],
+)
+def test_a_preview_counts_the_records_that_go(ottla: Ottla, aged: str, change: str, count: int) -> None:
+    before = ottla(f"topics describe {aged}")
+    assert json.loads(ottla(f"topics {change} {aged} --dry-run --json")[1])["recordsDeleted"] == count
+    assert ottla(f"topics describe {aged}") == before
+
+
+@pytest.mark.parametrize("setting", ["retention.ms=30", "retention.ms=3M", "retention.bytes=5d"])
+def test_a_retention_with_an_unclear_unit_is_refused(ottla: Ottla, kafka: Kafka, setting: str) -> None:
+    assert (
+        "needs one of these units" in ottla(f"topics alter-config {kafka.topic()} --set {setting} --yes")[1]
+    )
+
+
+def test_an_emptied_topic_keeps_its_end_offset(ottla: Ottla, aged: str) -> None:
+    ottla(f"topics empty {aged} --yes")
+    [partition] = json.loads(ottla(f"topics describe {aged} --json")[1])["partitions"]
+    assert (partition["startOffset"], partition["endOffset"]) == (10, 10)
+
+
+@pytest.mark.parametrize(
+    ("option", "offset"),
+    [("--to start", 0), ("--to end", 10), ("--to 2d", 8), ("--to-offset 5", 5), ("--shift-by -1", 3)],
+)
+def test_a_reset_commits_the_chosen_offset(ottla: Ottla, aged: str, option: str, offset: int) -> None:
+    assert ottla(f"groups reset-offsets {aged} {option} --yes")[0] == 0
+    assert (
+        json.loads(ottla(f"groups describe {aged} --json")[1])[aged]["partitions"][0]["committed"] == offset
+    )
+
+
+def test_a_group_is_deleted_only_with_a_confirmation(ottla: Ottla, aged: str) -> None:
+    assert [ottla(f"groups delete {aged} {option}")[0] for option in ("", "--yes", "--yes")] == [1, 0, 1]

@@ -28,6 +28,7 @@ RUN_PAGES = [
     "docs/operations/listeners.md",
     "docs/operations/growing.md",
     "docs/operations/apply.md",
+    "docs/operations/everyday-tasks.md",
     "docs/operations/backup.md",
     "docs/server/guarantees.md",
     "docs/operations/monitoring.md",

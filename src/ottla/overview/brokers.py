@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple, TypeVar
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -59,6 +59,14 @@ async def call_each(cluster: Cluster, calls: Iterable[Call[Result]]) -> list[Res
         return await call_or_none(cluster, call)
 
     return await asyncio.gather(*map(result_of, calls))
+
+
+async def validate(cluster: Cluster, call: Call[Any]) -> None:
+    """Let the cluster check a request without carrying it out. Raises ApiError."""
+    request: Any = call.request
+    request.validate_only = True
+    await cluster.call(call)
+    request.validate_only = False
 
 
 async def probe_brokers(cluster: Cluster) -> Brokers:

@@ -1,7 +1,9 @@
 """Plans new offsets for a group, and applies exactly such a plan."""
 
+import asyncio
 from collections.abc import Sequence
-from typing import Literal, NamedTuple
+from contextlib import suppress
+from typing import Final, Literal, NamedTuple
 
 from ottla.client.administering.groups import alter_offsets
 from ottla.client.connecting.cluster import Cluster
@@ -10,10 +12,17 @@ from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.share_groups import alter_share_offsets
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.overview.brokers import Brokers, call_or_none, known_offsets
-from ottla.overview.groups import GroupProgress, fetch_groups
+from ottla.overview.findings import NotFound
+from ottla.overview.groups import GroupProgress, fetch_groups, time_of_record
+from ottla.overview.phrases import listed
 from ottla.overview.text import Text
-from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
+
+_READING_S: Final = 3
+_STATE_STAYS: Final = Text(
+    "The state stores of the application stay as they are, so messages that it reads again count twice."
+)
 
 
 class ResetTarget(NamedTuple):
@@ -41,6 +50,17 @@ class Plan(NamedTuple):
     ends: dict[TopicPartition, int]
     left_out: list[TopicPartition]
     """Partitions without a leader that responds, or without an offset to shift."""
+    times_ms: dict[TopicPartition, int | None]
+    """The timestamp of the first record that the group will read, where it could be read."""
+    warnings: list[Text]
+
+    @property
+    def repeated(self) -> int:
+        return sum(max(0, move.before - move.after) for move in self.moves if move.before is not None)
+
+    @property
+    def skipped(self) -> int:
+        return sum(max(0, move.after - move.before) for move in self.moves if move.before is not None)
 
 
 async def input_topics(cluster: Cluster, group: GroupProgress) -> list[str]:
@@ -60,10 +80,23 @@ async def plan_reset(
     cluster: Cluster,
     brokers: Brokers,
     group: GroupProgress,
-    partitions: Sequence[TopicPartition],
+    *,
     target: ResetTarget,
+    topic: str | None,
+    partition: int | None,
 ) -> Plan:
-    """Compute the new offsets. Each lies between the start and the end of its partition."""
+    """Compute the new offsets. Each lies between the start and the end of its partition.
+
+    `topic` and `partition` limit the reset. Raises NotFound if the group has no such partition.
+    """
+    partitions = [
+        TopicPartition(name, number)
+        for name in await input_topics(cluster, group)
+        for number in cluster.view.partitions_of(name)
+        if topic in (None, name) and partition in (None, number)
+    ]
+    if not partitions:
+        raise NotFound(Text("The group has no such partition."))
     starts = await known_offsets(cluster, brokers, partitions, EARLIEST)
     ends = await known_offsets(cluster, brokers, partitions, LATEST)
     before = {name: at.committed for name, at in group.partitions.items() if at.committed is not None}
@@ -84,18 +117,44 @@ async def plan_reset(
         Move(name, before.get(name), max(starts[name], min(wanted[name], ends[name])))
         for name in sorted(known)
     ]
-    return Plan(moves, ends, [name for name in partitions if name not in known])
+    warnings = [_STATE_STAYS] if group.listing.type is GroupType.STREAMS else []
+    if left_out := [name for name in partitions if name not in known]:
+        warnings.append(
+            Text(
+                "Left out, because they have no leader that answers or no offset to move: {partitions}.",
+                partitions=listed(left_out),
+            )
+        )
+    return Plan(moves, ends, left_out, times_ms=await _first_times(cluster, moves, ends), warnings=warnings)
 
 
-async def apply_reset(cluster: Cluster, name: str, moves: Sequence[Move]) -> None:
-    """Set the offsets, unless they have moved since the plan. Raises ApiError, CallTimedOut, NotFound."""
-    (group,) = (await fetch_groups(cluster, name)).groups
+async def _first_times(
+    cluster: Cluster, moves: Sequence[Move], ends: dict[TopicPartition, int]
+) -> dict[TopicPartition, int | None]:
+    times_ms: dict[TopicPartition, int | None] = {}
+    now_s = asyncio.get_running_loop().time
+    deadline_s = now_s() + _READING_S
+    for name, _, offset in moves:
+        if offset < ends[name] and now_s() < deadline_s and (leader := cluster.view.leader(name)) is not None:
+            with suppress(KafkaError):  # the preview shows the time as unknown
+                times_ms[name], _ = await time_of_record(cluster, leader, name, offset, ends[name])
+    return times_ms
+
+
+def check_is_stopped(group: GroupProgress) -> None:
+    """Raise ApiError unless the group is known to have no members."""
     if group.error is not None:
         raise ApiError(
             ErrorCode.INVALID_REQUEST, Text("The coordinator answered: {error}", error=group.error)
         )
     if group.members != ():
         raise ApiError(ErrorCode.NON_EMPTY_GROUP, Text("The group has members. Stop them first."))
+
+
+async def apply_reset(cluster: Cluster, name: str, moves: Sequence[Move]) -> None:
+    """Set the offsets, unless they have moved since the plan. Raises ApiError, CallTimedOut, NotFound."""
+    (group,) = (await fetch_groups(cluster, name)).groups
+    check_is_stopped(group)
     committed = {partition: at.committed for partition, at in group.partitions.items()}
     if any(committed.get(move.partition) != move.before for move in moves):
         text = Text("The offsets of the group have changed since the preview. Make a new preview.")

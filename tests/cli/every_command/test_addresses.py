@@ -45,7 +45,7 @@ WITHOUT_CLUSTER = re.compile(
     "|backup (key|list|ends|verify)|restore cluster|standby .*"
 )
 ONLY_READS = re.compile(
-    "tail|groups|cluster|transactions|doctor|may-stop|export|backup run|explain .*"
+    "tail|cluster|transactions|doctor|may-stop|export|backup run|explain .*"
     "|.* (show|list|describe|diff|check)"
 )
 SERVICES = ("console", "registry", "connect start")
@@ -87,6 +87,10 @@ def words_of(command: str) -> list[str]:
     lines = OWN_LINES + [line for line in lines if "$" in line]
     line = next(line for line in lines if line.startswith(f"{command} "))
     return re.sub(r"--\w+ \$URL|\S*\$\w+|\[--json]", "", line).split()
+
+
+def slow(*values: str) -> list[object]:
+    return [pytest.param(value, marks=pytest.mark.slow) for value in values]
 
 
 def port_of(address: str) -> int:
@@ -191,7 +195,7 @@ def test_a_command_uses_the_named_addresses_and_a_change_prints_them(
     assert ONLY_READS.fullmatch(command) or re.search(announcement, output)
 
 
-@pytest.mark.parametrize("option", SPELLINGS)
+@pytest.mark.parametrize("option", ["--bootstrap-server", *slow("--registry", "--connect")])
 @pytest.mark.parametrize("command", COMMANDS)
 def test_one_named_address_turns_off_all_local_defaults(
     command: str, option: str, named: Site, ports: set[int], monkeypatch: pytest.MonkeyPatch
@@ -212,7 +216,7 @@ def test_an_empty_or_misspelt_name_does_not_mean_the_local_cluster(mistake: str,
     assert not ports
 
 
-@pytest.mark.parametrize("way", [*(pytest.param(way, marks=pytest.mark.slow) for way in WAYS[:2]), WAYS[2]])
+@pytest.mark.parametrize("way", [*slow("option", "file"), "variable"])
 @pytest.mark.parametrize("service", SERVICES)
 def test_a_service_connects_to_the_named_cluster(
     service: str, way: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

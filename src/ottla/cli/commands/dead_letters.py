@@ -2,7 +2,6 @@
 
 import sys
 from collections.abc import Iterable, Sequence
-from datetime import datetime
 from functools import partial
 from itertools import islice
 from typing import Any, Final, NamedTuple
@@ -13,7 +12,7 @@ from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run
 from ottla.cli.toolkit.default_group import DefaultGroup
 from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.options import combined, confirm, yes_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, table
+from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, table, time_text
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.dead_letter import LetterId
@@ -164,7 +163,7 @@ def _letters_screen(listing: _Listing) -> Screen:
             letter.id,
             letter.reader or "(unknown)",
             _origin(letter),
-            _time(letter.failed_at_ms),
+            time_text(letter.failed_at_ms),
             letter.attempts or "?",
             letter.state,
             ": ".join(filter(None, (letter.error_class, letter.message))),
@@ -209,13 +208,6 @@ def _origin(letter: OpenLetter) -> str:
     if letter.origin_offset is not None:
         return f"{letter.origin}@{letter.origin_offset}"
     return " for ".join(filter(None, (letter.source_position, letter.origin.topic))) or "(unknown)"
-
-
-def _time(time_ms: int) -> str:
-    try:
-        return f"{datetime.fromtimestamp(time_ms / 1000).astimezone():%Y-%m-%d %H:%M:%S}"
-    except (ValueError, OverflowError, OSError):
-        return "?"
 
 
 command = DefaultGroup(

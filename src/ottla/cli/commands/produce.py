@@ -1,10 +1,12 @@
 """`ottla produce`: write records to a topic, with its schema if it has one."""
 
+import json
 import os
 import sys
 from collections.abc import Iterator
 from contextlib import nullcontext
-from typing import Final
+from dataclasses import dataclass
+from typing import Any, Final
 
 import click
 
@@ -19,6 +21,7 @@ from ottla.client.configuring.properties import client_properties
 from ottla.client.serdes.serde import RegistryError
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.drafts import Draft, encode
+from ottla.overview.records.export import ExportedPart, ExportedRecord, parse_json_line
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.schema_use import parts_with_schema
 from ottla.overview.topics import fetch_topics
@@ -26,6 +29,7 @@ from ottla.protocol.errors import AuthorizationFailed
 from ottla.schemas.errors import Code
 
 _LINE_BYTES_MAX: Final = 64 * 2**20
+_REMEDY: Final = "Name the registry with --registry URL, or a --subject. For plain data, add --no-schema."
 
 
 @click.command()
@@ -36,15 +40,18 @@ _LINE_BYTES_MAX: Final = 64 * 2**20
 @REGISTRY.option
 @click.option("--subject", help="The subject of the values' schema, instead of TOPIC-value.")
 @click.option("--no-schema", is_flag=True, help="Write the lines unchanged, and ask no registry.")
+@click.option("--tombstone", is_flag=True, help="Write a null value for --key, or for the key in each line.")
+@click.option(
+    "--json", "as_json", is_flag=True, help="Read records as tail --json prints them, and print JSON."
+)
 def command(
     target: TargetCluster,
     topic: str,
     *,
-    key: str | None,
-    key_separator: str | None,
     headers: list[tuple[str, str]],
     subject: str | None,
     no_schema: bool,
+    **layout: Any,
 ) -> None:
     """Write each non-empty line of standard input to a topic, as one record.
 
@@ -52,46 +59,92 @@ def command(
     encoded with the newest schema. The command stops at the first invalid line. A topic whose newest record
     has a schema id needs such a subject, or --no-schema.
     """
-    if key is not None and key_separator:
-        raise click.UsageError("Give either --key or --key-separator.")
+    source = _Input(**layout)
     if no_schema and subject:
         raise click.UsageError("Give either --subject or --no-schema.")
     run_connected(target, lambda cluster: fetch_topics(cluster, topic))  # a typo must not create a topic
-    schemas = Schemas(None) if no_schema else record_schemas(target)
+    schemas = None if no_schema else record_schemas(target)
     keys = _Serializer(schemas, f"{topic}-key")
     values = _Serializer(schemas, subject or f"{topic}-value")
     if subject and values.schema_id is None:
         raise click.ClickException(f"There is no subject {subject}. Check --subject and --registry.")
     if not no_schema:
-        written = {"value": values} | ({"key": keys} if key is not None or key_separator else {})
+        written = ({} if source.tombstone else {"value": values}) | ({"key": keys} if source.has_keys else {})
         _check_schemas(target, topic, written)
     encoded_headers = [(name, os.fsencode(value)) for name, value in headers]
     count = 0
-    if is_typed := sys.stdin.isatty():
+    if is_typed := source.needs_lines and sys.stdin.isatty():
         click.echo(f"Type one record per line, {values}. Ctrl+D ends the input.", err=True)
     with nullcontext() if is_typed else progress(f"Writing to {topic}"), _producer(target) as producer:
         write = producer.send if is_typed else producer.enqueue
-        for number, line in _numbered_lines():
+        for number, line in _numbered_lines() if source.needs_lines else [(1, b"")]:
             try:
-                key_data, value = _split(line, key, key_separator)
-                write(topic, values(value), key=keys(key_data), headers=encoded_headers)
+                record = source.parse(line)
+                write(
+                    topic,
+                    values(record.value),
+                    key=keys(record.key),
+                    headers=[*record.headers, *encoded_headers],
+                    timestamp_ms=record.timestamp_ms,
+                )
             except (ReadRefused, ValueError) as error:
                 raise click.ClickException(
                     f"Line {number}: {error}\nRecords written before it: {count}"
                 ) from None
             count += 1
-    print(f"Wrote {count} record{'s' * (count != 1)} to {topic}, {values}.")
+    if source.as_json:
+        print(json.dumps({"status": "done", "cluster": target.bootstrap, "topic": topic, "records": count}))
+    elif source.tombstone:
+        print(f"Wrote {count} tombstone{'s' * (count != 1)} to {topic}.")
+    else:
+        print(f"Wrote {count} record{'s' * (count != 1)} to {topic}, {values}.")
+
+
+@dataclass(frozen=True, slots=True)
+class _Input:
+    """The options that say what a line of the input holds."""
+
+    key: str | None
+    key_separator: str | None
+    tombstone: bool
+    as_json: bool
+
+    def __post_init__(self) -> None:
+        if (self.key is not None or self.tombstone) + bool(self.key_separator) + self.as_json > 1:
+            raise click.UsageError("--json and --key-separator exclude each other, --key and --tombstone.")
+
+    @property
+    def has_keys(self) -> bool:
+        return self.key is not None or bool(self.key_separator) or self.tombstone or self.as_json
+
+    @property
+    def needs_lines(self) -> bool:
+        return not self.tombstone or self.key is None
+
+    def parse(self, line: bytes) -> ExportedRecord:
+        """Return the record of a line. Raises ValueError."""
+        if self.as_json:
+            return parse_json_line(line)
+        key = None if self.key is None else os.fsencode(self.key)
+        if self.tombstone:
+            return ExportedRecord(ExportedPart(line if key is None else key), ExportedPart(None))
+        if self.key_separator:
+            key, found, line = line.partition(os.fsencode(self.key_separator))
+            if not found:
+                raise ValueError(f"The key separator {self.key_separator!r} is missing.")
+        return ExportedRecord(ExportedPart(key), ExportedPart(line))
 
 
 class _Serializer:
     """Encodes JSON with the newest schema of a subject. If the subject does not exist, data is unchanged."""
 
-    def __init__(self, schemas: Schemas, subject: str) -> None:
+    def __init__(self, schemas: Schemas | None, subject: str) -> None:
+        """`schemas` is None if the user has asked for plain data."""
         self._schemas = schemas
         self._subject = subject
         self.schema_id: int | None = None
         try:
-            if schemas.registry is not None:
+            if schemas is not None and schemas.registry is not None:
                 (self.schema_id, _), _ = schemas.registry.latest_blocking(subject)
         except RegistryError as error:
             if error.error_code != Code.SUBJECT_NOT_FOUND:
@@ -99,10 +152,14 @@ class _Serializer:
                     f"{error}\nName a registry with --registry, or add --no-schema."
                 ) from None
 
-    def __call__(self, data: bytes | None) -> bytes | None:
-        if data is None or self.schema_id is None:
-            return data
-        return encode(Draft("schema", data.decode(), str(self.schema_id)), self._schemas)
+    def __call__(self, part: ExportedPart) -> bytes | None:
+        if part.data is None or self._schemas is None:
+            return part.data
+        if self.schema_id is None:
+            if part.needs_schema:
+                raise ValueError(f"The record needs the subject {self._subject}. {_REMEDY}")
+            return part.data
+        return encode(Draft("schema", part.data.decode(), str(self.schema_id)), self._schemas)
 
     def __str__(self) -> str:
         return "without a schema" if self.schema_id is None else f"with the schema of {self._subject}"
@@ -112,13 +169,12 @@ def _check_schemas(target: TargetCluster, topic: str, written: dict[str, _Serial
     """Refuse to write a `key` or a `value` without a schema, if the topic's consumers expect a schema id."""
     if not (plain := {part for part, serializer in written.items() if serializer.schema_id is None}):
         return
-    remedy = "Name its registry with --registry URL, or its --subject. To write plain data, add --no-schema."
     try:
         registered = run_connected(target, lambda cluster: parts_with_schema(cluster, topic))
     except (AuthorizationFailed, ReadRefused) as error:
-        raise click.ClickException(f"Can't check whether {topic} uses schemas: {error}\n{remedy}") from None
+        raise click.ClickException(f"Can't check whether {topic} uses schemas: {error}\n{_REMEDY}") from None
     if parts := sorted(plain & registered):
-        raise click.ClickException(f"The newest {parts[-1]} in {topic} has a schema id.\n{remedy}")
+        raise click.ClickException(f"The newest {parts[-1]} in {topic} has a schema id.\n{_REMEDY}")
 
 
 def _producer(target: TargetCluster) -> Producer:
@@ -135,13 +191,3 @@ def _numbered_lines() -> Iterator[tuple[int, bytes]]:
             raise click.ClickException(f"Line {number} is too long for a record.")
         if content := line.removesuffix(b"\n").removesuffix(b"\r"):
             yield number, content
-
-
-def _split(line: bytes, key: str | None, separator: str | None) -> tuple[bytes | None, bytes]:
-    """Return the key and the value of a line. Raises ValueError."""
-    if not separator:
-        return None if key is None else os.fsencode(key), line
-    key_data, found, value = line.partition(os.fsencode(separator))
-    if not found:
-        raise ValueError(f"The key separator {separator!r} is missing.")
-    return key_data, value

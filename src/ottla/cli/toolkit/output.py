@@ -7,6 +7,7 @@ import sys
 import textwrap
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
 from ottla.ottla_command import ottla_command
@@ -126,3 +127,13 @@ def size_text(size: int) -> str:
         amount = amount / 1000
         unit = unit + 1
     return f"{amount:.{0 if unit == 0 or amount >= 99.95 else 1}f} {_UNITS[unit]}"
+
+
+def time_text(time_ms: int | None) -> str:
+    """Format a time in the zone of this machine, with the zone's name. An unknown time is a dash."""
+    if time_ms is None or time_ms < 0:
+        return "-"
+    try:
+        return f"{datetime.fromtimestamp(time_ms // 1000).astimezone():%Y-%m-%d %H:%M:%S %Z}"
+    except (ValueError, OverflowError, OSError):
+        return str(time_ms)

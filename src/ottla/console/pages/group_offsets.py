@@ -1,7 +1,6 @@
 """Resets the offsets of a group. The preview carries the plan, and the change applies that plan."""
 
 import re
-from collections.abc import Sequence
 from datetime import UTC, datetime
 from http import HTTPStatus
 from typing import Final
@@ -10,9 +9,9 @@ from ottla.console.pages.groups import GroupRow, find_group
 from ottla.console.pages.topic_identity import check_identity, identity
 from ottla.console.rendering.listing import listing
 from ottla.console.request import ConsoleRequest, Page
+from ottla.overview.findings import NotFound
 from ottla.overview.groups import fetch_groups
 from ottla.overview.offset_resets import Move, Plan, ResetTarget, apply_reset, input_topics, plan_reset
-from ottla.overview.phrases import listed
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 from ottla.web.errors import HttpError
@@ -34,23 +33,19 @@ async def preview(request: ConsoleRequest) -> Response:
     refusal = None
     if "to" in request.query and not request.watcher.error:
         try:
-            plan = await _plan(request, row, topics)
-        except HttpError as error:
+            plan = await _plan(request, row)
+        except (HttpError, NotFound) as error:
             refusal = error.args[0]
     moves = plan.moves if plan else []
-    changes = [move.after - move.before for move in moves if move.before is not None]
     return request.render(
         "group_offsets.html",
         row=row,
         topics=topics,
         refusal=refusal,
         plan=plan,
-        left_out=listed(plan.left_out) if plan else "",
         listing=listing(request.query, moves, str),
         encoded=" ".join(map(_encode, moves)),
         identity=identity(request, {move.partition.topic for move in moves}),
-        repeated=-sum(change for change in changes if change < 0),
-        skipped=sum(change for change in changes if change > 0),
     )
 
 
@@ -69,20 +64,17 @@ async def reset(request: ConsoleRequest) -> Response:
     return request.redirect(request.url("groups", name), notice)
 
 
-async def _plan(request: ConsoleRequest, row: GroupRow, topics: Sequence[str]) -> Plan:
+async def _plan(request: ConsoleRequest, row: GroupRow) -> Plan:
     number = request.whole_number("partition", -1)
-    view = request.cluster.view
-    partitions = [
-        TopicPartition(topic, partition)
-        for topic in topics
-        if request.query.get("topic", "") in ("", topic)
-        for partition in view.partitions_of(topic)
-        if number in (-1, partition)
-    ]
-    if not partitions:
-        raise HttpError(HTTPStatus.BAD_REQUEST, Text("The group has no such partition."))
     brokers = request.watcher.groups.watched.state.brokers
-    return await plan_reset(request.cluster, brokers, row.group, partitions, _target(request))
+    return await plan_reset(
+        request.cluster,
+        brokers,
+        row.group,
+        target=_target(request),
+        topic=request.query.get("topic") or None,
+        partition=None if number < 0 else number,
+    )
 
 
 def _target(request: ConsoleRequest) -> ResetTarget:

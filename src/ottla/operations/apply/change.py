@@ -3,11 +3,10 @@
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import Literal
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.permissions import cluster_permissions
-from ottla.client.core.call import Call
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError
 
@@ -47,14 +46,6 @@ def difference(old: Mapping[str, object], new: Mapping[str, object]) -> list[str
         for sign, values in (("-", old), ("+", new))
         if key in values
     ]
-
-
-async def validate(cluster: Cluster, call: Call[Any]) -> None:
-    """Let the cluster check a request without carrying it out. Raises ApiError."""
-    request: Any = call.request
-    request.validate_only = True
-    await cluster.call(call)
-    request.validate_only = False
 
 
 @contextmanager

@@ -1,17 +1,18 @@
 """The configurations of topics and groups."""
 
-from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import suppress
 from decimal import Decimal, InvalidOperation
 from functools import partial
-from math import inf
 from typing import Final
 
 from ottla.client.administering.configs import describe_configs
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import ConfigEntry, ConfigSource, alter_configs, list_config_resources
-from ottla.operations.apply.change import PlannedChange, difference, naming, validate
+from ottla.operations.apply.change import PlannedChange, difference, naming
 from ottla.operations.apply.declarations import GroupDeclaration
+from ottla.overview.brokers import validate
+from ottla.overview.topic_changes import losses
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
@@ -41,7 +42,9 @@ async def config_changes(
     call = alter_configs(resource, new, deleted=sorted(old.keys() - new))
     await validate(cluster, call)
     changed = [entry for entry in entries if old.get(entry.name) != new.get(entry.name)]
-    warnings = [warning for entry in changed for warning in _losses(entry, new.get(entry.name))]
+    warnings = [
+        warning for entry in changed for warning in losses(entry.name, entry.value or "", new.get(entry.name))
+    ]
     name = f"{resource.type.name.lower()} {resource.name}"
     return [
         PlannedChange(
@@ -89,23 +92,3 @@ def _is_equal(shown: str, wanted: str) -> bool:
         shown == (wanted.lower() if shown in ("true", "false") else wanted.replace(" ", ""))
         or shown == wanted
     )
-
-
-def _losses(entry: ConfigEntry, new: str | None) -> Iterator[str]:
-    """Describe the data that a valid new value loses. None is the brokers' default."""
-    old = entry.value or ""
-    if entry.name in ("retention.ms", "retention.bytes", "cleanup.policy") and new is None:
-        yield f"Loses data if the brokers' default keeps less than {entry.name}={old}."
-    elif entry.name in ("retention.ms", "retention.bytes") and _limit(new) < _limit(old):
-        yield f"Loses data: the records beyond the lower {entry.name} are deleted."
-    elif entry.name == "remote.storage.enable" and old == "true" and not _is_equal(old, new or "false"):
-        yield "Loses data: the history in tiered storage is deleted. Only the local records stay."
-    elif entry.name == "cleanup.policy" and new:
-        if "compact" in new and "compact" not in old:
-            yield "Loses data: compaction keeps only the latest record of each key."
-        if "delete" in new and "delete" not in old:
-            yield "Loses data: old records are deleted, even the latest record of a key."
-
-
-def _limit(text: str | None) -> float:
-    return int(text) if text and int(text) >= 0 else inf

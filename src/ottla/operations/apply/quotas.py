@@ -6,8 +6,9 @@ from typing import Any, Final
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.quotas import Entity, alter_quotas, describe_quotas
-from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming, validate
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming
 from ottla.operations.apply.declarations import QuotaDeclaration
+from ottla.overview.brokers import validate
 from ottla.protocol.client_quotas import CLIENT_ID, CLIENT_QUOTAS, IP, IP_QUOTAS, USER
 
 _DEFAULT: Final = "<default>"

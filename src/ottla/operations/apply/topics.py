@@ -17,14 +17,16 @@ from ottla.client.core.admin.topics import (
     create_topic,
     delete_topics,
 )
-from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming, validate
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming
 from ottla.operations.apply.configs import config_changes, own_config
 from ottla.operations.apply.declarations import TopicDeclaration
 from ottla.operations.mover.fetching import fetch_layout
 from ottla.operations.mover.permissions import refusal_of_moves
 from ottla.operations.planner.layout import Goal, Impossible, Move
 from ottla.operations.planner.plan import plan_moves
+from ottla.overview.brokers import validate
 from ottla.overview.cluster.fetching import all_topics
+from ottla.overview.topic_changes import MOVES_KEYS
 from ottla.overview.topic_names import holds_program_state
 from ottla.protocol.acls import SUPPORTED_OPERATIONS
 from ottla.protocol.authorization import Operation, ResourceType
@@ -166,9 +168,7 @@ async def _more_partitions(cluster: Cluster, topic: DescribedTopic, count: int) 
         f"topic {topic.name}",
         partial(cluster.call, call),
         details=difference({"partitions": old}, {"partitions": count}),
-        warnings=[
-            "Moves keys: new records of a key can go to another partition, and overtake its old records."
-        ],
+        warnings=[MOVES_KEYS],
     )
 
 

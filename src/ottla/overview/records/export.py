@@ -1,12 +1,52 @@
-"""A record as one line of JSON."""
+"""Writes a record as one line of JSON, and reads such a line."""
 
-from base64 import b64encode
-from typing import Any
+from base64 import b64decode, b64encode
+from collections.abc import Sequence
+from typing import Annotated, Any, Final, NamedTuple
 
-from msgspec import MsgspecError, Raw, json
+from msgspec import Meta, MsgspecError, Raw, Struct, json
 
-from ottla.overview.records.decoding import Content, Shown
+from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER
+from ottla.overview.records.decoding import Content, Format, Shown
 from ottla.overview.records.display import visible
+from ottla.protocol.records.records import Header
+from ottla.schemas.hl7.errors import Hl7Error
+from ottla.schemas.hl7.message import Message
+
+_NULL: Final = Raw(b"null")
+
+
+class ExportedPart(NamedTuple):
+    """A key or a value that is to be written."""
+
+    data: bytes | None
+    needs_schema: bool = False
+    """Whether `data` is JSON that was decoded with a schema."""
+
+
+class ExportedRecord(NamedTuple):
+    """A record without its position, which the topic that receives it decides."""
+
+    key: ExportedPart
+    value: ExportedPart
+    headers: Sequence[Header] = ()
+    timestamp_ms: int | None = None
+
+
+class _Header(Struct, rename="camel"):
+    name: str
+    value: Raw
+    value_format: Format | None = None
+
+
+class _Line(Struct, rename="camel"):
+    value: Raw
+    value_format: Format | None = None
+    key: Raw = _NULL
+    key_format: Format | None = None
+    key_text: str | None = None
+    headers: tuple[_Header, ...] = ()
+    timestamp: Annotated[int, Meta(le=2**63 - 1)] = -1
 
 
 def json_line(topic: str, record: Shown) -> bytes:
@@ -17,6 +57,7 @@ def json_line(topic: str, record: Shown) -> bytes:
         "offset": record.offset,
         "timestamp": record.timestamp_ms,
         **_fields("key", record.key),
+        **_exact_key(record.key),
         **_fields("value", record.value),
         "headers": [{"name": name, **_fields("value", value)} for name, value in record.headers],
     }
@@ -34,6 +75,13 @@ def _fields(name: str, content: Content | None) -> dict[str, Any]:
     }
 
 
+def _exact_key(key: Content | None) -> dict[str, str]:
+    """Return the spelling of a JSON key with white space, because its bytes decide its partition."""
+    if key is None or key.format != "JSON" or key.data is None or _value(key) == Raw(key.text):
+        return {}
+    return {"keyText": key.text}
+
+
 def _value(content: Content) -> object:
     if content.format == "binary":
         return b64encode(content.data or b"").decode()
@@ -41,3 +89,36 @@ def _value(content: Content) -> object:
         return Raw(json.format(content.text, indent=-1)) if content.is_json else content.text
     except (MsgspecError, RecursionError):  # Avro can have NaN
         return content.text
+
+
+def parse_json_line(text: bytes) -> ExportedRecord:
+    """Read the result of `json_line`. Only `value` is required. Raises ValueError."""
+    try:
+        line = json.decode(text, type=_Line)
+        key = _part(line.key, line.key_format)
+        if line.key_text and json.decode(line.key_text) == json.decode(line.key):  # unless it was edited
+            key = ExportedPart(line.key_text.encode())
+        value = _part(line.value, line.value_format)
+        old_ids = {name for name, part in ((KEY_HEADER, key), (VALUE_HEADER, value)) if part.needs_schema}
+        headers = [
+            (header.name, _part(header.value, header.value_format).data)
+            for header in line.headers
+            if header.name not in old_ids
+        ]
+    except (MsgspecError, RecursionError, Hl7Error) as error:
+        raise ValueError(f"This is not a record as `tail --json` prints it: {error}") from None
+    return ExportedRecord(key, value, headers, timestamp_ms=line.timestamp if line.timestamp >= 0 else None)
+
+
+def _part(raw: Raw, format_: Format | None) -> ExportedPart:
+    if format_ == "masked":
+        raise ValueError("The record is masked.")
+    if raw == _NULL:
+        return ExportedPart(None)
+    needs_schema = format_ in ("Avro", "Protobuf", "JSON Schema")
+    if needs_schema or not bytes(raw).startswith(b'"'):
+        return ExportedPart(bytes(raw), needs_schema)
+    text = json.decode(raw, type=str)
+    if format_ == "HL7" and not text.isascii():
+        return ExportedPart(Message.from_text(text).to_bytes())  # in its declared character set
+    return ExportedPart(b64decode(text, validate=True) if format_ == "binary" else text.encode())

@@ -44,25 +44,16 @@ def command(**options: Any) -> int:
     return run_until_signal(lambda: (_configure(options), []), _announce)
 
 
-def properties_of(arguments: list[str], directory: Path) -> dict[str, str]:
-    """Return the settings of a worker with these arguments and working directory. Raises ConfigException."""
-    return _properties(command.make_context("start", arguments).params, directory)
-
-
 def _configure(options: dict[str, Any]) -> DistributedConfig:
-    config = DistributedConfig.configured(_properties(options, Path()))
+    config = DistributedConfig.configured(_properties(options))
     config.settings_files = [Path(name) for name in (options["file"], options["command_config"]) if name]
     if options["file"] is None and config.allowed_paths == [_FILES]:
         Path(_FILES).mkdir(exist_ok=True)
     return config
 
 
-def _properties(options: dict[str, Any], directory: Path) -> dict[str, str]:
-    properties = (
-        dict(_DEFAULTS) if options["file"] is None else read_properties(str(directory / options["file"]))
-    )
-    if options["command_config"] is not None:
-        options = options | {"command_config": str(directory / options["command_config"])}
+def _properties(options: dict[str, Any]) -> dict[str, str]:
+    properties = dict(_DEFAULTS) if options["file"] is None else read_properties(options["file"])
     target = service_target(options, properties, {BROKERS: BROKERS.key})
     prefixes = ("", "producer.", "consumer.", "admin.")
     properties |= {prefix + key: text for prefix in prefixes for key, text in target.properties().items()}

@@ -1,74 +1,80 @@
-"""`ottla topics`: show, create and delete topics."""
+"""The subcommands of `ottla topics` that show topics."""
 
-from typing import Any
+from functools import partial
+from typing import Any, Final
 
 import click
 
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.default_group import DefaultGroup
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
 from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.options import confirm, pairs_option, yes_option
 from ottla.cli.toolkit.output import Screen, number_text, size_text, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
-from ottla.client.administering.topics import create_topic, delete_topics
+from ottla.client.administering.configs import describe_configs
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.configs import ConfigEntry
 from ottla.ottla_command import ottla_command
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.topics import PartitionState, TopicsState, create_command, fetch_topics
+from ottla.overview.units import with_unit
+from ottla.protocol.errors import AuthorizationFailed
+
+_Description = tuple[TopicsState, list[ConfigEntry] | None]
+"""A topic, and its settings if the user may see them."""
+_ALWAYS_SHOWN: Final = ("cleanup.policy", "min.insync.replicas", "retention.bytes", "retention.ms")
 
 
-@click.group(cls=DefaultGroup)
-def command() -> None:
-    """Show, create and delete topics.
-
-    With --list, --describe, --create, --alter or --delete, this is kafka-topics.sh: see topics-tool --help.
-    """
-
-
-@command.command()
+@click.command("show", hidden=True)
 @cluster_options("[TOPIC]", complete_topics)
 @view_options
-def show(target: TargetCluster, topic: str | None = None, **view: Any) -> int:
-    """Show all topics, or the partitions of TOPIC (the default)."""
+def show_any(target: TargetCluster, topic: str | None = None, **view: Any) -> int:
+    """Show all topics, or the partitions of TOPIC."""
+    fetch = partial(fetch_topics, name=topic, copies=RemoteCopies())
+    return Overview(screen, as_json).show_cluster(target, fetch, **view)
+
+
+@click.command("list")
+@cluster_options()
+@view_options
+def list_topics(target: TargetCluster, **view: Any) -> int:
+    """List all topics with their sizes."""
+    fetch = partial(fetch_topics, name=None, copies=RemoteCopies())
+    return Overview(screen, as_json).show_cluster(target, fetch, **view)
+
+
+@click.command()
+@cluster_options("TOPIC", complete_topics)
+@view_options
+def describe(target: TargetCluster, topic: str, **view: Any) -> int:
+    """Show the partitions and settings of a topic. --json includes all defaults."""
     copies = RemoteCopies()
-    return Overview(screen, as_json).show_cluster(
-        target, lambda cluster: fetch_topics(cluster, topic, copies), **view
-    )
+
+    async def fetch(cluster: Cluster) -> _Description:
+        state = await fetch_topics(cluster, topic, copies)
+        try:
+            return state, sorted((await describe_configs(cluster, [topic]))[topic])
+        except AuthorizationFailed:
+            return state, None
+
+    return Overview(_description_screen, _description_json).show_cluster(target, fetch, **view)
 
 
-@command.command()
-@cluster_options("TOPIC", is_change=True)
-@click.option(
-    "--partitions", type=click.IntRange(1, 2**31 - 1), metavar="COUNT", help="Instead of num.partitions."
-)
-@click.option(
-    "--replication-factor",
-    type=click.IntRange(1, 2**15 - 1),
-    metavar="COUNT",
-    help="Instead of default.replication.factor.",
-)
-@pairs_option("--config", help="A setting of the topic, such as cleanup.policy=compact.")
-@click.option("--if-not-exists", is_flag=True, help="Succeed without a change if the topic exists.")
-def create(
-    target: TargetCluster, topic: str, config: list[tuple[str, str]], if_not_exists: bool, **counts: Any
-) -> None:
-    """Create a topic."""
-    given = {name: count for name, count in counts.items() if count is not None}
-    run_connected(
-        target,
-        lambda cluster: create_topic(cluster, topic, configs=dict(config), exist_ok=if_not_exists, **given),
-    )
-    print(f"The topic {topic} exists." if if_not_exists else f"Created topic {topic}.")
+def _description_screen(description: _Description) -> Screen:
+    state, entries = description
+    if entries is None:
+        return [*_one(state), "", "You may not see the settings of this topic."]
+    rows = [
+        (entry.name, with_unit(entry.name, entry.value or ""), entry.source.name)
+        for entry in entries
+        if not entry.is_default or entry.name in _ALWAYS_SHOWN
+    ]
+    return [*_one(state), "", table(("SETTING", "VALUE", "SOURCE"), rows)]
 
 
-@command.command()
-@cluster_options("TOPIC", complete_topics, is_change=True)
-@yes_option
-def delete(target: TargetCluster, topic: str, yes: bool) -> None:
-    """Delete a topic with all its records."""
-    if not yes:
-        confirm(f"Delete the topic {topic} at {target.bootstrap}, with all its records?")
-    run_connected(target, lambda cluster: delete_topics(cluster, [topic]))
-    print(f"Deleted topic {topic}.")
+def _description_json(description: _Description) -> Any:
+    state, entries = description
+    [(topic, partitions)] = as_json(state).items()
+    settings = entries and {entry.name: entry.value for entry in entries}
+    return {"topic": topic, "partitions": partitions, "settings": settings}
 
 
 def screen(state: TopicsState) -> Screen:

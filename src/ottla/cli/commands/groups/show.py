@@ -1,4 +1,4 @@
-"""`ottla groups`: show all groups and their lag."""
+"""The subcommands of `ottla groups` that show groups and their lag."""
 
 from datetime import UTC, datetime
 from typing import Any
@@ -17,15 +17,31 @@ from ottla.overview.phrases import duration_text
 from ottla.overview.readers import Readers
 
 
-@click.command()
+@click.command("show", hidden=True)
 @cluster_options("[GROUP]", complete_groups)
 @view_options
-def command(target: TargetCluster, group: str | None = None, **view: Any) -> int:
-    """Show all groups, or the members and partitions of GROUP and why it last rebalanced.
+def show_any(target: TargetCluster, group: str | None = None, **view: Any) -> int:
+    """List all groups, or describe GROUP."""
+    return _show(target, group, view)
 
-    With --list, this is kafka-groups.sh: see groups-tool --help.
-    """
 
+@click.command("list")
+@cluster_options()
+@view_options
+def list_groups(target: TargetCluster, **view: Any) -> int:
+    """List all groups with their lag."""
+    return _show(target, None, view)
+
+
+@click.command()
+@cluster_options("GROUP", complete_groups)
+@view_options
+def describe(target: TargetCluster, group: str, **view: Any) -> int:
+    """Show the members, offsets and last rebalance of a group."""
+    return _show(target, group, view)
+
+
+def _show(target: TargetCluster, group: str | None, view: dict[str, Any]) -> int:
     async def work(cluster: Cluster) -> int:
         readers = Readers(cluster)
 

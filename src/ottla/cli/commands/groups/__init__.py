@@ -1,0 +1,11 @@
+"""`ottla groups`: show consumer lag, reset offsets, or delete a group."""
+
+from ottla.cli.commands.groups.changes import delete, reset_offsets
+from ottla.cli.commands.groups.show import describe, list_groups, show_any
+from ottla.cli.toolkit.default_group import DefaultGroup
+
+command = DefaultGroup(
+    commands=[show_any, list_groups, describe, reset_offsets, delete],
+    help="Show and change groups. Without COMMAND, list all groups or describe GROUP.\n\n"
+    "With --list, this is kafka-groups.sh: see groups-tool --help.",
+)

@@ -1,0 +1,131 @@
+"""The subcommands of `ottla groups` that change a group."""
+
+from functools import partial
+
+import click
+
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.toolkit.confirmation import Confirmation, change_options
+from ottla.cli.toolkit.name_completion import complete_groups, complete_topics
+from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, number_text, table, time_text
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.groups import delete_group
+from ottla.client.runtime.ports import wall_ms
+from ottla.overview import offset_resets
+from ottla.overview.groups import fetch_groups
+from ottla.overview.offset_resets import Plan, ResetTarget
+from ottla.overview.phrases import listed
+from ottla.overview.records.cursor import ReadRefused
+from ottla.overview.records.times import parse_time
+
+_group_options = cluster_options("GROUP", complete_groups, is_change=True)
+
+
+@click.command("reset-offsets")
+@_group_options
+@click.option(
+    "--to", metavar="start|end|TIME", help="A TIME is like 2h ago, or local like '2026-03-01 14:30'."
+)
+@click.option("--to-offset", type=click.IntRange(0), metavar="OFFSET", help="Continue at this offset.")
+@click.option("--shift-by", type=int, metavar="COUNT", help="Skip records. A negative number goes back.")
+@click.option("--topic", shell_complete=complete_topics, metavar="TOPIC", help="Only this topic.")
+@click.option("--partition", type=click.IntRange(0), metavar="NUMBER", help="Only this partition.")
+@change_options
+def reset_offsets(
+    target: TargetCluster,
+    name: str,
+    *,
+    to: str | None,
+    to_offset: int | None,
+    shift_by: int | None,
+    topic: str | None,
+    partition: int | None,
+    **options: bool,
+) -> int:
+    """Let a stopped group read records again, or skip them (seek).
+
+    The exit code is 3 if a partition is left out, for example because it is offline.
+    """
+    position = _position(to, to_offset, shift_by)
+
+    async def work(cluster: Cluster) -> int:
+        state = await fetch_groups(cluster, name)
+        [group] = state.groups
+        offset_resets.check_is_stopped(group)
+        plan = await offset_resets.plan_reset(
+            cluster, state.brokers, group, target=position, topic=topic, partition=partition
+        )
+        await Confirmation(target, **options).carry_out(
+            partial(offset_resets.apply_reset, cluster, name, plan.moves),
+            effect=_plan_screen(plan),
+            fields={"group": name, **_plan_json(plan)},
+            done=f"Reset the offsets of group {name}.",
+        )
+        return EXIT_PROBLEMS if plan.left_out else 0
+
+    return run_connected(target, work)
+
+
+@click.command()
+@_group_options
+@change_options
+def delete(target: TargetCluster, name: str, **options: bool) -> None:
+    """Delete a stopped group with its offsets."""
+
+    async def work(cluster: Cluster) -> None:
+        [group] = (await fetch_groups(cluster, name)).groups
+        offset_resets.check_is_stopped(group)
+        await Confirmation(target, **options).carry_out(
+            partial(cluster.call, delete_group(name)),
+            effect=[
+                f"The group {name} loses its offsets in {listed(group.topics) or 'all topics'}.",
+                f"Its lag is {number_text(group.lag)}. New members start where auto.offset.reset says.",
+            ],
+            fields={"group": name, "topics": group.topics, "lag": group.lag},
+            done=f"Deleted group {name}.",
+        )
+
+    run_connected(target, work)
+
+
+def _position(to: str | None, offset: int | None, shift: int | None) -> ResetTarget:
+    match to, offset, shift:
+        case "start" | "earliest", None, None:
+            return ResetTarget("earliest")
+        case "end" | "latest", None, None:
+            return ResetTarget("latest")
+        case str(time), None, None:
+            try:
+                return ResetTarget("time", parse_time(time, wall_ms(), None))
+            except ReadRefused as error:
+                raise click.UsageError(str(error)) from None
+        case None, int(number), None:
+            return ResetTarget("offset", number)
+        case None, None, int(number):
+            return ResetTarget("shift", number)
+    raise click.UsageError("Give one of --to, --to-offset and --shift-by.")
+
+
+def _plan_screen(plan: Plan) -> Screen:
+    rows = [
+        (name, number_text(before), after, plan.ends[name] - after, time_text(plan.times_ms.get(name)))
+        for name, before, after in plan.moves
+    ]
+    return [
+        table(("PARTITION", "OFFSET NOW", "NEW OFFSET", "NEW LAG", "FIRST RECORD"), rows),
+        f"Records to read again: {plan.repeated}. Records to skip: {plan.skipped}.",
+        *(f"! {warning}" for warning in plan.warnings),
+    ]
+
+
+def _plan_json(plan: Plan) -> dict[str, object]:
+    offsets = [
+        {**name._asdict(), "before": before, "after": after, "firstRecordMs": plan.times_ms.get(name)}
+        for name, before, after in plan.moves
+    ]
+    return {
+        "offsets": offsets,
+        "readAgain": plan.repeated,
+        "skipped": plan.skipped,
+        "warnings": plan.warnings,
+    }

@@ -1,0 +1,44 @@
+"""The steps of a single change: show its effect, ask, make it, and report it."""
+
+import json
+from collections.abc import Awaitable, Callable
+from typing import NamedTuple
+
+import click
+
+from ottla.cli.toolkit.addresses import TargetCluster
+from ottla.cli.toolkit.options import combined, confirm, json_option, yes_option
+from ottla.cli.toolkit.output import Screen, render
+
+change_options = combined(
+    click.option("--dry-run", is_flag=True, help="Show the effect, and change nothing."),
+    yes_option,
+    json_option,
+)
+
+
+class Confirmation(NamedTuple):
+    """A command with the `change_options`."""
+
+    target: TargetCluster
+    dry_run: bool
+    yes: bool
+    as_json: bool
+
+    async def carry_out(
+        self, make: Callable[[], Awaitable[object]], *, effect: Screen, fields: dict[str, object], done: str
+    ) -> None:
+        """Call `make` if the user agrees. JSON has the `fields` instead of the `effect` and of `done`."""
+        if self.as_json and not (self.yes or self.dry_run):
+            raise click.UsageError("--json can't ask for confirmation. Add --yes or --dry-run.")
+        if not self.as_json:
+            print(render(effect), flush=True)
+        if not self.dry_run:
+            if not self.yes:
+                confirm(f"Make this change at {self.target.bootstrap}?")
+            await make()
+        if self.as_json:
+            status = "planned" if self.dry_run else "done"
+            print(json.dumps({"status": status, "cluster": self.target.bootstrap, **fields}, indent=2))
+        else:
+            print(render(["Nothing is changed." if self.dry_run else done]))

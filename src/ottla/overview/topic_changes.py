@@ -1,0 +1,179 @@
+"""Plans the changes of a topic with their effects, for the console's forms and for `ottla topics`.
+
+Planning changes nothing. Counts are differences of offsets, so a compacted topic has fewer records.
+"""
+
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from functools import partial
+from math import inf
+from typing import Final, NamedTuple
+
+from ottla.client.administering.configs import describe_configs
+from ottla.client.administering.offsets import delete_before
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin import configs
+from ottla.client.core.admin.topics import create_partitions, delete_topics
+from ottla.client.runtime.ports import wall_ms
+from ottla.overview.brokers import call_or_none, known_offsets, probe_brokers, validate
+from ottla.overview.phrases import listed
+from ottla.overview.text import Text
+from ottla.overview.topic_names import holds_program_state
+from ottla.overview.topics import PartitionState
+from ottla.overview.units import with_unit, without_unit
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ApiError, ErrorCode
+
+MOVES_KEYS: Final = Text(
+    "Moves keys: new records of a key can go to another partition, and overtake its old records."
+)
+_LIMITS: Final = ("retention.ms", "retention.bytes")
+_RETENTION_KEYS: Final = (*_LIMITS, "cleanup.policy")
+
+
+class TopicChange(NamedTuple):
+    """A planned change. `make` carries it out, and raises KafkaError."""
+
+    make: Callable[[], Awaitable[object]]
+    effects: Sequence[str]
+    warnings: Sequence[str] = ()
+    records_deleted: int | None = 0
+    """None if unknown."""
+
+
+class TopicPlanner:
+    """Plans changes to one topic. Its methods raise KafkaError for a change that is not possible."""
+
+    def __init__(self, cluster: Cluster, partitions: Sequence[PartitionState]) -> None:
+        self._cluster = cluster
+        self._partitions = partitions
+        self._name = partitions[0].topic_partition.topic
+        self._resource = ConfigResource(ConfigResourceType.TOPIC, self._name)
+        self._offline = [partition.topic_partition for partition in partitions if partition.records is None]
+        self._records = sum(partition.records or 0 for partition in partitions)
+
+    async def settings(self, given: Mapping[str, str | None]) -> TopicChange:
+        """Plan new values, which may have units. None resets a setting to the brokers' value."""
+        new = {key: without_unit(key, text) for key, text in given.items() if text is not None}
+        reset = sorted(given.keys() - new)
+        entries = (await describe_configs(self._cluster, [self._name]))[self._name]
+        old = {entry.name: entry.value or "" for entry in entries}
+        if unknown := [key for key in reset if key not in old]:
+            raise ApiError(ErrorCode.INVALID_CONFIG, Text("Topics have no setting {key}.", key=unknown[0]))
+        call = configs.alter_configs(self._resource, new, reset)
+        await validate(self._cluster, call)
+        defaults = await self._default_retention() if reset else {}
+        after = {key: value for key, value in old.items() if key not in reset} | new
+        after = defaults | after
+        effects = [_difference(key, old.get(key, ""), after.get(key)) for key in given]
+        warnings = [warning for key in given for warning in losses(key, old.get(key, ""), after.get(key))]
+        change = TopicChange(partial(self._cluster.call, call), effects, warnings)
+        if given.keys().isdisjoint(_RETENTION_KEYS):
+            return change._replace(records_deleted=None if warnings else 0)
+        if (count := await self._count_expired(after)) is None:
+            effect = Text("It is unknown how many records are beyond the retention.")
+        else:
+            effect = Text(
+                "Retention deletes about {count} of {total} records.", count=count, total=self._records
+            )
+        return change._replace(effects=[*effects, effect], records_deleted=count)
+
+    async def more_partitions(self, added: int) -> TopicChange:
+        before = len(self._partitions)
+        call = create_partitions({self._name: before + added})
+        await validate(self._cluster, call)
+        effect = _difference("partitions", str(before), str(before + added))
+        return TopicChange(partial(self._cluster.call, call), [effect], [MOVES_KEYS, *self._state_warnings()])
+
+    async def emptying(self) -> TopicChange:
+        """Plan to delete the records up to the known end offsets. Records that arrive later stay."""
+        if self._offline:
+            text = Text(
+                "Clients can't read or write {partitions}: no leader.", partitions=listed(self._offline)
+            )
+            raise ApiError(ErrorCode.LEADER_NOT_AVAILABLE, text)
+        if "delete" not in (await self._visible_values(self._resource)).get("cleanup.policy", "delete"):
+            text = Text("Brokers empty a topic only if its cleanup.policy includes delete.")
+            raise ApiError(ErrorCode.POLICY_VIOLATION, text)
+
+        async def empty() -> None:
+            ends = {partition.topic_partition: partition.end or 0 for partition in self._partitions}
+            (await delete_before(self._cluster, ends)).complete()
+
+        return self._losing_all(
+            empty, Text("The topic {name} keeps its settings and offsets.", name=self._name)
+        )
+
+    async def deletion(self) -> TopicChange:
+        effect = Text("The topic {name} goes, with its settings and its groups' offsets.", name=self._name)
+        return self._losing_all(partial(self._cluster.call, delete_topics([self._name])), effect)
+
+    def _losing_all(self, make: Callable[[], Awaitable[object]], effect: Text) -> TopicChange:
+        count = None if self._offline else self._records
+        loss = Text("Loses data: {n} record is deleted.|Loses data: {n} records are deleted.", n=count)
+        if count is None:
+            loss = Text("Loses data: all its records are deleted.")
+        return TopicChange(make, [effect], [loss, *self._state_warnings()], records_deleted=count)
+
+    def _state_warnings(self) -> Iterator[Text]:
+        if holds_program_state(self._name):
+            yield Text("Brokers, Streams or Connect use such a name for their state.")
+
+    async def _count_expired(self, values: Mapping[str, str]) -> int | None:
+        """Estimate the records beyond the retention. Brokers delete whole segments, so some stay longer."""
+        if self._offline or not values.keys() >= set(_RETENTION_KEYS):
+            return None
+        if "delete" not in values["cleanup.policy"]:
+            return 0
+        names = [partition.topic_partition for partition in self._partitions]
+        oldest_ms = int(max(0, wall_ms() - _limit(values["retention.ms"])))
+        first_kept = await known_offsets(self._cluster, await probe_brokers(self._cluster), names, oldest_ms)
+        bytes_max = _limit(values["retention.bytes"])
+        count = 0
+        for partition in self._partitions:
+            offset = first_kept.get(partition.topic_partition)
+            if offset is None or (partition.size is None and bytes_max < inf):
+                return None
+            records = partition.records or 0
+            too_old = records if offset < 0 else offset - (partition.start or 0)
+            size = max(partition.size or 0, partition.remote_size or 0)  # the two tiers overlap
+            too_many = round(records * (1 - bytes_max / size)) if size > bytes_max else 0
+            count += max(too_old, too_many)
+        return count
+
+    async def _default_retention(self) -> dict[str, str]:
+        """Return the retention of a topic without own settings, as far as the user may see it."""
+        broker = ConfigResource(ConfigResourceType.BROKER, str(min(self._cluster.view.nodes)))
+        values = await self._visible_values(broker)
+        defaults = {key: values[f"log.{key}"] for key in _RETENTION_KEYS if f"log.{key}" in values}
+        for key, unit_ms in (("log.retention.minutes", 60_000), ("log.retention.hours", 3_600_000)):
+            if key in values:
+                defaults.setdefault("retention.ms", str(max(-1, int(values[key]) * unit_ms)))
+        return defaults
+
+    async def _visible_values(self, resource: ConfigResource) -> dict[str, str]:
+        found = await call_or_none(self._cluster, configs.describe_configs([resource])) or {}
+        return {entry.name: entry.value for entry in found.get(resource, ()) if entry.value is not None}
+
+
+def losses(key: str, old: str, new: str | None) -> Iterator[Text]:
+    """Yield a warning if changing a setting to a valid value deletes records. None is an unknown default."""
+    if key in _RETENTION_KEYS and new is None:
+        yield Text("Loses data if the brokers' default keeps less than {key}={old}.", key=key, old=old)
+    elif key in _LIMITS and _limit(new) < _limit(old):
+        yield Text("Loses data: the records beyond the lower {key} are deleted.", key=key)
+    elif key == "remote.storage.enable" and old == "true" and (new or "false").lower() != old:
+        yield Text("Loses data: the history in tiered storage is deleted. Only the local records stay.")
+    elif key == "cleanup.policy" and new:
+        if "compact" in new and "compact" not in old:
+            yield Text("Loses data: compaction keeps only the latest record of each key.")
+        if "delete" in new and "delete" not in old:
+            yield Text("Loses data: old records are deleted, even the latest record of a key.")
+
+
+def _difference(key: str, old: str, new: str | None) -> Text:
+    shown = Text("the brokers' value") if new is None else with_unit(key, new)
+    return Text("{key}: from {old} to {new}.", key=key, old=with_unit(key, old), new=shown)
+
+
+def _limit(text: str | None) -> float:
+    return int(text) if text and int(text) >= 0 else inf
