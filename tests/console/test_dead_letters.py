@@ -14,6 +14,7 @@ from ottla.testing import Kafka
 from tests.console.conftest import Audit
 from tests.overview.letters import write_letters
 from tests.support.console import Visitor, console
+from tests.support.waiting import wait_until
 
 
 @pytest.fixture
@@ -97,7 +98,10 @@ def test_the_command_warns_and_explains(kafka: Kafka, topic: str, capsys: pytest
 
     assert topic in command()[1]
     assert "no open dead letter 0@9" in command("discard", topic, "--id", "0@9", "--yes")[1]
-    assert command("discard", topic, "--id", "0@0", "--yes") == (0, "Discarded: 1.\n")
+    assert command("discard", topic, "--id", "0@0", "--yes") == (
+        0,
+        f"Discarded: 1.\nCluster: {kafka.bootstrap}\n",
+    )
     code, output = command("replay", topic, "--all", "--yes")
     assert code == 3
     assert re.search(r"(?s)after newer.*requested: 1.*Not replayed: 1. The source could not", output)
@@ -124,3 +128,11 @@ def test_a_message_shows_what_each_reader_has_done_with_it(kafka: Kafka) -> None
         assert form["ids"] == "0@1"
         visitor.post(f"/dead-letters/{origin}.failed/discard", **form)
         assert "group:billing Failed, then replayed or discarded" in visitor.get(path).text
+
+
+def test_open_dead_letters_are_a_finding(
+    visitor: Visitor, kafka: Kafka, topic: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    finding = f"{topic} has 3 open dead letters."
+    wait_until(lambda: visitor.get("/").text.count(finding), equals=1)
+    wait_until(lambda: run(["cluster", kafka.bootstrap]) == 0 and finding in capsys.readouterr().out)

@@ -40,11 +40,16 @@ def test_a_dialog_does_not_change_a_new_topic_of_the_same_name(
 ) -> None:
     topic = kafka.topic()
     path, typed = f"/topics/{topic}/{action}", {"name": topic, "key": "retention.ms", "partitions": 2}
-    old = hidden_fields(visitor.get(f"/topics/{topic}/settings"), path)
+    page = (
+        f"{path}/preview?key=retention.ms&value=1d"
+        if path.endswith("/settings")
+        else f"/topics/{topic}/settings"
+    )
+    old = hidden_fields(visitor.get(page), path)
     create_again(admin, topic)
-    assert visitor.post(path, **old, **typed).status == 409
-    new = hidden_fields(visitor.get(f"/topics/{topic}/settings"), path)
-    assert visitor.post(path, **new, **typed).status == 303
+    assert visitor.post(path, **(old | typed)).status == 409
+    new = hidden_fields(visitor.get(page), path)
+    assert visitor.post(path, **(new | typed)).status == 303
 
 
 def test_a_reset_does_not_skip_messages_of_a_new_topic_of_the_same_name(

@@ -1,5 +1,7 @@
 """The pages of topics."""
 
+import re
+
 import pytest
 
 from ottla.testing import Kafka
@@ -55,3 +57,28 @@ def test_a_failed_change_is_in_the_audit_trail_with_its_error(
 def test_the_reset_of_a_setting_needs_a_confirmation(visitor: Visitor, kafka: Kafka) -> None:
     page = visitor.get(f"/topics/{kafka.topic(retention_ms=-1)}/settings").html
     assert "<form" not in page.partition("<tbody>")[2].partition("</tbody>")[0]
+
+
+def test_the_preview_of_a_retention_counts_the_messages_that_go(visitor: Visitor, kafka: Kafka) -> None:
+    topic = kafka.topic()
+    kafka.produce(topic, b"1", b"2")
+    shown = visitor.get(f"/topics/{topic}/settings/preview", key="retention.bytes", value="1 B")
+    assert "deletes about 2 of 2 records" in shown.text
+
+
+def test_emptying_keeps_the_messages_that_arrive_after_the_preview(visitor: Visitor, kafka: Kafka) -> None:
+    topic = kafka.topic()
+    kafka.produce(topic, b"1", b"2")
+    [ends] = re.findall('name="ends" value="(.*?)"', visitor.get(f"/topics/{topic}/settings/empty").html)
+    kafka.produce(topic, b"later")
+    assert visitor.post(f"/topics/{topic}/settings/empty", name=topic, ends=ends).status == 303
+    assert [record.value for record in kafka.read(topic)] == [b"later"]
+
+
+def test_a_compacted_topic_says_why_it_cannot_be_emptied(visitor: Visitor, kafka: Kafka) -> None:
+    shown = visitor.get(f"/topics/{kafka.topic(cleanup_policy='compact')}/settings/empty")
+    assert "only if its cleanup.policy includes delete" in shown.text
+
+
+def test_the_page_of_a_broker_has_the_defaults_of_topics(visitor: Visitor) -> None:
+    assert "log.retention.hours 168 default" in visitor.get("/brokers/1", q="retention").text

@@ -2,6 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
+from datetime import UTC
 from functools import cached_property
 from http import HTTPStatus
 from typing import NamedTuple
@@ -16,6 +17,8 @@ from ottla.console.config import ConsoleConfig
 from ottla.console.rendering.language import preferred_language
 from ottla.console.rendering.templates import Templates, name_in_path
 from ottla.console.watching.watcher import Watcher, Watchers
+from ottla.overview.records.cursor import ReadRefused
+from ottla.overview.records.times import parse_time
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Request, Response
@@ -113,6 +116,13 @@ class ConsoleRequest:
         if not (text.isascii() and text.isdecimal() and len(text) < 19):
             raise HttpError(HTTPStatus.BAD_REQUEST, Text("{name} must be a whole number.", name=name))
         return int(text)
+
+    def time_ms(self, name: str) -> int | None:
+        """Return a query parameter in ms since 1970, or None if it is no time. The default zone is UTC."""
+        try:
+            return parse_time(self.query.get(name, ""), wall_ms(), UTC)
+        except ReadRefused:
+            return None
 
     def here(self, **changes: object) -> str:
         """Return the URL of this page with changed parameters. Empty parameters are removed."""

@@ -52,6 +52,7 @@ _PERMISSIONS: Final = {
     "topic.create": "Create (Topic)",
     "topic.configure": "AlterConfigs (Topic)",
     "topic.partitions": "Alter (Topic)",
+    "topic.empty": "Delete (Topic)",
     "topic.delete": "Delete (Topic)",
     "group.delete": "Delete (Group)",
     "group.reset": "Read (Group), Read (Topic)",

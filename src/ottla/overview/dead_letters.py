@@ -16,7 +16,7 @@ from ottla.client.core.dead_letter import DeadLetter, LetterId, ReplayObstacle
 from ottla.client.dead_letters.fetching import fetch, fetch_letters
 from ottla.client.dead_letters.id_set import IdSet
 from ottla.client.dead_letters.states import SUFFIX, DeadLetterStatus, State, StateRecord, States
-from ottla.overview.findings import NotFound
+from ottla.overview.findings import Finding, NotFound, Severity, Suggestion
 from ottla.overview.text import Text
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import AuthorizationFailed, KafkaError
@@ -320,6 +320,30 @@ class DeadLetterTopics:
         candidates = (name for name in names if name + SUFFIX in names or _USUAL_NAME.search(name))
         await asyncio.gather(*(count(name) for name in candidates if not name.endswith(SUFFIX)))
         return Summary(dict(sorted(counts.items())), dict(sorted(unread.items())), expiries_ms)
+
+    async def findings(self, timeout_s: float) -> list[Finding]:
+        """Return a finding for each topic with open dead letters, and one if some are not counted."""
+        why = Suggestion(Text("To find out why:"), ("dead-letters", self._cluster.address))
+        unknown = Finding(Severity.UNTIDY, Text("Some dead letters could not be counted."), why)
+        try:
+            summary = await self.summary(timeout_s)
+        except KafkaError:
+            return [unknown]
+        advice = Text("Correct their cause, and replay or discard them. To list them:")
+        found = [
+            Finding(
+                Severity.UNTIDY,
+                Text(
+                    "{topic} has {n} open dead letter.|{topic} has {n} open dead letters.",
+                    topic=name,
+                    n=count,
+                ),
+                Suggestion(advice, ("dead-letters", name, self._cluster.address)),
+            )
+            for name, counts in summary.counts.items()
+            if (count := sum(counts.values()))
+        ]
+        return [*found, unknown] if summary.unread else found
 
     async def _begins_with_letter(self, name: str) -> bool:
         topic_id = self._cluster.view.topic_id(name)

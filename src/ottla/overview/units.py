@@ -8,7 +8,8 @@ from typing import Final
 from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, ErrorCode
 
-_DURATIONS_MS: Final = {"d": 86_400_000, "h": 3_600_000, "min": 60_000, "m": 60_000, "s": 1000, "ms": 1}
+_DURATIONS_MS: Final = {"d": 86_400_000, "h": 3_600_000, "min": 60_000, "s": 1000, "ms": 1}
+"""Has no `m`, which in a retention could mean months."""
 _SIZES: Final = {
     "TiB": 2**40,
     "TB": 10**12,

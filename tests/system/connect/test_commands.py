@@ -36,7 +36,7 @@ def worker(shared_worker: WorkerProcess) -> Iterator[WorkerProcess]:
 def connect(worker: WorkerProcess, capsys: pytest.CaptureFixture[str]) -> Command:
     def command(*words: object) -> tuple[int, str]:
         code = run(["connect", *map(str, words), "--connect", worker.url])
-        return code, "".join(capsys.readouterr())
+        return code, "".join(capsys.readouterr()).replace(f"Connect worker: {worker.url}\n", "")
 
     return command
 

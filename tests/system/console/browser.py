@@ -31,7 +31,10 @@ def new_page(browser: Browser) -> Iterator[Page]:
     """A page without cookies. Fails if a script fails, opens an alert, or breaks the content policy."""
     faults: list[str] = []
     with browser.new_context(
-        viewport={"width": WIDTHS["desktop"], "height": 850}, locale="en", ignore_https_errors=True
+        viewport={"width": WIDTHS["desktop"], "height": 850},
+        locale="en",
+        timezone_id="Europe/Madrid",
+        ignore_https_errors=True,
     ) as context:
         page = context.new_page()
         page.on("pageerror", lambda error: faults.append(str(error)))

@@ -20,6 +20,9 @@ _DETAILS = [
         for tab in ("", "/settings", "/why", "/messages", "/messages/0/0", "/messages/new")
     ),
     *(f"groups/ward{tab}" for tab in ("", "/members", "/offsets")),
+    "brokers/2",
+    "topics/vitals/settings/empty",
+    "topics/vitals/settings/preview?key=retention.ms",
 ]
 
 
@@ -55,7 +58,7 @@ def test_each_page_appears_without_a_fault(page: Page, tmp_path: Path, kind: str
         check("working", [*_SECTIONS[:4], *_DETAILS], {200})
         cluster.nodes[2].kill()
         wait_until(lambda: "Broker 2 (" in visitor.get("/").text, interval_s=0.5)
-        check("degraded", [*_SECTIONS, *_DETAILS[:6]], {200})
+        check("degraded", [*_SECTIONS, *_DETAILS[:6], "brokers/2"], {200})
         cluster.nodes[1].kill()
         wait_until(lambda: "does not respond" in visitor.get("/").text, interval_s=0.5)
         check("down", _SECTIONS[:4], {200, 503, 504})

@@ -56,10 +56,11 @@ def test_an_operator_moves_a_blocked_feed_on_from_the_console(page: Page, tmp_pa
         assert (shown.returncode, skip in shown.stdout) == (3, True)
 
         page.goto(visitor.url)
-        expect(page.get_by_text("sink:lab waits at offset 1 of adt-0")).to_be_visible()
+        expect(page.get_by_text("adt-0@1")).to_have_count(1)
         check_page(page, "stalled-overview")
         page.goto(f"{visitor.url}/connectors/lab")
         expect(page.get_by_text("The receiver returned AR")).to_be_visible()
+        expect(page.locator("main")).not_to_contain_text("UTC")
         check_page(page, "stalled-connector")
         page.get_by_role("link", name="adt-0@1").click()
         expect(page.get_by_text(control_id(messages[1])).first).to_be_visible()

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import click
 
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, number_text, styled, suggestion_text, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.connecting.cluster import Cluster
@@ -14,11 +14,13 @@ from ottla.overview.cluster.durability import BROKER_SETTING, TOPIC_SETTING, fet
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.findings import findings
 from ottla.overview.cluster.state import ClusterState, NodeState
+from ottla.overview.dead_letters import DeadLetterTopics
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.late_uploads import fetch_late_uploads
 from ottla.overview.phrases import duration_text
 from ottla.overview.tiering.copies import RemoteCopies
 
+_COUNTING_S: Final = 4
 _TITLES: Final = ("NODE", "ROLES", "ADDRESS", "STATE", "LEADS", "REPLICAS", "LAG", "METADATA LAG")
 
 
@@ -31,14 +33,19 @@ def command(target: TargetCluster, **view: Any) -> int:
     The exit code is 3 if clients are refused or one more failure could stop them, and 1 if no broker is up.
     The actions of kafka-cluster.sh, such as cluster-id, work too: see cluster-tool --help.
     """
-    fetch = partial(_fetch, RemoteCopies())
-    return Overview(screen, as_json, _has_problems).show_cluster(target, fetch, **view)
+
+    async def work(cluster: Cluster) -> int:
+        fetch = partial(_fetch, cluster, RemoteCopies(), DeadLetterTopics(cluster))
+        return await Overview(screen, as_json, _has_problems).show(fetch, **view)
+
+    return run_connected(target, work)
 
 
-async def _fetch(copies: RemoteCopies, cluster: Cluster) -> ClusterState:
+async def _fetch(cluster: Cluster, copies: RemoteCopies, letters: DeadLetterTopics) -> ClusterState:
     state = await fetch_cluster(cluster)
     return replace(
         state,
+        dead_letters=tuple(await letters.findings(_COUNTING_S)),
         durability=await fetch_durability(cluster, state),
         late_uploads=await fetch_late_uploads(cluster, state, copies),
     )

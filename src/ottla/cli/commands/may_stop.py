@@ -1,4 +1,4 @@
-"""`ottla may-stop`: check whether a node may stop without an outage, or wait until it may."""
+"""`ottla may-stop`: check or wait until a node may stop without an outage."""
 
 import asyncio
 import json

@@ -1,7 +1,6 @@
 """Resets the offsets of a group. The preview carries the plan, and the change applies that plan."""
 
 import re
-from datetime import UTC, datetime
 from http import HTTPStatus
 from typing import Final
 
@@ -88,16 +87,10 @@ def _target(request: ConsoleRequest) -> ResetTarget:
         case "shift" if _SHIFT.fullmatch(request.query.get("shift", "")):
             return ResetTarget("shift", int(request.query["shift"]))
         case "time":
-            return ResetTarget("time", _time_ms(request.query.get("time", "")))
+            if (time_ms := request.time_ms("time")) is None:
+                raise HttpError(HTTPStatus.BAD_REQUEST, Text("Enter a date and a time."))
+            return ResetTarget("time", time_ms)
     raise HttpError(HTTPStatus.BAD_REQUEST, Text("{name} must be a whole number.", name="shift"))
-
-
-def _time_ms(text: str) -> int:
-    try:
-        at = datetime.fromisoformat(text)
-    except ValueError:
-        raise HttpError(HTTPStatus.BAD_REQUEST, Text("Enter a date and a time.")) from None
-    return int(at.replace(tzinfo=at.tzinfo or UTC).timestamp() * 1000)
 
 
 def _encode(move: Move) -> str:

@@ -5,18 +5,27 @@ from typing import Final
 
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview.cluster.stopping import obstacles_to_stop
+from ottla.overview.readers import wait_finding
 from ottla.web.messages import Response
 
 _TOP: Final = 6
+_COUNTING_S: Final = 2
 
 
 async def show_overview(request: ConsoleRequest) -> Response:
     snapshot = await request.watcher.snapshot()
     history = request.watcher.history
     topics = [name for name in snapshot.topics if not name.startswith("_")]
+    bootstrap = snapshot.cluster.bootstrap
+    findings = list(snapshot.findings)
+    if not request.watcher.error:
+        findings += await request.watcher.dead_letters.findings(_COUNTING_S)
+    waits = [wait_finding(report, bootstrap) for report in snapshot.waits]  # they have their own table
     return request.render(
         "overview.html",
         snapshot=snapshot,
+        findings=sorted(findings, key=lambda finding: finding.severity),
+        severities=[finding.severity for finding in (*findings, *waits)],
         history=history,
         obstacles={node.id: obstacles_to_stop(snapshot.cluster, node) for node in snapshot.cluster.nodes},
         topic_count=len(topics),

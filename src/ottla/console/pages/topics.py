@@ -6,7 +6,6 @@ from http import HTTPStatus
 from typing import Final, NamedTuple
 
 from ottla.client.administering import configs, topics
-from ottla.client.core.admin.configs import ConfigSource
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT
 from ottla.console.pages.topic_identity import check_identity, identity
 from ottla.console.rendering.listing import listing
@@ -14,17 +13,11 @@ from ottla.console.request import ConsoleRequest, Page
 from ottla.console.watching.snapshot import Snapshot
 from ottla.overview.text import Text
 from ottla.overview.topics import PartitionState
+from ottla.overview.units import without_unit
 from ottla.protocol.errors import ApiError, AuthorizationFailed, ErrorCode
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
-_SOURCES: Final = {
-    ConfigSource.DYNAMIC_TOPIC_CONFIG: Text("this topic"),
-    ConfigSource.DYNAMIC_BROKER_CONFIG: Text("one broker"),
-    ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG: Text("all brokers"),
-    ConfigSource.STATIC_BROKER_CONFIG: Text("the broker's file"),
-    ConfigSource.DEFAULT_CONFIG: Text("default"),
-}
 _ATTEMPTS: Final = 10
 
 
@@ -105,7 +98,6 @@ async def show_settings(request: ConsoleRequest) -> Response:
         topic=name,
         listing=rows,
         entries=entries,
-        sources=_SOURCES,
         partitions=count,
         identity=identity(request, [name]),
     )
@@ -120,20 +112,6 @@ async def create_topic(request: ConsoleRequest) -> Response:
     await topics.create_topic(request.cluster, name, partitions, replicas, configs=given)
     await _wait_until(request, lambda snapshot: name in snapshot.topics)
     return request.redirect(request.url("topics", name), Text("The topic {name} is created.", name=name))
-
-
-async def change_setting(request: ConsoleRequest) -> Response:
-    """Change a setting of a topic. Without a value, reset the setting to its default."""
-    name = request.parts["topic"]
-    key = request.form["key"].strip()
-    value = request.form.get("value")
-    await request.audit("topic.configure", topic=name, key=key, value=value)
-    await check_identity(request, [name])
-    await configs.alter_configs(
-        request.cluster, name, {} if value is None else {key: value}, [key] * (value is None)
-    )
-    await request.watcher.refresh()
-    return request.redirect(request.url("topics", name, "settings"), Text("{key} is changed.", key=key))
 
 
 async def add_partitions(request: ConsoleRequest) -> Response:
@@ -203,7 +181,7 @@ def _configs(text: str) -> dict[str, str]:
     pairs = [line.partition("=") for line in text.splitlines() if line.strip()]
     if not all(equals for _, equals, _ in pairs):
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("Write each setting on its own line, as KEY=VALUE."))
-    return {key.strip(): value.strip() for key, _, value in pairs}
+    return {key.strip(): without_unit(key.strip(), value.strip()) for key, _, value in pairs}
 
 
 async def _wait_until(request: ConsoleRequest, holds: Callable[[Snapshot], bool]) -> None:
@@ -220,7 +198,6 @@ PAGES: Final = [
     Page("POST", "/topics", create_topic),
     Page("GET", "/topics/{topic}", show_topic),
     Page("GET", "/topics/{topic}/settings", show_settings),
-    Page("POST", "/topics/{topic}/settings", change_setting),
     Page("POST", "/topics/{topic}/partitions", add_partitions),
     Page("POST", "/topics/{topic}/delete", delete_topic),
 ]

@@ -1,5 +1,6 @@
 """Texts, numbers and times in the language of the user."""
 
+import re
 import tomllib
 from collections.abc import Mapping
 from datetime import UTC, datetime
@@ -7,7 +8,7 @@ from functools import cache
 from importlib.resources import files
 from typing import Final
 
-from markupsafe import Markup
+from markupsafe import Markup, escape
 
 from ottla.overview.phrases import in_largest_unit
 from ottla.overview.text import Text, fill
@@ -15,6 +16,7 @@ from ottla.overview.text import Text, fill
 NAMES: Final = {"en": "English", "es": "Español"}
 UNKNOWN: Final = "\N{EN DASH}"
 _UNITS: Final = ("B", "kB", "MB", "GB", "TB", "PB")
+_UTC_TIME: Final = re.compile(r"(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC")
 _SPANISH_NUMBERS: Final = str.maketrans(",.", ".,")
 
 
@@ -81,6 +83,11 @@ class Language:
         return Markup('<time datetime="{0}" title="{0}">{1} UTC</time>').format(
             exact, f"{at:%Y-%m-%d %H:%M:%S}"
         )
+
+    def with_times(self, sentence: str) -> str:
+        """Mark the UTC times in the report of a reader or a worker, so that the script converts them too."""
+        html = _UTC_TIME.sub(r'<time datetime="\1T\2Z">\g<0></time>', escape(self.translated(sentence)))
+        return Markup(html)  # noqa: S704  # the sentence is escaped
 
     def _digits(self, value: float, decimals: int) -> str:
         text = f"{value:,}" if isinstance(value, int) and not decimals else f"{value:,.{decimals}f}"

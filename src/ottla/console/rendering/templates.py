@@ -14,6 +14,7 @@ from ottla import __version__
 from ottla.console.rendering import charts, graphs
 from ottla.console.rendering.language import NAMES, Language
 from ottla.ottla_command import ottla_command
+from ottla.overview.units import with_unit
 from ottla.web.messages import Response
 
 _HEADERS: Final = {
@@ -62,6 +63,7 @@ class Templates:
             "url": self.url,
             "static": lambda name: self.url("static", name, v=version),
             "ottla_command": ottla_command,
+            "with_unit": with_unit,
             "charts": charts,
             "graphs": graphs,
             "language": language.code,
@@ -69,7 +71,8 @@ class Templates:
             "version": __version__,
         }
         self._jinja.filters |= {
-            name: getattr(language, name) for name in ("translated", "number", "size", "duration", "time")
+            name: getattr(language, name)
+            for name in ("translated", "number", "size", "duration", "time", "with_times")
         }
 
     def url(self, *parts: object, **query: object) -> str:

@@ -19,7 +19,12 @@ export function note(text) {
   return Object.assign(document.createElement("p"), { className: "note bad", role: "alert", textContent: text });
 }
 
+/** Pages and addresses have times in UTC. The user reads and types them in the browser's time zone. */
 function localize(root) {
+  for (const name of root.querySelectorAll("[data-zone]")) name.textContent = Intl.DateTimeFormat().resolvedOptions().timeZone;
+  for (const input of root.querySelectorAll("[data-ms]")) {
+    input.value = new Date(Number(input.dataset.ms)).toLocaleString("sv").replace(" ", "T");
+  }
   for (const time of root.querySelectorAll("time")) time.textContent = new Date(time.dateTime).toLocaleString("sv");
 }
 
@@ -93,6 +98,12 @@ document.addEventListener("submit", (event) => {
   event.preventDefault();
   if ("filter" in form.dataset) filter(form);
   else if (!form.ariaBusy) post(form, event.submitter);
+});
+
+document.addEventListener("formdata", ({ target, formData }) => {
+  for (const { name, value } of target.querySelectorAll("[type=datetime-local]")) {
+    if (value) formData.set(name, new Date(value).toJSON() ?? value);
+  }
 });
 
 let typing;

@@ -132,16 +132,9 @@ function download(parts, name) {
   setTimeout(URL.revokeObjectURL, 60_000, href);
 }
 
-/** The user types local times, and the address has milliseconds since 1970. */
 function prepareSearch(form) {
-  for (const input of form.querySelectorAll("[data-ms]")) {
-    input.value = new Date(Number(input.dataset.ms)).toLocaleString("sv").replace(" ", "T");
-  }
   form.addEventListener("formdata", ({ formData }) => {
-    for (const [name, value] of [...formData]) {
-      if (!value) formData.delete(name);
-      else if (name === "since" || name === "until") formData.set(name, new Date(value).toISOString());
-    }
+    for (const [name, value] of [...formData]) if (!value) formData.delete(name);
   });
   form.addEventListener("input", ({ target }) => {
     if (target.name === "order") form.requestSubmit();

@@ -16,7 +16,6 @@ from ottla.overview.explanations.explanation import explain_command
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.groups import GroupProgress
 from ottla.overview.late_uploads import late_uploads
-from ottla.overview.readers import wait_finding
 from ottla.overview.text import Text
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.topics import PartitionState, by_topic
@@ -40,16 +39,15 @@ class Snapshot:
 
     @cached_property
     def findings(self) -> list[Finding]:
-        """The problems, the worst first."""
+        """The problems other than `waits`."""
         found = [*findings(self.cluster), *disks.findings(self.disks)]
         bootstrap = self.cluster.bootstrap
-        found += (wait_finding(report, bootstrap) for report in self.waits)
         for name in self.stuck_groups:
             why = Suggestion(Text("To find out why:"), explain_command(bootstrap, "group", name))
             found.append(Finding(Severity.RISKY, Text("The group {name} does not advance.", name=name), why))
         if self.groups_gap:
             found.append(Finding(Severity.RISKY, self.groups_gap))
-        return sorted(found, key=lambda finding: finding.severity)
+        return found
 
     @cached_property
     def readers(self) -> dict[str, dict[str, int | None]]:

@@ -18,7 +18,7 @@ def findings(state: ClusterState) -> list[Finding]:
     found = [*_nodes(state), *_controllers(state), *_partitions(state), *_topics(state), *_backup(state)]
     if state.late_uploads:
         found.append(state.late_uploads)
-    return sorted(found, key=lambda finding: finding.severity)
+    return sorted([*found, *state.dead_letters], key=lambda finding: finding.severity)
 
 
 def _backup(state: ClusterState) -> Iterator[Finding]:

@@ -67,6 +67,7 @@ class ClusterState:
     """Nodes that copy the metadata without a vote. `nodes` has only the registered brokers among them."""
     late_uploads: Finding | None = None
     """The result of `late_uploads`, if it was called."""
+    dead_letters: tuple[Finding, ...] = ()
 
     @property
     def has_tiering(self) -> bool:

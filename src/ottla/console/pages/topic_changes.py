@@ -1,0 +1,85 @@
+"""The changes of a topic that can delete records. Each has a preview that counts these records."""
+
+import re
+from collections.abc import Awaitable
+from http import HTTPStatus
+from typing import Final
+
+from ottla.client.administering.configs import alter_configs
+from ottla.console.pages.topic_identity import check_identity, identity
+from ottla.console.pages.topics import snapshot_with_topic
+from ottla.console.request import ConsoleRequest, Page
+from ottla.overview.text import Text
+from ottla.overview.topic_changes import TopicChange, TopicPlanner
+from ottla.overview.units import without_unit
+from ottla.protocol.errors import ApiError
+from ottla.web.errors import HttpError
+from ottla.web.messages import Response
+
+_ENDS: Final = re.compile(r"\d{1,18}( \d{1,18})*", re.ASCII)
+"""The end offset of each partition at the time of the preview."""
+
+
+async def preview_setting(request: ConsoleRequest) -> Response:
+    partitions = (await snapshot_with_topic(request)).topics[request.parts["topic"]]
+    key = request.query.get("key", "").strip()
+    value = request.query.get("value")
+    planning = TopicPlanner(request.cluster, partitions).settings({key: value})
+    return await _preview(request, "topic_setting.html", planning, key=key, value=value)
+
+
+async def change_setting(request: ConsoleRequest) -> Response:
+    """Change a setting of a topic. Without a value, reset the setting to its default."""
+    name = request.parts["topic"]
+    key = request.form["key"].strip()
+    value = request.form.get("value")
+    await request.audit("topic.configure", topic=name, key=key, value=value)
+    await check_identity(request, [name])
+    added = {} if value is None else {key: without_unit(key, value)}
+    await alter_configs(request.cluster, name, added, deleted=[] if added else [key])
+    await request.watcher.refresh()
+    return request.redirect(request.url("topics", name, "settings"), Text("{key} is changed.", key=key))
+
+
+async def preview_emptying(request: ConsoleRequest) -> Response:
+    await request.watcher.refresh()
+    partitions = (await snapshot_with_topic(request)).topics[request.parts["topic"]]
+    ends = " ".join(str(partition.end) for partition in partitions)
+    planning = TopicPlanner(request.cluster, partitions).emptying()
+    return await _preview(request, "topic_emptying.html", planning, ends=ends)
+
+
+async def empty_topic(request: ConsoleRequest) -> Response:
+    """Delete the records that the preview has counted."""
+    name = request.parts["topic"]
+    if request.form["name"] != name:
+        raise HttpError(HTTPStatus.BAD_REQUEST, Text("To confirm, type {name}.", name=name))
+    if not _ENDS.fullmatch(request.form["ends"]):
+        raise HttpError(HTTPStatus.BAD_REQUEST, Text("The plan is damaged. Make a new preview."))
+    ends = list(map(int, request.form["ends"].split()))
+    await request.audit("topic.empty", topic=name, ends=ends)
+    partitions = (await snapshot_with_topic(request)).topics[name]
+    await check_identity(request, [name])
+    previewed = [partition._replace(end=end) for partition, end in zip(partitions, ends, strict=False)]
+    await (await TopicPlanner(request.cluster, previewed).emptying()).make()
+    await request.watcher.refresh()
+    return request.redirect(request.url("topics", name), Text("The topic {name} is emptied.", name=name))
+
+
+async def _preview(
+    request: ConsoleRequest, template: str, planning: Awaitable[TopicChange], **values: object
+) -> Response:
+    name = request.parts["topic"]
+    values |= {"topic": name, "identity": identity(request, [name])}
+    try:
+        return request.render(template, change=await planning, refusal=None, **values)
+    except ApiError as error:
+        return request.render(template, change=None, refusal=error.args[0], **values)
+
+
+PAGES: Final = [
+    Page("GET", "/topics/{topic}/settings/preview", preview_setting),
+    Page("POST", "/topics/{topic}/settings", change_setting),
+    Page("GET", "/topics/{topic}/settings/empty", preview_emptying),
+    Page("POST", "/topics/{topic}/settings/empty", empty_topic),
+]
