@@ -359,6 +359,7 @@ class Partition:
         if self.leader is not None:
             self.leader.set_min_insync_replicas(config.min_insync_replicas)
         self.start_overdue_flush()
+        self.wake()  # the log start offset advances when tiered storage is turned off
 
     def start_overdue_flush(self) -> None:
         """Start a flush that a crash has interrupted, or that a new `flush.messages` requires.

@@ -122,6 +122,7 @@ class Upkeep:
                 deletion.reason.value,
                 deletion.base_offsets,
             )
+            partition.wake()  # fetch sessions must send the new log start offset
 
     async def _expire_producers(self, partition: Partition) -> None:
         partition.log.remove_expired_producers(self._clock.now())
