@@ -185,7 +185,7 @@ def test_a_throttled_leader_delays_only_followers_out_of_sync(follower: int, is_
 
 
 def test_a_waiting_request_gets_one_response_if_the_disk_fails(monkeypatch: pytest.MonkeyPatch) -> None:
-    def scene() -> None:
+    async def scene() -> None:
         reader = Reader(CONSUMER)
         reader.append(1)
         reader.append(1)
@@ -198,11 +198,13 @@ def test_a_waiting_request_gets_one_response_if_the_disk_fails(monkeypatch: pyte
         found.read(responses.append)
         monkeypatch.setattr(MemoryFile, "read", _fail)
         reader.append(1)
+        for _ in range(2):  # the failure wakes the request once more
+            await asyncio.sleep(0)
         assert [result.error for results in responses for result in results] == [
             ErrorCode.KAFKA_STORAGE_ERROR
         ]
 
-    on_a_loop(scene)
+    asyncio.run(scene())
 
 
 def _fail(file: MemoryFile, position: int, size: int) -> bytes:

@@ -14,6 +14,7 @@ from ottla.server.core.shares.coordinator.config import ShareCoordinatorConfig
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.core.transactions.config import TransactionsConfig
 from ottla.server.requests.auto_creation import AutoCreation
+from ottla.server.requests.data.implicit_sessions import ImplicitSessions
 from ottla.server.requests.settings import BrokerSettings
 from ottla.server.runtime.coordinators.coordinators import Coordinators
 from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
@@ -41,6 +42,7 @@ class Broker:
     metadata: NodeMetadata
     partitions: Partitions
     fetch_sessions: FetchSessions
+    implicit_sessions: ImplicitSessions
     forwarding: ControllerChannel
     auto_creation: AutoCreation
     producer_ids: ProducerIds

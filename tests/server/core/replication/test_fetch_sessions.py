@@ -44,7 +44,7 @@ def test_partitions_of_a_follower_that_is_out_of_sync_are_read_in_turns(
     def read_by_next_request() -> list[int]:
         due = session.due_partitions()
         for each in due:
-            session.mark_idle(each.key, needs_recheck=True)
+            session.mark_idle(FetchResult(each), needs_recheck=True)
         session.start_rechecks()
         return [each.partition for each in session.due_partitions()]
 

@@ -147,8 +147,9 @@ class FetchSession:
         """Return the partitions that may have something to send."""
         return [self.partitions[key] for key in self.due]
 
-    def mark_idle(self, key: Key, *, needs_recheck: bool) -> None:
-        """Skip the partition until it changes. With `needs_recheck`, also add it to `rechecks`."""
+    def mark_idle(self, result: FetchResult, *, needs_recheck: bool) -> None:
+        """Skip the result's partition until it changes. With `needs_recheck`, also add it to `rechecks`."""
+        key = result.requested.key
         assert key in self.partitions, "only partitions of the session are due"
         del self.due[key]
         if needs_recheck:

@@ -40,6 +40,7 @@ from ottla.server.node.storage.meta_properties import MetaProperties
 from ottla.server.requests.auto_creation import AutoCreation
 from ottla.server.requests.broker import Broker
 from ottla.server.requests.context import Services
+from ottla.server.requests.data.implicit_sessions import ImplicitSessions
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorType
 from ottla.server.runtime.coordinators.coordinators import Coordinators
 from ottla.server.runtime.coordinators.groups import group_coordinator
@@ -350,6 +351,7 @@ class _Assembly:
             metadata=self._metadata,
             partitions=self._partitions,
             fetch_sessions=FetchSessions(values.number("max.incremental.fetch.session.cache.slots")),
+            implicit_sessions=ImplicitSessions(),
             forwarding=forwarding,
             auto_creation=auto_creation,
             producer_ids=self._producer_ids,

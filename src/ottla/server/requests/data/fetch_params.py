@@ -1,6 +1,6 @@
 """Reads the parameters and partitions of a fetch request."""
 
-from ottla.protocol.wire.messages.fetch_request import FetchRequest
+from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 from ottla.server.core.replication.fetch_plan import NO_EPOCH, FetchingFollower, FetchParams
 from ottla.server.core.replication.fetch_sessions import Key, RequestedPartition
 from ottla.server.requests.context import RequestContext
@@ -36,19 +36,24 @@ def fetch_params(request: FetchRequest, context: RequestContext) -> FetchParams:
     )
 
 
+def requested_partition(topic: FetchTopic, partition: FetchPartition) -> RequestedPartition:
+    """Return one entry of a request."""
+    return RequestedPartition(
+        topic=topic.topic,
+        topic_id=topic.topic_id,
+        partition=partition.partition,
+        max_bytes=partition.partition_max_bytes,
+        fetch_offset=partition.fetch_offset,
+        current_leader_epoch=max(partition.current_leader_epoch, NO_EPOCH),
+        log_start_offset=partition.log_start_offset,
+        last_fetched_epoch=partition.last_fetched_epoch,
+    )
+
+
 def fetched_partitions(request: FetchRequest) -> dict[Key, RequestedPartition]:
     """Return the partitions of the request. If it names a partition twice, the last entry counts."""
     return {
-        (topic.topic, topic.topic_id, partition.partition): RequestedPartition(
-            topic=topic.topic,
-            topic_id=topic.topic_id,
-            partition=partition.partition,
-            max_bytes=partition.partition_max_bytes,
-            fetch_offset=partition.fetch_offset,
-            current_leader_epoch=max(partition.current_leader_epoch, NO_EPOCH),
-            log_start_offset=partition.log_start_offset,
-            last_fetched_epoch=partition.last_fetched_epoch,
-        )
+        (topic.topic, topic.topic_id, partition.partition): requested_partition(topic, partition)
         for topic in request.topics
         for partition in topic.partitions
     }

@@ -47,6 +47,31 @@ _UNFOUND = frozenset(
 """Errors for which the response has an empty list of aborted transactions instead of null, as in Kafka."""
 
 
+class _EncodedPartition(PartitionData):
+    """A partition's entry in a response, which is encoded once and written many times."""
+
+    __slots__ = ("_encoded",)
+
+    def __init__(self, data: PartitionData, version: int) -> None:
+        self.error_code = data.error_code
+        self._encoded = bytearray()
+        data.write(self._encoded, version)
+
+    def write(self, out: bytearray, version: int) -> None:
+        out += self._encoded
+
+
+class EncodedResult(FetchResult):
+    """The result of an idle partition, for all responses of one version. Only `entry` has its offsets."""
+
+    __slots__ = ("entry",)
+
+    def __init__(self, result: FetchResult, version: int) -> None:
+        assert result.slice is None, "records are never repeated"
+        super().__init__(result.requested)
+        self.entry = _EncodedPartition(_partition(result), version)
+
+
 class FileBackedResponse(NamedTuple):
     """A fetch response without records, and the slice of the log to insert for each partition, in order."""
 
@@ -132,10 +157,10 @@ def build_fetch_response(
     topic: FetchableTopicResponse | None = None
     for result in results:
         requested = result.requested
-        if topic is None or (topic.topic, topic.topic_id) != (requested.topic, requested.topic_id):
+        if topic is None or topic.topic_id != requested.topic_id or topic.topic != requested.topic:
             topic = FetchableTopicResponse(topic=requested.topic, topic_id=requested.topic_id)
             response.responses.append(topic)
-        topic.partitions.append(_partition(result))
+        topic.partitions.append(result.entry if isinstance(result, EncodedResult) else _partition(result))
         slices.append(result.slice)
     errors = [result.error for result in results if result.error]
     if errors and context.version >= _LEADERS_FROM:

@@ -132,26 +132,28 @@ class PendingFetch:
     def _watch_all(self) -> None:
         """Read again whenever a partition has more to send."""
         is_consumer = self._params.follower is None
-        on_change = self._read_again if is_consumer else self._read_again_soon
         if self._session is not None:
-            self._session.on_due = on_change
+            self._session.on_due = self._read_again_soon
             return
         for requested in self._requested:
             partition, _ = self._find(requested.topic, requested.topic_id, requested.partition)
             if partition is not None:
-                partition.watch(self, on_change, appends=not is_consumer)
+                partition.watch(self, self._read_again_soon, appends=not is_consumer)
                 self._watched.append(partition)
 
     def _read_again_soon(self) -> None:
-        """Read again after the next event-loop iteration.
+        """Read again after this event-loop iteration, so that one response has all its changes.
 
-        Producers that have just got their responses send their next requests one after the other. Without the
-        pause each fetch would return only the first of them.
+        A follower waits for one more iteration. Producers that have just got their responses send their next
+        requests one after the other, and without the pause each fetch would return only the first of them.
         """
         if not self._is_scheduled:
             self._is_scheduled = True
             loop = asyncio.get_running_loop()
-            loop.call_soon(loop.call_soon, self._read_again)
+            if self._params.follower is None:
+                loop.call_soon(self._read_again)
+            else:
+                loop.call_soon(loop.call_soon, self._read_again)
 
     def _read_again(self) -> None:
         self._is_scheduled = False
@@ -171,8 +173,6 @@ class PendingFetch:
         self._read_again()
 
     def _complete(self, results: list[FetchResult], now: Now) -> None:
-        if self._is_over:
-            return  # a disk failed during the last read, which woke this request again
         self.cancel()
         self._count_throttled(results, now)
         self._deferred.settle(results)
@@ -251,7 +251,7 @@ class PendingFetch:
             result.last_stable_offset = log.last_stable_offset(replica.high_watermark)
             result.log_start_offset = log.log_start_offset
         if session is not None and end is not None and requested.fetch_offset >= end and not result.is_unsent:
-            session.mark_idle(requested.key, needs_recheck=awaits_isr_change(replica, params))
+            session.mark_idle(result, needs_recheck=awaits_isr_change(replica, params))
         return result
 
     def _watch_for(self, session: FetchSession, requested: RequestedPartition, partition: Partition) -> None:

@@ -10,14 +10,14 @@ Permission: READ on the topic for consumers; CLUSTER_ACTION on the cluster for f
 """
 
 from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from functools import cache
 
 from ottla.protocol.authorization import CLUSTER, Operation
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages.fetch_request import FetchRequest
 from ottla.protocol.wire.messages.fetch_response import FetchableTopicResponse, FetchResponse, PartitionData
-from ottla.server.core.replication.fetch_plan import FetchingFollower
+from ottla.server.core.replication.fetch_plan import FetchingFollower, FetchParams
 from ottla.server.core.replication.fetch_sessions import (
     FINAL_EPOCH,
     INITIAL_EPOCH,
@@ -36,16 +36,16 @@ from ottla.server.requests.data.fetch_params import (
     forgotten_partitions,
 )
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse, build_fetch_response
+from ottla.server.requests.data.implicit_sessions import ImplicitSession
 from ottla.server.requests.data.useless_sessions import is_useless
 from ottla.server.requests.fast.repeated_fetch import remember
 from ottla.server.runtime.partitions.fetching import PendingFetch, count_sent
 
 __all__ = ["fetch", "remember"]
+_Response = FileBackedResponse | FetchResponse
 
 
-def fetch(
-    request: FetchRequest, context: RequestContext
-) -> FileBackedResponse | FetchResponse | Deferred[FileBackedResponse | FetchResponse]:
+def fetch(request: FetchRequest, context: RequestContext) -> _Response | Deferred[_Response]:
     if context.listener.kind == "controller":
         if not context.authorize(Operation.CLUSTER_ACTION, CLUSTER):
             return _error_response(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, context.version)
@@ -57,21 +57,43 @@ def fetch(
         error = ErrorCode.TOPIC_AUTHORIZATION_FAILED
         denied = [FetchResult(requested, error) for requested in fetched_partitions(request).values()]
         return build_fetch_response(context, INVALID_SESSION, denied)
+    if params.follower is None and _needs_implicit_session(request):
+        implicit = context.broker.implicit_sessions.begin(request, params, context)
+        if implicit is not None:
+            return _fetch_changes(implicit, params, context)
+    return _fetch_as_requested(request, params, context)
+
+
+def _needs_implicit_session(request: FetchRequest) -> bool:
+    """Return whether the request has no session, and several partitions, of which some may be idle."""
+    if (request.session_id, request.session_epoch) != (INVALID_SESSION, FINAL_EPOCH):
+        return False
+    return sum([len(topic.partitions) for topic in request.topics]) > 1
+
+
+def _fetch_changes(
+    session: ImplicitSession, params: FetchParams, context: RequestContext
+) -> _Response | Deferred[_Response]:
+    """Serve a consumer that asks for no session, but read only the partitions that have changed."""
+
+    def respond(results: list[FetchResult]) -> _Response:
+        of_all_partitions = session.complete(results)
+        if throttle_ms := _throttle_ms(results, context):
+            return FetchResponse(throttle_time_ms=throttle_ms)
+        count_sent(results)
+        return build_fetch_response(context, INVALID_SESSION, of_all_partitions)
+
+    return _read(session.due_partitions(), params, context, session=session, respond=respond)
+
+
+def _fetch_as_requested(
+    request: FetchRequest, params: FetchParams, context: RequestContext
+) -> _Response | Deferred[_Response]:
+    """Serve a request with the session that it opens or continues, or without a session."""
     session, named = _session(request, context, is_consumer=params.follower is None)
     known = session if request.session_epoch != INITIAL_EPOCH else None
-    partitions = named.values()
-    may_read = _check(partitions, params.follower, context)
-    fetch = PendingFetch(
-        context.broker.partitions,
-        context.deadlines,
-        partitions,
-        params,
-        known,
-        may_read,
-        memory=context.response_memory,
-    )
 
-    def respond(results: list[FetchResult]) -> FileBackedResponse | FetchResponse:
+    def respond(results: list[FetchResult]) -> _Response:
         throttle_ms = _throttle_ms(results, context) if params.follower is None else 0
         if throttle_ms:
             # The client asks for the same records again. A new session would not know that they are missing.
@@ -88,6 +110,27 @@ def fetch(
             context, INVALID_SESSION if session is None else session.session_id, results
         )
 
+    return _read(named.values(), params, context, session=known, respond=respond)
+
+
+def _read(
+    partitions: Collection[RequestedPartition],
+    params: FetchParams,
+    context: RequestContext,
+    *,
+    session: FetchSession | None,
+    respond: Callable[[list[FetchResult]], _Response],
+) -> _Response | Deferred[_Response]:
+    """Read `partitions`, or those that are due in `session`, and respond when there are enough records."""
+    fetch = PendingFetch(
+        context.broker.partitions,
+        context.deadlines,
+        partitions,
+        params,
+        session,
+        may_read=_check(partitions, params.follower, context),
+        memory=context.response_memory,
+    )
     results = fetch.begin(context.now)
     if isinstance(results, Deferred):
         context.on_close(fetch.cancel)
