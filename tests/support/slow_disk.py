@@ -1,6 +1,7 @@
 """Gives a real process a slow disk, with a preloaded library. Needs Linux and a C compiler.
 
-A sync only sleeps. Permission bits mark the files that count as not cached, or as unreadable.
+A sync only waits, in a thread or in the kernel. Permission bits mark the files that count as not cached, and
+those whose reads or syncs fail.
 """
 
 import os
@@ -9,8 +10,13 @@ import subprocess
 from pathlib import Path
 
 
-def slow_disk(directory: Path, *, sync_ms: int = 0, read_ms: int = 0) -> dict[str, str]:
-    """Build the library in `directory`, and return the environment variables that make a process use it."""
+def slow_disk(
+    directory: Path, *, sync_ms: int = 0, read_ms: int = 0, refused_call: str = ""
+) -> dict[str, str]:
+    """Build the library in `directory`, and return the environment variables that make a process use it.
+
+    `refused_call` is `io_setup` or `io_submit`, for a system without asynchronous syncs.
+    """
     library = directory / "slow_disk.so"
     source = Path(__file__).with_suffix(".c")
     subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source, "-ldl"], check=True)
@@ -19,6 +25,7 @@ def slow_disk(directory: Path, *, sync_ms: int = 0, read_ms: int = 0) -> dict[st
         "LD_LIBRARY_PATH": f"{directory}:{os.environ.get('LD_LIBRARY_PATH', '')}".rstrip(":"),
         "SLOW_SYNC_MS": str(sync_ms),
         "SLOW_READ_MS": str(read_ms),
+        **({f"REFUSE_{refused_call.upper()}": "1"} if refused_call else {}),
     }
 
 
@@ -26,6 +33,11 @@ def evict(file: Path) -> None:
     """Make the next read of `file` slow, as if it was written long ago and has left the page cache."""
     os.utime(file, (0, 0))
     file.chmod(file.stat().st_mode | stat.S_ISVTX)
+
+
+def make_unsyncable(file: Path) -> None:
+    """Make all syncs of `file` fail with EIO."""
+    file.chmod(file.stat().st_mode | stat.S_IXGRP)
 
 
 def make_unreadable(file: Path) -> None:

@@ -143,7 +143,7 @@ class Disk(Protocol):
         """Return the total and usable bytes of the volume with `path`."""
 
     def sync_later(self, files: Sequence[File], done: Done, directories: Sequence[str] = ()) -> None:
-        """Sync `files`, then `directories`, in a worker. Then call `done` on the event loop."""
+        """Sync `files`, then `directories`, in the background. Then call `done` on the event loop."""
 
     def change_later(self, directory: str, work: "Callable[[Disk], None]", done: Done) -> None:
         """Call `work` in a worker of `directory`, then `done` on the event loop.

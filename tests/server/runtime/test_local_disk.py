@@ -12,6 +12,7 @@ from unittest.mock import patch
 
 import pytest
 
+from ottla.host.async_fsync import AsyncFsync
 from ottla.host.ports import ColdRead
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import Uuid
@@ -81,8 +82,30 @@ def test_syncs_that_wait_for_a_slow_disk_hold_a_bounded_number_of_descriptors(tm
         assert (len(synced), errors) == (300, [None] * 300)
 
     resource.setrlimit(resource.RLIMIT_NOFILE, (1_024, 1_024))
-    with patch("os.fsync", slow_in_workers):
+    with patch("os.fsync", slow_in_workers), patch("os.eventfd", side_effect=PermissionError, create=True):
         asyncio.run(story())
+
+
+def test_the_kernel_syncs_an_open_file_and_a_thread_syncs_one_that_was_closed(tmp_path: Path) -> None:
+    try:
+        AsyncFsync(1).close()
+    except OSError:
+        pytest.skip("this system has no asynchronous syncs")
+    errors, in_threads = list[OSError | None](), list[int]()
+
+    async def story() -> None:
+        with closing(LocalDisk(lambda path, error: pytest.fail(path))) as disk:
+            files = [disk.open(str(tmp_path / name)) for name in ("closed", "open")]
+            for file in files:
+                file.write(0, b"records")
+                disk.sync_later([file], errors.append)
+            files[0].close()
+            disk.open(str(tmp_path / "with the same descriptor"))
+        await asyncio.sleep(0)
+
+    with patch("os.fsync", lambda descriptor: in_threads.append(os.fstat(descriptor).st_ino)):
+        asyncio.run(story())
+    assert (errors, in_threads) == ([None, None], [(tmp_path / "closed").stat().st_ino])
 
 
 def test_a_directory_that_hangs_does_not_delay_another(tmp_path: Path) -> None:

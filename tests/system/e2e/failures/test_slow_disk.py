@@ -7,6 +7,9 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
+
+import pytest
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.headers import put_request_header
@@ -20,16 +23,18 @@ from tests.server.core.log.a_log import a_batch
 from tests.server.requests.configs.conversation import TOPIC, change
 from tests.support.nodes.ottla_node import ottla_node
 from tests.support.nodes.served import Served
-from tests.support.slow_disk import evict, make_unreadable, slow_disk
+from tests.support.slow_disk import evict, make_unreadable, make_unsyncable, slow_disk
 from tests.support.waiting import wait_until
 
 _PAUSE_MAX_S = 0.3
 _SET = 0
+_KINDS_OF_SYNCS = pytest.mark.parametrize("refused_call", ["", "io_setup", "io_submit"])
+"""The kernel syncs, or threads do because it refuses a call."""
 
 
 @contextmanager
-def node_on_disk(directory: Path, *overrides: str, **delays: int) -> Iterator[Served]:
-    environment = slow_disk(directory, **delays)
+def node_on_disk(directory: Path, *overrides: str, **behaviour: Any) -> Iterator[Served]:
+    environment = slow_disk(directory, **behaviour)
     with ottla_node(
         directory, environment=environment, overrides=["log.retention.ms=-1", *overrides]
     ) as node:
@@ -128,6 +133,42 @@ def test_a_read_that_gets_eio_is_a_storage_error_and_one_line(tmp_path: Path) ->
         assert topic.partitions[0].error_code == ErrorCode.KAFKA_STORAGE_ERROR
     output = (tmp_path / "ottla.out").read_text()
     assert (output.count("Input/output error"), output.count("Traceback")) == (1, 0)
+
+
+@_KINDS_OF_SYNCS
+def test_slow_syncs_run_in_parallel_and_end_before_the_acknowledgement(
+    tmp_path: Path, refused_call: str
+) -> None:
+    partitions, sync_ms = 100, 50
+    batches = [PartitionProduceData(index=index, records=a_batch(b"x")) for index in range(partitions)]
+
+    def produce_ms(count: int) -> float:
+        topic = TopicProduceData(name="synced", partition_data=batches[:count])
+        began = time.monotonic()
+        response = node.ask(ProduceRequest(acks=1, timeout_ms=30_000, topic_data=[topic]), 9)
+        assert not any(result.error_code for result in response.responses[0].partition_responses)
+        return (time.monotonic() - began) * 1_000
+
+    with node_on_disk(tmp_path, sync_ms=sync_ms, refused_call=refused_call) as node:
+        node.create("synced", partitions, flush_messages="1")
+        wait_until(lambda: append(node, "synced", [partitions - 1], 1))
+        assert min(produce_ms(partitions) for _ in range(3)) < partitions * sync_ms / 5
+        assert min(produce_ms(1) for _ in range(3)) >= sync_ms
+        node.process.kill()  # a clean shutdown would sync hundreds of files
+
+
+@_KINDS_OF_SYNCS
+def test_a_failed_sync_is_not_acknowledged_and_takes_its_directory_offline(
+    tmp_path: Path, refused_call: str
+) -> None:
+    directories = f"log.dirs={tmp_path / 'one'},{tmp_path / 'two'}", f"metadata.log.dir={tmp_path / 'two'}"
+    with node_on_disk(tmp_path, *directories, refused_call=refused_call) as node:
+        node.create("lost", flush_messages="1")
+        wait_until(lambda: append(node, "lost", [0], 10))
+        make_unsyncable(next(tmp_path.glob("one/lost-0/*.log")))
+        assert not append(node, "lost", [0], 10)
+        (topic,) = node.ask(fetch("lost", {0}), 11).responses
+        assert topic.partitions[0].error_code == ErrorCode.KAFKA_STORAGE_ERROR
 
 
 def test_the_disk_is_also_slow_if_its_directory_has_a_space_in_the_name(tmp_path: Path) -> None:

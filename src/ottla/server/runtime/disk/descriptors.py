@@ -36,6 +36,10 @@ class Descriptors:
             self._close_file(self._open.popitem(last=False)[1])
         return fd
 
+    def find(self, path: str) -> int | None:
+        """Return the descriptor for `path` if the file is open."""
+        return self._open.get(path)
+
     def close(self, path: str) -> None:
         fd = self._open.pop(path, None)
         if fd is not None:

@@ -3,6 +3,7 @@
 import os
 from concurrent.futures import ThreadPoolExecutor
 
+from ottla.server.runtime.disk.kernel_syncs import KernelSyncs
 from ottla.server.runtime.disk.open_files import OpenFiles
 from ottla.server.runtime.disk.replacements import Replacements
 
@@ -17,7 +18,8 @@ class DirectoryWorkers:
     A thread starts when it is first needed. Work that waits for a thread holds no file descriptor.
     """
 
-    def __init__(self, open_files: OpenFiles) -> None:
+    def __init__(self, open_files: OpenFiles, kernel: KernelSyncs) -> None:
+        self.kernel = kernel
         self.syncing = ThreadPoolExecutor(max(1, min(_SYNC_THREADS, open_files.syncs)), "sync")
         self.reading = ThreadPoolExecutor(_THREADS, "read")
         self.changing = ThreadPoolExecutor(_THREADS, "change")
@@ -30,6 +32,7 @@ class DirectoryWorkers:
 
     def close(self) -> None:
         """Wait for all work."""
+        self.kernel.close()
         for replacements in self._replacing:
             replacements.close()
         for threads in (self.syncing, self.reading, self.changing, self.removing):

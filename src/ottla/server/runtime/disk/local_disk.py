@@ -13,6 +13,7 @@ from ottla.host.ports import File as FilePort
 from ottla.host.system_calls import full_sync
 from ottla.server.runtime.disk.descriptors import Descriptors, WorkerDescriptors
 from ottla.server.runtime.disk.directory_workers import DirectoryWorkers
+from ottla.server.runtime.disk.kernel_syncs import KernelSyncs
 from ottla.server.runtime.disk.local_file import LocalFile, Reads
 from ottla.server.runtime.disk.open_files import OpenFiles, divide_open_files
 from ottla.server.runtime.disk.replacements import Replacement, replace_all, sync_dir
@@ -33,7 +34,10 @@ class LocalDisk:
         self._on_failed_removal = on_failed_removal
         self.cache_only = Reads(self._read_later)
         prefixes = {"", *(os.path.join(directory, "") for directory in directories)}
-        self._workers = {prefix: DirectoryWorkers(open_files) for prefix in sorted(prefixes, reverse=True)}
+        self._workers = {
+            prefix: DirectoryWorkers(open_files, KernelSyncs(self._descriptors, self._sync_in_thread))
+            for prefix in sorted(prefixes, reverse=True)
+        }
         """The workers by the beginning of their paths. A subdirectory comes before its parent."""
         self._replaced: dict[str, object] = {}
         """A unique token for the latest unfinished replacement of each file, by path."""
@@ -108,7 +112,13 @@ class LocalDisk:
     ) -> None:
         paths = [file.path for file in files]
         workers = self._workers_of(min([*paths, *directories], default=""))
-        _submit(workers.syncing, partial(_sync_all, paths, directories), done)
+        if len(paths) == 1 and not directories:  # the usual case: records were appended to a segment
+            workers.kernel.add(paths[0], done)
+        else:
+            _submit(workers.syncing, partial(_sync_all, paths, directories), done)
+
+    def _sync_in_thread(self, path: str, done: Done) -> None:
+        _submit(self._workers_of(path).syncing, partial(_sync_all, [path], ()), done)
 
     def change_later(self, directory: str, work: Callable[[Disk], None], done: Done) -> None:
         descriptors = WorkerDescriptors()

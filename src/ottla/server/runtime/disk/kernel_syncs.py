@@ -1,0 +1,86 @@
+"""Hands the syncs of one event-loop iteration to the kernel, which costs less than a thread for each."""
+
+import asyncio
+import logging
+from collections.abc import Callable
+from contextlib import suppress
+from itertools import count
+from typing import TYPE_CHECKING, Final
+
+from ottla.host.ports import Done
+from ottla.server.runtime.disk.descriptors import Descriptors
+
+if TYPE_CHECKING:
+    from ottla.host.async_fsync import AsyncFsync
+
+_log = logging.getLogger("ottla.server")
+_RUNNING_MAX: Final = 64
+"""Limit for one log directory, so that a hanging disk leaves kernel workers for the others."""
+
+
+class KernelSyncs:
+    """The syncs of one log directory. Those that the kernel can't take go to `sync_in_thread`."""
+
+    def __init__(self, descriptors: Descriptors, sync_in_thread: Callable[[str, Done], None]) -> None:
+        self._descriptors = descriptors
+        self._sync_in_thread = sync_in_thread
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._kernel: AsyncFsync | None = None
+        self._tokens = count()
+        self._queued: dict[int, tuple[str, Done]] = {}
+        self._running: dict[int, Done] = {}
+
+    def add(self, path: str, done: Done) -> None:
+        """Sync the data and the size of a file, and then call `done` on the event loop."""
+        loop = asyncio.get_running_loop()
+        if self._loop is None:
+            self._open(loop)
+        is_full = len(self._queued) + len(self._running) >= _RUNNING_MAX
+        if self._kernel is None or loop is not self._loop or is_full:
+            self._sync_in_thread(path, done)
+            return
+        if not self._queued:
+            loop.call_soon(self._submit, self._kernel)
+        self._queued[next(self._tokens)] = path, done
+
+    def close(self) -> None:
+        """Wait for all syncs that have started."""
+        kernel = self._kernel
+        if kernel is None or self._loop is None:
+            return
+        self._kernel = None
+        if self._loop.is_running():
+            self._submit(kernel)
+            while self._running:
+                self._collect(kernel, self._loop, at_least=1)
+        self._queued.clear()
+        self._loop.remove_reader(kernel.eventfd)
+        kernel.close()
+
+    def _open(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+        try:
+            from ottla.host.async_fsync import AsyncFsync  # a Python may be built without ctypes
+
+            self._kernel = AsyncFsync(_RUNNING_MAX)
+        except (ImportError, OSError) as error:
+            _log.debug("Threads sync the logs, because asynchronous I/O is unavailable: %s", error)
+        else:
+            loop.add_reader(self._kernel.eventfd, self._collect, self._kernel, loop)
+
+    def _submit(self, kernel: "AsyncFsync") -> None:
+        """Start the queued syncs. Their descriptors are looked up now, because the cache may close them."""
+        queued = self._queued
+        self._queued = {}
+        find = self._descriptors.find
+        syncs = [(token, fd) for token, (path, _) in queued.items() if (fd := find(path)) is not None]
+        if syncs:
+            with suppress(OSError):  # a thread repeats a refused sync, and reports any error of the disk
+                for token, _ in syncs[: kernel.submit(syncs)]:
+                    _, self._running[token] = queued.pop(token)
+        for path, done in queued.values():
+            self._sync_in_thread(path, done)
+
+    def _collect(self, kernel: "AsyncFsync", loop: asyncio.AbstractEventLoop, at_least: int = 0) -> None:
+        for token, error in kernel.collect(at_least=at_least):
+            loop.call_soon(self._running.pop(token), error)
