@@ -359,6 +359,8 @@ def remember(frame: memoryview, request: ProduceRequest, context: RequestContext
     )
     if partition is None or is_internal(partition.topic_partition.topic):
         return None
+    if partition.log.config.flush_messages != FOREVER:
+        return None
     transactional_id = request.transactional_id
     if transactional_id is not None and not context.authorize(
         Operation.WRITE, Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)
