@@ -68,7 +68,7 @@ def test_at_the_limit_all_partitions_are_read_until_another_connection_ends(
         async with topic.node.connection() as other:
             assert await topic.reads_per_fetch(other) == 0
             assert await topic.reads_per_fetch(client) == PARTITIONS
-        await wait_until_async(lambda: topic.broker.implicit_sessions.reserved == 0, interval_s=0.001)
+        await wait_until_async(lambda: topic.broker.implicit_sessions().reserved == 0, interval_s=0.001)
         assert await topic.reads_per_fetch(client) == 0
 
     monkeypatch.setattr(implicit_sessions, "PARTITIONS_MAX", 2 * PARTITIONS)
@@ -79,7 +79,7 @@ def test_a_waiting_consumer_gets_the_commits_of_one_iteration_in_one_response() 
     async def check(topic: Topic, producer: Client) -> None:
         async with topic.node.connection() as consumer:
             consumer.send(a_frame("fetch", 16, topic.fetch_request(max_wait_ms=60_000)))
-            await wait_until_async(lambda: topic.broker.implicit_sessions.reserved, interval_s=0.001)
+            await wait_until_async(lambda: topic.broker.implicit_sessions().reserved, interval_s=0.001)
             request = a_produce_request(topic.id)
             request.topic_data[0].partition_data += (
                 a_produce_request(topic.id, 1).topic_data[0].partition_data

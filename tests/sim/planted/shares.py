@@ -6,8 +6,9 @@ from typing import Any
 from ottla.protocol.records.batch import BatchHeader
 from ottla.protocol.records.records import Record
 from ottla.protocol.records.work import WithJobs
+from ottla.server.core.shares.config import DeliverySettings
 from ottla.server.core.shares.record_state import RecordState, StateBatch
-from ottla.server.core.shares.share_partition import DeliverySettings, SharePartition, StateWrite
+from ottla.server.core.shares.share_partition import SharePartition, StateWrite
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.runtime.coordinators.loader import CoordinatorLoader
 from ottla.server.runtime.shares import copied_records

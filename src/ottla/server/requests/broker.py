@@ -14,7 +14,6 @@ from ottla.server.core.shares.coordinator.config import ShareCoordinatorConfig
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.core.transactions.config import TransactionsConfig
 from ottla.server.requests.auto_creation import AutoCreation
-from ottla.server.requests.data.implicit_sessions import ImplicitSessions
 from ottla.server.requests.settings import BrokerSettings
 from ottla.server.runtime.coordinators.coordinators import Coordinators
 from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
@@ -25,24 +24,25 @@ from ottla.server.runtime.partitions.partitions import Partitions
 from ottla.server.runtime.peers.controller_channel import ControllerChannel, OnAbandon
 from ottla.server.runtime.peers.latest_offsets import LatestOffsets
 from ottla.server.runtime.peers.producer_ids import ProducerIds
-from ottla.server.runtime.peers.share_states import ShareStates
-from ottla.server.runtime.peers.transaction_verifier import TransactionVerifier
 from ottla.server.runtime.quorum.node_metadata import NodeMetadata
-from ottla.server.runtime.shares.share_partitions import SharePartitions
 
 if TYPE_CHECKING:
+    from ottla.server.requests.data.implicit_sessions import ImplicitSessions
+    from ottla.server.runtime.peers.share_states import ShareStates
+    from ottla.server.runtime.peers.transaction_verifier import TransactionVerifier
+    from ottla.server.runtime.shares.share_partitions import SharePartitions
     from ottla.server.runtime.tiering.manager import RemoteLogManager
 
 
 @dataclass(slots=True)
 class Broker:
-    """The parts of one broker."""
+    """The parts of one broker. Those behind a function are imported and built on first use."""
 
     settings: BrokerSettings
     metadata: NodeMetadata
     partitions: Partitions
     fetch_sessions: FetchSessions
-    implicit_sessions: ImplicitSessions
+    implicit_sessions: Callable[[], "ImplicitSessions"]
     forwarding: ControllerChannel
     auto_creation: AutoCreation
     producer_ids: ProducerIds
@@ -50,12 +50,12 @@ class Broker:
     transactions: Coordinators[TransactionsConfig]
     shares: Coordinators[ShareCoordinatorConfig]
     """The share coordinators on this broker."""
-    share_states: ShareStates
+    share_states: Callable[[], "ShareStates"]
     """The client that sends requests to the share coordinators on all brokers."""
-    share_partitions: SharePartitions
+    share_partitions: Callable[[], "SharePartitions"]
     latest_offsets: LatestOffsets
     marker_writer: MarkerWriter
-    transaction_verifier: TransactionVerifier
+    transaction_verifier: Callable[[], "TransactionVerifier"]
     directories: LogDirectories
     lost_leaders: Callable[[], frozenset[int]]
     """Returns brokers that have probably failed, although they are not fenced in the metadata yet."""

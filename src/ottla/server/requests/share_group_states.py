@@ -68,7 +68,7 @@ def delete_states(
 def _submit(
     commands: Mapping[TopicIdPartition, ShareCommand[Any]], context: RequestContext
 ) -> Deferred[Errors]:
-    submitted = [context.broker.share_states.submit(command) for command in commands.values()]
+    submitted = [context.broker.share_states().submit(command) for command in commands.values()]
     return all_of(submitted).then(
         lambda results: {
             partition: ErrorCode(result.error_code)

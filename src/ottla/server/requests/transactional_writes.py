@@ -36,7 +36,7 @@ def when_verified(
     Partitions that already have records of the transaction need no check, but their batches must not overtake
     earlier batches that are still being verified.
     """
-    verifier = context.broker.transaction_verifier
+    verifier = context.broker.transaction_verifier()
     unverified = {
         partition.topic_partition: (partition, entry)
         for partition in partitions
@@ -70,7 +70,7 @@ def is_in_transaction(
     transactional_id: str | None, producer: ProducerIdAndEpoch, partition: Partition, context: RequestContext
 ) -> bool:
     """Return whether a batch of `producer` can be appended immediately, without waiting for a check."""
-    verifier = context.broker.transaction_verifier
+    verifier = context.broker.transaction_verifier()
     entry = partition.log.producer(producer.id)
     if transactional_id is None or entry is None or verifier.is_verifying(producer):
         return False

@@ -3,13 +3,13 @@
 from random import Random
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.shares.config import DeliverySettings
 from ottla.server.core.shares.log_batches import LogBatch
 from ottla.server.core.shares.record_state import StateBatch
 from ottla.server.core.shares.runs import NO_WRITE
 from ottla.server.core.shares.share_partition import (
     Acknowledgement,
     DeadLetters,
-    DeliverySettings,
     SharePartition,
     StateWrite,
 )

@@ -6,6 +6,7 @@ import pytest
 
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Record
+from ottla.server.core.shares.config import DeliverySettings
 from ottla.server.core.shares.dead_letter_queue import DeadLetterTopic, Original, batches_of, refusal
 from ottla.server.core.shares.log_batches import LogBatch
 from ottla.server.core.shares.record_state import AcknowledgeType, RecordState, StateBatch
@@ -14,7 +15,6 @@ from ottla.server.core.shares.share_partition import (
     REJECTED,
     Acknowledgement,
     DeadLetters,
-    DeliverySettings,
     SharePartition,
 )
 

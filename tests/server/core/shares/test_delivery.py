@@ -7,11 +7,11 @@ from random import Random
 import pytest
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.shares.config import DeliverySettings
 from ottla.server.core.shares.log_batches import LogBatch
 from ottla.server.core.shares.record_state import AcknowledgeType, RecordState, StateBatch
 from ottla.server.core.shares.share_partition import (
     Acknowledgement,
-    DeliverySettings,
     SharePartition,
 )
 from ottla.server.core.shares.state_batches import combine_batches

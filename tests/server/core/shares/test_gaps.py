@@ -2,11 +2,11 @@
 
 import pytest
 
+from ottla.server.core.shares.config import DeliverySettings
 from ottla.server.core.shares.log_batches import LogBatch
 from ottla.server.core.shares.record_state import AcknowledgeType, RecordState, StateBatch
 from ottla.server.core.shares.share_partition import (
     Acknowledgement,
-    DeliverySettings,
     SharePartition,
     StateWrite,
 )

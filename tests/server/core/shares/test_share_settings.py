@@ -3,9 +3,8 @@
 import pytest
 
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.server.core.shares.config import Limits, ShareGroupSettings, SharesConfig
+from ottla.server.core.shares.config import DeliverySettings, Limits, ShareGroupSettings, SharesConfig
 from ottla.server.core.shares.sessions import ShareSessions
-from ottla.server.core.shares.share_partition import DeliverySettings
 
 CONFIG = SharesConfig(
     record_lock_duration_ms=Limits(30, 10, 50),

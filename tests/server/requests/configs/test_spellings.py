@@ -78,7 +78,7 @@ def test_a_share_group_gets_settings_with_blanks_and_capitals() -> None:
             await client.ask("incremental_alter_configs", 1, request)
             assert node.node.services is not None
             assert node.node.services.broker is not None
-            shares = node.node.services.broker.share_partitions
+            shares = node.node.services.broker.share_partitions()
             await wait_until_async(lambda: shares.settings("g").read_committed, "the setting is applied")
             assert shares.settings("g").delivery.renew_acknowledge_enable
 

@@ -28,6 +28,8 @@ from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
 
 PRODUCE, CREATE_TOPICS = (0, 9), (19, 5)
+OUR_MODULES_MAX, OTHER_MODULES_MAX = 475, 215
+"""The time of a start follows these numbers. Import what a plain node doesn't need when it is first used."""
 NOT_NEEDED = (
     "argparse",
     "asyncio.__main__",
@@ -69,6 +71,10 @@ NOT_NEEDED = (
     "ottla.server.node.storage.storage_info",
     "ottla.server.requests.apis.cluster.describe_configs",
     "ottla.server.requests.apis.groups.join_group",
+    "ottla.server.core.shares.share_partition",
+    "ottla.server.core.transactions.state",
+    "ottla.server.runtime.shares",
+    "ottla.server.runtime.tiering",
     "ottla.sim",
 )
 
@@ -152,6 +158,9 @@ def test_a_start_imports_only_modules_that_the_first_record_needs(tmp_path: Path
     assert "ottla.server.requests.apis.data.produce" in imported
     below = tuple(f"{each}." for each in NOT_NEEDED)
     assert [name for name in sorted(imported) if name in NOT_NEEDED or name.startswith(below)] == []
+    ours = {name for name in imported if name.startswith("ottla.")}
+    assert len(ours) <= OUR_MODULES_MAX
+    assert len(imported - ours) <= OTHER_MODULES_MAX
 
 
 @pytest.mark.slow

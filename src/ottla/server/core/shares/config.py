@@ -3,9 +3,19 @@
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from ottla.server.core.shares.share_partition import DeliverySettings
-
 _LATEST: Final = "latest"
+
+
+class DeliverySettings(NamedTuple):
+    """The configuration of a group that concerns the delivery of records."""
+
+    record_lock_duration_ms: int = 30_000
+    delivery_count_limit: int = 5
+    partition_max_record_locks: int = 2_000
+    """Largest size of the window. It may be larger by a part of a batch, because batches are not divided."""
+    renew_acknowledge_enable: bool = True
+    has_dead_letter_queue: bool = False
+    """Whether to copy records that were not processed to another topic (KIP-1191)."""
 
 
 class Limits(NamedTuple):

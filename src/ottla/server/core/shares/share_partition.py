@@ -14,21 +14,10 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.server.core.shares.config import DeliverySettings
 from ottla.server.core.shares.log_batches import LogBatch, divide, end_of_batch, without_gaps
 from ottla.server.core.shares.record_state import FINAL_STATES, AcknowledgeType, RecordState, StateBatch
 from ottla.server.core.shares.runs import NO_WRITE, Run, Runs
-
-
-class DeliverySettings(NamedTuple):
-    """The configuration of a group that concerns the delivery of records."""
-
-    record_lock_duration_ms: int = 30_000
-    delivery_count_limit: int = 5
-    partition_max_record_locks: int = 2_000
-    """Largest size of the window. It may be larger by a part of a batch, because batches are not divided."""
-    renew_acknowledge_enable: bool = True
-    has_dead_letter_queue: bool = False
-    """Whether to copy records that were not processed to another topic (KIP-1191)."""
 
 
 class Acknowledgement(NamedTuple):

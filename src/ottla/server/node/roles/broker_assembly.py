@@ -40,8 +40,7 @@ from ottla.server.node.storage.meta_properties import MetaProperties
 from ottla.server.requests.auto_creation import AutoCreation
 from ottla.server.requests.broker import Broker
 from ottla.server.requests.context import Services
-from ottla.server.requests.data.implicit_sessions import ImplicitSessions
-from ottla.server.runtime.coordinators.coordinator_type import CoordinatorType
+from ottla.server.runtime.coordinators.coordinator_type import CoordinatorType, Leadership
 from ottla.server.runtime.coordinators.coordinators import Coordinators
 from ottla.server.runtime.coordinators.groups import group_coordinator
 from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
@@ -59,7 +58,6 @@ from ottla.server.runtime.partitions.upkeep import Upkeep
 from ottla.server.runtime.peers.broker_channels import BrokerChannels
 from ottla.server.runtime.peers.broker_lifecycle import BrokerLifecycle
 from ottla.server.runtime.peers.controller_channel import ControllerChannel
-from ottla.server.runtime.peers.dead_letter_queues import DeadLetterQueues
 from ottla.server.runtime.peers.directory_assignments import DirectoryAssignments
 from ottla.server.runtime.peers.failed_directories import FailedDirectories
 from ottla.server.runtime.peers.isr_proposals import IsrProposals
@@ -67,17 +65,20 @@ from ottla.server.runtime.peers.latest_offsets import LatestOffsets
 from ottla.server.runtime.peers.metadata_barrier import catch_up
 from ottla.server.runtime.peers.producer_ids import ProducerIds
 from ottla.server.runtime.peers.replica_fetchers import ReplicaFetchers
-from ottla.server.runtime.peers.share_states import ShareStates
-from ottla.server.runtime.peers.transaction_markers import TransactionMarkers
-from ottla.server.runtime.peers.transaction_verifier import TransactionVerifier
 from ottla.server.runtime.publishers.broker_metadata_publisher import BrokerMetadataPublisher
 from ottla.server.runtime.publishers.configs_publisher import ConfigsPublisher
 from ottla.server.runtime.publishers.coordinators_publisher import CoordinatorsPublisher
 from ottla.server.runtime.publishers.partitions_publisher import PartitionsPublisher
 from ottla.server.runtime.quorum.node_metadata import NodeMetadata
-from ottla.server.runtime.shares.share_partitions import SharePartitions
 
 if TYPE_CHECKING:
+    from ottla.server.core.transactions.machine import WriteMarkers
+    from ottla.server.requests.data.implicit_sessions import ImplicitSessions
+    from ottla.server.runtime.peers.dead_letter_queues import DeadLetterQueues
+    from ottla.server.runtime.peers.share_states import ShareStates
+    from ottla.server.runtime.peers.transaction_markers import TransactionMarkers
+    from ottla.server.runtime.peers.transaction_verifier import TransactionVerifier
+    from ottla.server.runtime.shares.share_partitions import SharePartitions
     from ottla.server.runtime.tiering.manager import RemoteLogManager
 
 Config = TypeVar("Config")
@@ -94,6 +95,7 @@ class _Assembly:
     """Creates each part on first use, so that the order does not matter.
 
     Callbacks are methods of this class, so a part that a callback needs is looked up only when it is called.
+    Parts that not every broker needs are also imported on first use, which shortens the start.
     """
 
     def __init__(
@@ -194,23 +196,53 @@ class _Assembly:
     @cached_property
     def _transactions(self) -> Coordinators[TransactionsConfig]:
         config = transactions_config(self._config.values)
-        markers = TransactionMarkers(
+        return self._coordinators(transaction_coordinator(config, self._producer_ids, self._write_markers))
+
+    def _write_markers(self, markers: "WriteMarkers", coordinator: Leadership) -> None:
+        self._transaction_markers.write(markers, coordinator)
+
+    @cached_property
+    def _transaction_markers(self) -> "TransactionMarkers":
+        from ottla.server.runtime.peers.transaction_markers import TransactionMarkers
+
+        return TransactionMarkers(
             self._id,
             self._marker_writer,
             lambda: self._metadata.image,
             self._broker_channels("transaction-markers"),
             self._resources.deadlines,
             self._tasks,
-            config.request_timeout_ms / 1000,
+            self._transactions.config.request_timeout_ms / 1000,
         )
-        return self._coordinators(transaction_coordinator(config, self._producer_ids, markers.write))
+
+    @cached_property
+    def _transaction_verifier(self) -> "TransactionVerifier":
+        from ottla.server.runtime.peers.transaction_verifier import TransactionVerifier
+
+        return TransactionVerifier(
+            self._id,
+            self._transactions,
+            lambda: self._metadata.image,
+            self._broker_channels("transaction-verifier"),
+            self._resources.deadlines,
+            self._tasks,
+            entropy=self._platform.entropy,
+        )
+
+    @cached_property
+    def _implicit_sessions(self) -> "ImplicitSessions":
+        from ottla.server.requests.data.implicit_sessions import ImplicitSessions
+
+        return ImplicitSessions()
 
     @cached_property
     def _shares(self) -> Coordinators[ShareCoordinatorConfig]:
         return self._coordinators(share_coordinator(share_coordinator_config(self._config.values)))
 
     @cached_property
-    def _share_partitions(self) -> SharePartitions:
+    def _share_partitions(self) -> "SharePartitions":
+        from ottla.server.runtime.shares.share_partitions import SharePartitions
+
         return SharePartitions(
             shares_config(self._config.values),
             self._partitions,
@@ -227,7 +259,9 @@ class _Assembly:
         return Workers(self._tasks)
 
     @cached_property
-    def _share_states(self) -> ShareStates:
+    def _share_states(self) -> "ShareStates":
+        from ottla.server.runtime.peers.share_states import ShareStates
+
         return ShareStates(
             self._id,
             self._shares,
@@ -240,7 +274,9 @@ class _Assembly:
         )
 
     @cached_property
-    def _dead_letter_queues(self) -> DeadLetterQueues:
+    def _dead_letter_queues(self) -> "DeadLetterQueues":
+        from ottla.server.runtime.peers.dead_letter_queues import DeadLetterQueues
+
         return DeadLetterQueues(
             lambda: self._metadata.image,
             lambda: self._dynamic.values,
@@ -351,15 +387,15 @@ class _Assembly:
             metadata=self._metadata,
             partitions=self._partitions,
             fetch_sessions=FetchSessions(values.number("max.incremental.fetch.session.cache.slots")),
-            implicit_sessions=ImplicitSessions(),
+            implicit_sessions=lambda: self._implicit_sessions,
             forwarding=forwarding,
             auto_creation=auto_creation,
             producer_ids=self._producer_ids,
             groups=self._groups,
             transactions=self._transactions,
             shares=self._shares,
-            share_states=self._share_states,
-            share_partitions=self._share_partitions,
+            share_states=lambda: self._share_states,
+            share_partitions=lambda: self._share_partitions,
             latest_offsets=LatestOffsets(
                 self._partitions,
                 lambda: self._metadata.image,
@@ -368,15 +404,7 @@ class _Assembly:
                 settings.request_timeout_s,
             ),
             marker_writer=self._marker_writer,
-            transaction_verifier=TransactionVerifier(
-                self._id,
-                self._transactions,
-                lambda: self._metadata.image,
-                self._broker_channels("transaction-verifier"),
-                self._resources.deadlines,
-                self._tasks,
-                entropy=self._platform.entropy,
-            ),
+            transaction_verifier=lambda: self._transaction_verifier,
             directories=self._logs,
             lost_leaders=lambda: self._fetchers.lost_leaders() if notices_death else frozenset(),
             moves=self._moves,

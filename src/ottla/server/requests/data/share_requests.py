@@ -83,7 +83,7 @@ def _acknowledge(
         error = ErrorCode.INVALID_REQUEST
     if error or not batches:
         return settled(Failure(error) if error else None)
-    leader = context.broker.share_partitions.find(key)
+    leader = context.broker.share_partitions().find(key)
     if leader is None:
         error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         return settled(Failure(error, error.text))

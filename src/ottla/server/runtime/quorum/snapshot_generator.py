@@ -5,7 +5,6 @@ import logging
 from collections.abc import Callable
 
 from ottla.server.core.metadata.image import MetadataImage
-from ottla.server.core.metadata.snapshot import records_of
 from ottla.server.core.raft.events import LogCleaned, SnapshotCreated
 from ottla.server.core.raft.positions import EpochAndOffset
 from ottla.server.core.raft.snapshot_policy import RETENTION_CHECK_MS, SnapshotRetention, SnapshotSchedule
@@ -66,6 +65,10 @@ class SnapshotGenerator:
         self._writing = False
 
     async def _write(self, snapshot: EpochAndOffset, image: MetadataImage) -> None:
+        from ottla.server.core.metadata.snapshot import (
+            records_of,  # a start does not need all kinds of records
+        )
+
         voters = self._driver.core.replica.voters
         files = self._driver.log.snapshots
         size = 0

@@ -58,7 +58,7 @@ def fetch(request: FetchRequest, context: RequestContext) -> _Response | Deferre
         denied = [FetchResult(requested, error) for requested in fetched_partitions(request).values()]
         return build_fetch_response(context, INVALID_SESSION, denied)
     if params.follower is None and _needs_implicit_session(request):
-        implicit = context.broker.implicit_sessions.begin(request, params, context)
+        implicit = context.broker.implicit_sessions().begin(request, params, context)
         if implicit is not None:
             return _fetch_changes(implicit, params, context)
     return _fetch_as_requested(request, params, context)

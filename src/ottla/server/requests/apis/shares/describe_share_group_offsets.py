@@ -143,4 +143,4 @@ def _partition(
         return context.broker.latest_offsets.find(TopicPartition(topic.name, index)).then(set_lag)
 
     command = ReadSummary(SharePartitionKey(group_id, topic.id, index), PartitionData(partition=index))
-    return context.broker.share_states.submit(command).and_then(add_lag)
+    return context.broker.share_states().submit(command).and_then(add_lag)

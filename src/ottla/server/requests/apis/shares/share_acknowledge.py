@@ -25,7 +25,7 @@ def share_acknowledge(
     request: ShareAcknowledgeRequest, context: RequestContext
 ) -> Deferred[ShareAcknowledgeResponse]:
     group_id, member_id = check_member(request, context)
-    partitions = context.broker.share_partitions
+    partitions = context.broker.share_partitions()
     epoch = request.share_session_epoch
     if epoch == INITIAL_EPOCH:
         raise ApiError(ErrorCode.INVALID_SHARE_SESSION_EPOCH)

@@ -54,7 +54,7 @@ def share_fetch(request: ShareFetchRequest, context: RequestContext) -> Deferred
             return _refuse_later(request.max_wait_ms, error, context)
         raise
     epoch = request.share_session_epoch
-    partitions = context.broker.share_partitions
+    partitions = context.broker.share_partitions()
     has_acknowledgements = _has_acknowledgements(request)
     acknowledged = acknowledge(request, group_id, member_id, context) if has_acknowledgements else settled({})
     is_reading = epoch != FINAL_EPOCH and not request.is_renew_ack
@@ -97,7 +97,7 @@ def _session(
     request: ShareFetchRequest, group_id: str, member_id: str, context: RequestContext
 ) -> ShareSession:
     """Return the session that the request opens or continues. Raises ApiError."""
-    partitions = context.broker.share_partitions
+    partitions = context.broker.share_partitions()
     named = [
         SharePartitionKey(group_id, topic.topic_id, data.partition_index)
         for topic in request.topics
@@ -137,10 +137,10 @@ def _fetch(
     refused: list[ShareFetched] = []
     errors = {key: partition_error(key, context) for key in keys[start:] + keys[:start]}
     if sum(map(bool, errors.values())) > _USELESS_MAX:
-        context.broker.share_partitions.leave(session)
+        context.broker.share_partitions().leave(session)
         return settled([ShareFetched(key, Failure(error)) for key, error in errors.items() if error])
     for key, error in errors.items():
-        found = error or context.broker.share_partitions.open(key)
+        found = error or context.broker.share_partitions().open(key)
         if isinstance(found, SharePartitionLeader):
             leaders.append(found)
         else:
