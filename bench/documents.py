@@ -80,7 +80,7 @@ def _hospital(results: Results) -> str:
 
 
 def _sizing(results: Results) -> str:
-    return _head("Work", "One core serves", "Three brokers should serve at most") + "".join(
+    return _head("Work, with syncs", "One core serves", "Three brokers should serve at most") + "".join(
         _line(text, rates) for text, *rates in sizing.capacities(results.rows)
     )
 

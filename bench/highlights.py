@@ -67,8 +67,8 @@ HIGHLIGHTS = [
     Highlight(
         _SYNCED,
         CPU_OF_NODES,
-        "a hospital of 200 beds on six nodes, with syncs: CPU",
-        "un hospital de 200 camas en seis nodos, con sincronización a disco: CPU",
+        "a hospital of 200 beds on six nodes, with TLS, ACLs and syncs: CPU",
+        "un hospital de 200 camas en seis nodos, con TLS, ACL y sincronización a disco: CPU",
     ),
     Highlight(
         _SYNCED, P99, "… latency from gateway to reader, p99", "… latencia de la pasarela al lector, p99"
@@ -82,16 +82,16 @@ HIGHLIGHTS = [
     MEMORY,
     Highlight("kafka-topics --list", TIME, "`kafka-topics --list`", "`kafka-topics --list`"),
     Highlight(
-        "produce 100 B, 64 connections",
+        "produce 100 B, 64 connections, with syncs",
         CPU_PER_REQUEST,
-        "CPU time per small write, 64 connections",
-        "tiempo de CPU por escritura pequeña, 64 conexiones",
+        "CPU time per small write with syncs, 64 connections",
+        "tiempo de CPU por escritura pequeña con sincronización, 64 conexiones",
     ),
     Highlight(
-        "librdkafka produces 1 kB",
+        "librdkafka produces 1 kB, with syncs",
         THROUGHPUT,
-        "librdkafka produces 1 kB records",
-        "librdkafka escribe registros de 1 kB",
+        "librdkafka produces 1 kB records, with syncs",
+        "librdkafka escribe registros de 1 kB, con sincronización",
     ),
     Highlight("librdkafka consumes 1 kB", THROUGHPUT, "librdkafka consumes them", "librdkafka los lee"),
     Highlight(

@@ -13,6 +13,7 @@ from bench.cases.case import Case
 from bench.contenders import Contender
 from bench.figures import CPU_PER_MB, P50, P99, P999, RECORDS, THROUGHPUT, Figures
 from bench.nodes import Nodes
+from bench.production import with_syncs
 
 BYTES = 400_000_000
 """Bytes of record values per measurement."""
@@ -133,6 +134,7 @@ def _java(tool: str, *arguments: str) -> str:
 CASES = [
     Case("librdkafka produces 100 B", partial(_produce, size=100)),
     Case("librdkafka produces 1 kB", partial(_produce, size=1_000)),
+    with_syncs(Case("librdkafka produces 1 kB", partial(_produce, size=1_000))),
     Case("librdkafka consumes 100 B", partial(_consume, size=100)),
     Case("librdkafka consumes 1 kB", partial(_consume, size=1_000)),
     Case("Java produces 1 kB", partial(_java_produce, size=1_000)),

@@ -1,4 +1,4 @@
-"""The load of a hospital on three controllers and three brokers, with and without syncs.
+"""The load of a hospital on a cluster with the settings for production, with and without syncs.
 
 The CPU time follows the number of requests more than that of records. So the small hospital has fewer
 gateways and transactions, and leaves two cores some idle time. All cases share one cluster and its warm-up.
@@ -19,7 +19,7 @@ from functools import partial
 from itertools import cycle
 from pathlib import Path
 from statistics import median
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from confluent_kafka import Consumer, KafkaException, Producer
 
@@ -38,9 +38,9 @@ from bench.figures import (
     Unrepresentative,
 )
 from bench.nodes import TIMEOUT_S, Nodes, cpu_s
+from bench.production import ProductionCluster, production_cluster, set_syncs
 from bench.warm_up import compiling_s
 from ottla import client
-from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 
 
 class Flow(NamedTuple):
@@ -49,11 +49,11 @@ class Flow(NamedTuple):
     topic: str
     per_second: int
     size: int
+    partitions: int = 6
 
 
 FLOWS = (Flow("vitals", 1_000, 300), Flow("waveforms", 400, 2_000), Flow("hl7", 20, 2_000))
 _GROUPS = 3
-_PARTITIONS = 6
 _SENDS_PER_SECOND = 10
 """Of each gateway."""
 _SETTLING_S = 3
@@ -71,21 +71,22 @@ class _Load(NamedTuple):
     beds: int
     gateways: int
     bills_per_second: int
+    flows: tuple[Flow, ...] = FLOWS
 
     @property
     def turns_per_second(self) -> int:
         return self.gateways * _SENDS_PER_SECOND
 
-    def records(self, turn: int) -> Iterator[tuple[str, int, bytes]]:
-        """Yield the topic, the bed and the value of each record that is due in this turn."""
-        for topic, per_second, size in FLOWS:
-            first, end = (self._count(per_second, turns) for turns in (turn, turn + 1))
-            value = text(size)
-            yield from ((topic, number % self.beds, value) for number in range(first, end))
+    def records(self, turn: int) -> Iterator[tuple[Flow, int, bytes]]:
+        """Yield the flow, the bed and the value of each record that is due in this turn."""
+        for flow in self.flows:
+            first, end = (self._count(flow.per_second, turns) for turns in (turn, turn + 1))
+            value = text(flow.size)
+            yield from ((flow, number % self.beds, value) for number in range(first, end))
 
     def total(self, turns: int) -> int:
         """Return the number of records in the first turns."""
-        return sum(self._count(flow.per_second, turns) for flow in FLOWS)
+        return sum(self._count(flow.per_second, turns) for flow in self.flows)
 
     def _count(self, per_second: int, turns: int) -> int:
         return turns * per_second * self.beds // (1_000 * self.turns_per_second)
@@ -96,27 +97,30 @@ _USUAL = _Load(beds=1_000, gateways=10, bills_per_second=10)
 _LARGE = _USUAL._replace(beds=10_000)
 _WARM_UP = _USUAL._replace(bills_per_second=100)
 """A JVM compiles a method after thousands of calls, which ten transactions a second reach too late."""
+_QUIET_FLOWS = (Flow("wide", 50, 300, partitions=300), Flow("narrow", 50, 300, partitions=3))
+_QUIET = _Load(beds=1_000, gateways=5, bills_per_second=0, flows=_QUIET_FLOWS)
+"""Each request has a single record, and most partitions are idle at any time."""
+_BILLS = Flow("bills", 10, 1_000)
 
 
 @dataclass
 class _Hospital:
     """A running cluster with the topics of a hospital, and the clients that outlast a measurement."""
 
-    nodes: Nodes
+    cluster: ProductionCluster
     readers: ProcessPoolExecutor
     billing: Producer
 
     def run(self, load: _Load, seconds: float, *, syncs: bool) -> tuple[Figures, bool]:
         """Return the figures of `seconds` of this load, and whether the cluster fell behind."""
-        bootstrap = self.nodes.bootstrap
-        asyncio.run(_set_syncs(bootstrap, syncs=syncs))
+        asyncio.run(set_syncs(self.cluster.administrator, syncs=syncs))
         turns = int((_SETTLING_S + seconds) * load.turns_per_second)
         first_s = math.ceil(time.time())
-        read = partial(_read, bootstrap, first_s=first_s, count=load.total(turns))
+        read = partial(_read, self.cluster.librdkafka, load.flows, first_s=first_s, count=load.total(turns))
         reading = [self.readers.submit(read, group) for group in range(_GROUPS)]
         with ThreadPoolExecutor() as writers:
             writing = [
-                writers.submit(asyncio.run, _send(bootstrap, load, first_s, turns)),
+                writers.submit(asyncio.run, _send(self.cluster.application, load, first_s, turns)),
                 writers.submit(_bill, self.billing, load, first_s + _SETTLING_S + seconds),
             ]
             time.sleep(max(0.0, first_s + _SETTLING_S - time.time()))
@@ -131,7 +135,7 @@ class _Hospital:
 
     def _usage(self, seconds: float) -> Figures:
         """Wait, and return what the nodes and the machine have used meanwhile."""
-        nodes = self.nodes
+        nodes = self.cluster.nodes
         before = _work_s(nodes)
         idle_before_s = _idle_s()
         began_s = time.monotonic()
@@ -165,30 +169,21 @@ def _measure(contender: Contender, load: _Load, *, syncs: bool) -> Figures:
 @contextmanager
 def _running(contender: Contender) -> Iterator[_Hospital]:
     """Start the cluster, and warm it up."""
+    topics = {flow.topic: flow.partitions for flow in (*FLOWS, *_QUIET_FLOWS, _BILLS)}
     with (
-        contender.new(3, {"min.insync.replicas": "2"}, controllers=3) as nodes,
+        production_cluster(contender, topics) as cluster,
         ProcessPoolExecutor(_GROUPS, multiprocessing.get_context("spawn")) as readers,
     ):
-        nodes.start()
-        nodes.create([*(flow.topic for flow in FLOWS), "bills"], _PARTITIONS)
-        billing = Producer(
-            {"bootstrap.servers": nodes.bootstrap, "transactional.id": "bills", "log_level": 0}
-        )
+        nodes = cluster.nodes
+        billing = Producer(cluster.librdkafka | {"transactional.id": "bills"})
         billing.init_transactions(TIMEOUT_S)
-        hospital = _Hospital(nodes, readers, billing)
+        hospital = _Hospital(cluster, readers, billing)
+        hospital.run(_QUIET, _MEASURED_S, syncs=True)  # the first write to each partition creates files
         enough_s = nodes.cpu_s + contender.warm_up_cpu_s * _WARM_UP_FACTOR * contender.scale
         syncs = cycle((False, True))
         while nodes.cpu_s < enough_s:
             hospital.run(_WARM_UP, _MEASURED_S, syncs=next(syncs))
         yield hospital
-
-
-async def _set_syncs(bootstrap: str, *, syncs: bool) -> None:
-    """Let all brokers sync each write before they acknowledge it, or restore Kafka's default."""
-    key = "log.flush.interval.messages"
-    async with client.Admin(bootstrap_servers=bootstrap) as admin:
-        brokers = ConfigResource(ConfigResourceType.BROKER, "")
-        await admin.alter_configs(brokers, {key: "1"} if syncs else {}, [] if syncs else [key])
 
 
 def _idle_s() -> float:
@@ -197,7 +192,7 @@ def _idle_s() -> float:
     return (idle + waiting) / os.sysconf("SC_CLK_TCK") / multiprocessing.cpu_count()
 
 
-async def _send(bootstrap: str, load: _Load, first_s: int, turns: int) -> None:
+async def _send(settings: dict[str, Any], load: _Load, first_s: int, turns: int) -> None:
     """Let the gateways send in turn. The timestamp of a record is the time at which it was due.
 
     They use Ottla's client. Idempotent producers of librdkafka take most of two cores when acknowledgements
@@ -205,34 +200,35 @@ async def _send(bootstrap: str, load: _Load, first_s: int, turns: int) -> None:
     """
     async with AsyncExitStack() as stack:
         gateways = [
-            await stack.enter_async_context(client.Producer(bootstrap_servers=bootstrap))
-            for _ in range(load.gateways)
+            await stack.enter_async_context(client.Producer(**settings)) for _ in range(load.gateways)
         ]
         for turn in range(turns):
             due_s = first_s + turn / load.turns_per_second
             await asyncio.sleep(due_s - time.time())
             await gateways[turn % load.gateways].enqueue_all(
-                (topic, bed % _PARTITIONS, b"bed-%d" % bed, value, round(due_s * 1e3), ())
-                for topic, bed, value in load.records(turn)
+                (flow.topic, bed % flow.partitions, b"bed-%d" % bed, value, round(due_s * 1e3), ())
+                for flow, bed, value in load.records(turn)
             )
         for gateway in gateways:
             await gateway.flush()
 
 
 def _bill(producer: Producer, load: _Load, ends_s: float) -> None:
-    while (began_s := time.time()) < ends_s:
+    while load.bills_per_second and (began_s := time.time()) < ends_s:
         producer.begin_transaction()
-        producer.produce("bills", text(1_000))
+        producer.produce(_BILLS.topic, text(_BILLS.size))
         producer.commit_transaction(TIMEOUT_S)
         time.sleep(max(0.0, began_s + 1 / load.bills_per_second - time.time()))
 
 
-def _read(bootstrap: str, group: int, *, first_s: int, count: int) -> list[float]:
+def _read(
+    login: dict[str, Any], flows: tuple[Flow, ...], group: int, *, first_s: int, count: int
+) -> list[float]:
     """Read `count` records that were due from `first_s` on. Return the latencies after settling, in ms."""
-    settings = {"group.id": f"ward-{group}", "auto.offset.reset": "earliest", "log_level": 0}
+    settings = {"group.id": f"ward-{group}", "auto.offset.reset": "earliest"}
     latencies = []
-    with closing(Consumer({"bootstrap.servers": bootstrap, **settings})) as consumer:
-        consumer.subscribe([flow.topic for flow in FLOWS])
+    with closing(Consumer(login | settings)) as consumer:
+        consumer.subscribe([flow.topic for flow in flows])
         while count:
             if (message := consumer.poll(TIMEOUT_S)) is None:
                 raise TimeoutError(f"{count} records did not arrive within {TIMEOUT_S} s")
@@ -251,7 +247,13 @@ def _case(load: _Load, on: tuple[type[Contender], ...], *, syncs: bool) -> Case:
     return Case(title, partial(_measure, load=load, syncs=syncs), on, alone=True)
 
 
+def _quiet_case(flow: Flow) -> Case:
+    title = f"{flow.per_second} records a second over {flow.partitions} partitions, with syncs"
+    return Case(title, partial(_measure, load=_QUIET._replace(flows=(flow,)), syncs=True), alone=True)
+
+
 CASES = [
     *(_case(load, BOTH, syncs=syncs) for load in (_SMALL, _USUAL) for syncs in (True, False)),
     _case(_LARGE, (Contender,), syncs=True),
+    *map(_quiet_case, _QUIET_FLOWS),
 ]

@@ -9,6 +9,7 @@ from bench.figures import Figures
 from bench.frames import KIB, MIB, commit_frame, fetch_frame, produce_frame
 from bench.load import load
 from bench.nodes import Nodes
+from bench.production import with_syncs
 
 _SIZES = {"100 B": 100, "16 KiB": 16 * KIB, "1 MiB": MIB}
 _CONCURRENCY = {
@@ -83,9 +84,12 @@ def _rows(verb: str, measure: Callable[..., Figures]) -> list[Case]:
     ]
 
 
+_COMMIT = Case("offset commit, 8 connections", partial(_commit, concurrency=(8, 1)))
 CASES = [
     *_rows("produce", _produce),
+    with_syncs(Case("produce 100 B, 64 connections", partial(_produce, size=100, concurrency=(64, 1)))),
     Case("produce 1 MiB into pages that exist", _produce_into_pages, ALL),
     *_rows("fetch", _fetch),
-    Case("offset commit, 8 connections", partial(_commit, concurrency=(8, 1))),
+    _COMMIT,
+    with_syncs(_COMMIT),
 ]

@@ -10,6 +10,7 @@ from bench.cases.case import case
 from bench.contenders import Contender
 from bench.figures import COMMITS, CPU_PER_COMMIT, Figures
 from bench.nodes import Nodes
+from bench.production import with_syncs
 
 _PARTITIONS = 3
 _PRODUCERS = 50
@@ -58,4 +59,4 @@ def at_once(contender: Contender) -> Figures:
     return {COMMITS: each * _PRODUCERS / took_s, CPU_PER_COMMIT: cpu_s / (each * _PRODUCERS) * 1e3}
 
 
-CASES = [at_once]
+CASES = [at_once, with_syncs(at_once)]
