@@ -160,9 +160,9 @@ services:
     <<: *service
     scale: 0${BACKUP_URL:+1} # it runs if it has a URL
     volumes: ["backup-secrets:/etc/kafka/secrets:ro", *backup-directory]
-    command: [/etc/kafka/production/run-backup, "${BACKUP_URL:-}", "--keep=${BACKUP_KEEP:-30d}"]
+    command: [/etc/kafka/production/run-backup, "${BACKUP_URL:-}", --follow, "--keep=${BACKUP_KEEP:-30d}"]
     healthcheck: {start_period: 24h} # it is healthy only after its first full copy
-    env_file: [{path: backup.env, required: false}]
+    env_file: [{path: backup.env, required: false}, {path: mirror.env, required: false}]
     environment:
       OTTLA_BROKERS: *brokers
 

@@ -9,9 +9,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.docs.page import blocks
+from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 
-_FIRST_SEGMENT = f"{0:020}.log"
+FIRST_SEGMENT = f"{0:020}.log"
 _TIERED = "remote.storage.enable=true,local.retention.ms=1,segment.ms=5000"
 
 
@@ -21,6 +22,7 @@ class Store(NamedTuple):
     settings: str
     """The block of the page that names the store, with the bucket of the test."""
     variables: str
+    bucket: str
 
 
 @contextmanager
@@ -36,14 +38,14 @@ def s3_store(page: Path, directory: Path, peer: str) -> Iterator[Store]:
         variables = (
             f"AWS_ENDPOINT_URL={server.url}\nAWS_ACCESS_KEY_ID={USER}\nAWS_SECRET_ACCESS_KEY={SECRET}\n"
         )
-        yield Store(settings.replace("BUCKET", BUCKET), variables)
+        yield Store(settings.replace("BUCKET", BUCKET), variables, BUCKET)
 
 
 def move_history_to_the_store(admin: Callable[[str], str], list_logs: Callable[[], str]) -> None:
     """Tier the topic, and wait until the first segments have left the broker of `list_logs`."""
     admin(f"configs --alter --topic vitals --add-config {_TIERED}")
     wait_until(
-        lambda: _FIRST_SEGMENT not in list_logs().split(),
+        lambda: FIRST_SEGMENT not in list_logs().split(),
         "the first segments to leave",
         timeout_s=240,
         interval_s=5,
@@ -61,4 +63,13 @@ def expect_leader_without_history(
         return broker in {partition["leader"] for partition in partitions}
 
     wait_until(leads, timeout_s=180, interval_s=2)
-    assert _FIRST_SEGMENT not in list_logs().split()
+    assert FIRST_SEGMENT not in list_logs().split()
+
+
+def mirror_variables(store: Store) -> str:
+    """Return the file `mirror.env` of the page on disaster recovery, for the test's server."""
+    page = ROOT / "docs/operations/disaster-recovery.md"
+    [text] = [block.text for block in blocks(page) if "OTTLA_BACKUP_MIRROR" in block.text]
+    url, user, secret = re.findall("=(.*)", store.variables)
+    text = text.replace("https://s3.first-site.example", url)
+    return text.replace("=ID", f"={user}").replace("=KEY", f"={secret}").replace("BUCKET", store.bucket)

@@ -146,19 +146,37 @@ def test_a_broker_with_a_new_disk_serves_the_history_from_s3(production: Product
 @pytest.mark.slow
 @pytest.mark.alone
 @pytest.mark.needs("docker")
-def test_a_promoted_standby_has_all_records(production: Production) -> None:
-    production.follow("Install")
-    production.follow("Add an application")
-    add_connector_and_backup(production)
-    load = Load(f"127.0.0.1:{production.ports[19091]}", production.directory / "ca.crt")
-    with load.running():
-        pass
-    point = destroy(production)
-    production.run("echo OTTLA_RESTORE_FOLLOW=true >> restore.env")
-    production.follow("Run a standby")
-    production.run(f"sed -i s/FOLLOW=true/AT={point}/ restore.env")
-    production.follow("Install")
-    load.expect_all_records()
+def test_a_standby_is_promoted_without_the_backup_and_serves_the_history(
+    production: Production, tmp_path: Path
+) -> None:
+    def list_logs() -> str:
+        return production.run("docker compose exec -T broker-1 sh -c 'ls /var/lib/kafka/data/logs/vitals-?'")
+
+    gateway = production.run("docker network inspect bridge --format '{{(index .IPAM.Config 0).Gateway}}'")
+    with history.s3_store(ROOT / "docs/operations/docker.md", tmp_path, gateway.strip()) as store:
+        (production.directory / "tiering.env").write_text(store.settings + store.variables)
+        (production.directory / "mirror.env").write_text(history.mirror_variables(store))
+        production.follow("Install")
+        production.follow("Add an application")
+        load = Load(f"127.0.0.1:{production.ports[19091]}", production.directory / "ca.crt")
+        with load.running():
+            history.move_history_to_the_store(lambda command: production.run(f"./ottla {command}"), list_logs)
+        add_connector_and_backup(production, store.variables)
+        destroy(production)
+        production.run("""
+            sed -i 's/history-1/history-2/; s/PREFIX/history-1/' tiering.env mirror.env
+            echo OTTLA_RESTORE_FOLLOW=true >> restore.env
+        """)
+        production.follow("Run a standby")
+        production.run("docker compose run --rm admin rm -r /backups/first")
+        listed = production.run(
+            "docker compose exec -T controller-1 ottla standby list --dir /var/lib/kafka/data/logs"
+        )
+        production.run(f"sed -i s/FOLLOW=true/AT={listed.split()[-1]}/ restore.env")
+        production.follow("Install")
+        production.run(f"./ottla backup hand-over --mirror s3://{store.bucket}/history-1 --yes")
+        assert history.FIRST_SEGMENT not in list_logs().split()
+        load.expect_all_records()
 
 
 @pytest.mark.slow
@@ -242,12 +260,12 @@ def can_log_in(broker: str, user: str, password: str, authority: Path) -> bool:
     return True
 
 
-def add_connector_and_backup(production: Production) -> None:
+def add_connector_and_backup(production: Production, variables: str = "") -> None:
     (production.directory / "cluster/lab.yaml").write_text(DECLARATIONS)
     assert "archive" in production.follow("Apply files")
     pruned = json.loads(production.run("./ottla apply cluster --dry-run --json"))["undeclared"]
     assert sorted(pruned) == ["ACLs of User:ward", "user ward"]
-    (production.directory / "backup.env").write_text(BACKUP_KEY)
+    (production.directory / "backup.env").write_text(BACKUP_KEY + variables)
     production.run("""
         mkdir -m 777 backups
         printf '%s\\n' BACKUP_URL=/backups/first BACKUP_DIRECTORY=./backups >> .env

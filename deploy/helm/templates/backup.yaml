@@ -17,7 +17,7 @@ spec:
       containers:
         - name: backup
           {{- include "ottla.clientContainer" $this | nindent 10 }}
-          command: [/etc/kafka/production/run-backup, {{ quote $backup.url }}, --keep={{ $backup.keep }}]
+          command: [/etc/kafka/production/run-backup, {{ quote $backup.url }}, --follow, --keep={{ $backup.keep }}]
           readinessProbe: {exec: {command: [ottla, health]}, timeoutSeconds: 6}
         {{- include "ottla.extraContainers" $this | nindent 8 }}
 {{- end }}
