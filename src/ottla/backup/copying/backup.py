@@ -131,7 +131,7 @@ class Backup:
             except ConcurrentWriter as error:
                 _log.warning("Another backup has written to this URL.")
                 conflict = error
-            except StoreUnavailable as error:
+            except (StoreUnavailable, DamagedObject) as error:  # the next attempt replaces a damaged series
                 if not self._options.follows:
                     raise
                 self._report(str(error))

@@ -49,6 +49,8 @@ def require_file(disk: Disk, path: str, size: int) -> None:
 def check_segment(disk: Disk, segment: Segment) -> Iterator[bool]:
     """Validate the batches of a segment, and yield True after each run."""
     require_file(disk, segment.file.path, segment.size)
+    if segment.transactions.file is not None:  # without it, consumers would get aborted records
+        require_file(disk, segment.transactions.file.path, size=0)
     next_offset: int = segment.base_offset
     for run in runs_in(segment.file):
         for position, header in batches(run):

@@ -7,7 +7,7 @@ puts the tails back. So a promotion can be repeated with another point.
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 
 from ottla.backup.errors import BackupError
 from ottla.backup.repository.points import time_text
@@ -98,12 +98,10 @@ class StagedLogs:
         self._remove_logs(unused_since_ms=1, kept=self.checkpoint.current if keeps_unfinished else ())
         for staged in self.checkpoint.logs.values():
             if staged.log_dir is not None and not staged.damage:
-                try:
+                with self._noting_damage(staged.id):
                     self._open[staged.id] = reopen_replica(
                         self._disk, self.directory(staged), staged, is_clean=self.checkpoint.is_clean
                     )
-                except CorruptBatch as error:
-                    self._note_damage(staged, error)
             staged.cut = None
         await self.save()
         self._remove_strays()
@@ -158,35 +156,32 @@ class StagedLogs:
         self.held.keep_only(times)
         self._remove_logs(unused_since_ms=times[0], kept=self.checkpoint.current)
         oldest = self.held.point(times[0])
+        starts = {oldest.log_ids.get(copy.id): copy.start_offset for _, copy in oldest.manifest.copies()}
         shortened = [
-            log
-            for _, copy in oldest.manifest.copies()
-            if (log := self._open.get(oldest.log_ids.get(copy.id, 0)))
-            and log.advance_log_start(Offset(min(copy.start_offset, log.log_end_offset)))
+            log_id
+            for log_id, log in self._open.items()
+            if log.advance_log_start(Offset(min(starts.get(log_id, 0), log.log_end_offset)))
         ]
         if shortened:
             await self.save()
-        for log in shortened:
-            log.delete_before_log_start(now())
+        for log_id in shortened:
+            with self._noting_damage(log_id):
+                self._open[log_id].delete_before_log_start(now())
 
     def check_active_segments(self) -> None:
         """Give each log its `damage` whose next batches would go to a deleted file."""
         for log_id, log in list(self._open.items()):
-            try:
+            with self._noting_damage(log_id):
                 require_file(self._disk, log.segments.active.file.path, size=0)
-            except CorruptBatch as error:
-                self._note_damage(self.checkpoint.logs[log_id], error)
 
     def scrub(self) -> Iterator[None]:
         """Validate all segments, in steps of at most 1 MiB. A log with an invalid one gets its `damage`."""
         for log_id, log in list(self._open.items()):
-            try:
+            with self._noting_damage(log_id):
                 for segment in list(log.segments):
                     steps = check_segment(self._disk, segment)
                     while log_id in self._open and segment in log.segments and next(steps, False):
                         yield
-            except CorruptBatch as error:
-                self._note_damage(self.checkpoint.logs[log_id], error)
 
     async def cut(self, cluster: NewCluster) -> dict[TopicPartition, tuple[PartitionLog, Iterator[bytes]]]:
         """Truncate the logs with records of the restore point, and return each with its removed batches."""
@@ -219,9 +214,14 @@ class StagedLogs:
         self.checkpoint.is_clean = closes
         self.held.save(self.checkpoint)
 
-    def _note_damage(self, staged: StagedLog, error: CorruptBatch) -> None:
-        staged.damage = f"The log of {staged.partition} in {self.directory(staged)} is damaged: {error}"
-        self._open.pop(staged.id, None)
+    @contextmanager
+    def _noting_damage(self, log_id: int) -> Iterator[None]:
+        try:
+            yield
+        except (CorruptBatch, FileNotFoundError) as error:
+            staged = self.checkpoint.logs[log_id]
+            staged.damage = f"The log of {staged.partition} in {self.directory(staged)} is damaged: {error}"
+            self._open.pop(log_id, None)
 
     def _emptiest_log_dir(self) -> int:
         indexes = range(len(self.node.config.log_dirs))

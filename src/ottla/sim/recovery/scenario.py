@@ -72,7 +72,7 @@ class RecoveryRun:
             await self._live(site, admin)
 
     async def _promote_as_drill(self, site: Site, moment: Remains) -> None:
-        point = await site.promote(moment)
+        point = await site.promote(moment, index=0)
         await check_exact(site.members, self._contents, point, self._random)
         await _run_chain(site, await self._resend(site), seconds=0)
         _check_untouched(site)
@@ -90,7 +90,7 @@ class RecoveryRun:
 
     async def _take_over(self, site: Site, *, is_last: bool) -> None:
         old = self._second
-        point = await site.promote(self._remains, compared_with=old.repository)
+        point = await site.promote(self._remains, index=-1, compared_with=old.repository)
         async with Admin(**site.members.settings("operator")) as admin:
             handing = HandOver(cluster_of(admin), old.repository, site.tier)
             await handing.check()

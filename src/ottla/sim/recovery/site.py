@@ -73,8 +73,10 @@ class Site:
         await restore_nodes(repository, cluster, self._nodes)
         await self._start(cluster.id)
 
-    async def promote(self, remains: Remains, compared_with: Repository | None = None) -> Manifest:
-        """Promote standbys to a random point, correct that to the newest point, and start the cluster."""
+    async def promote(
+        self, remains: Remains, index: int, compared_with: Repository | None = None
+    ) -> Manifest:
+        """Promote standbys to a random point, correct that to the point at `index`, and start the cluster."""
         random = self.world.random
         for machine, files in zip(self.members.machines, remains.disks, strict=True):
             for path, content in files.items():
@@ -87,7 +89,7 @@ class Site:
         ]
         if not intact:
             raise Violation(Invariant.EXACT_RESTORE, "green standbys share no intact restore point")
-        for time_ms in (random.choice(intact), intact[-1]):
+        for time_ms in (random.choice(intact), intact[index]):
             for node in self._nodes:
                 point = HeldPoints(node).point(time_ms).manifest
                 cluster = NewCluster(point, self._brokers, label="", history=HeldPoints(node).history(point))
