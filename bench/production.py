@@ -21,6 +21,7 @@ from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 
 _PROPERTIES = ROOT / "deploy/docker/production/node.properties"
 _ONLY_IN_CONTAINERS = ("log.dirs", "ottla.metrics.listener")
+_JAAS = "scram-sha-512.sasl.jaas.config"
 _USER = "hospital"
 _PASSWORD = "secret"
 _MECHANISM: Final = "SCRAM-SHA-512"
@@ -97,6 +98,7 @@ def _node_settings(certificates: Certificates) -> dict[str, str]:
         "ssl.truststore.type": "PEM",
         "ssl.truststore.location": str(certificates.authority),
         "super.users": "User:CN=server",
+        f"listener.name.clients.{_JAAS}": advised[_JAAS],  # Apache Kafka needs the prefix
     }
 
 
