@@ -5,9 +5,10 @@ from functools import reduce
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
-from ottla.protocol.records.batch import read_header
+from ottla.protocol.ids import Offset, ProducerIdAndEpoch, TopicPartition
+from ottla.protocol.records.batch import read_header, set_base_offset
 from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record, record_bytes, spans
 from ottla.protocol.uuid import ZERO
 from ottla.protocol.wire.messages.offset_commit_key import OffsetCommitKey
@@ -27,6 +28,7 @@ from ottla.server.core.state_machine.replay_queue import LogReplayQueue
 from ottla.server.core.state_machine.transaction_marker import TransactionMarker
 
 PRODUCER = ProducerIdAndEpoch(7, 0)
+_PRODUCERS = st.sampled_from([PRODUCER, ProducerIdAndEpoch(8, 0)])
 _PARTITIONS = st.sampled_from([TopicPartition("t", 0), TopicPartition("t", 1)])
 
 
@@ -37,20 +39,27 @@ def commit(offset: int, partition: TopicPartition = TopicPartition("t", 0)) -> G
 _COMMITS = st.builds(commit, st.integers(0, 99), _PARTITIONS)
 _ENTRIES = st.one_of(
     _COMMITS,
-    _COMMITS.map(lambda record: record._replace(producer=PRODUCER)),
+    st.builds(lambda record, producer: record._replace(producer=producer), _COMMITS, _PRODUCERS),
     st.builds(offset_tombstone, st.just("g"), _PARTITIONS),
     st.sampled_from([group_tombstone("g"), epoch_record("g", 2, 0)]),
-    st.booleans().map(lambda is_commit: TransactionMarker(PRODUCER, 0, is_commit, 0)),
+    st.builds(TransactionMarker, _PRODUCERS, st.just(0), st.booleans(), st.just(0)),
 )
 
 
 def queue_of(log: list[LogEntry], committed_end: int) -> LogReplayQueue:
     queue = LogReplayQueue(frozenset({OffsetCommitKey.KEY}), committed_end)
     for offset, entry in enumerate(log):
-        key, value = encode_record(entry) if isinstance(entry, GroupRecord) else (b"\0\0\0\1", b"")
-        batch = build_batch(
-            [Record(offset, 0, key, value)], base_offset=offset, producer_id=entry.producer.id
-        )
+        if isinstance(entry, GroupRecord):
+            batch = build_batch([Record(0, 0, *encode_record(entry))], producer_id=entry.producer.id)
+        else:
+            batch = build_end_transaction(
+                entry.is_commit,
+                producer_id=entry.producer.id,
+                producer_epoch=0,
+                coordinator_epoch=0,
+                timestamp=0,
+            )
+        set_base_offset(batch, Offset(offset))
         header = read_header(batch)
         data = record_bytes(batch, 0, header)
         queue.add(header, data, list(spans(data, 1)), 0)
@@ -77,6 +86,14 @@ def test_the_committed_and_the_final_state_are_those_of_all_records(
 
 def test_only_the_last_committed_offset_of_a_partition_is_replayed() -> None:
     assert kept_offsets([commit(offset) for offset in range(10)], committed_end=8) == [7, 8, 9]
+
+
+def test_only_the_last_committed_transaction_has_its_offsets_replayed() -> None:
+    pending = commit(1)._replace(producer=PRODUCER)
+    markers = [TransactionMarker(PRODUCER, 0, is_commit, 0) for is_commit in (True, True, True, False)]
+    log: list[LogEntry] = [entry for marker in markers for entry in (pending, marker)]
+
+    assert [offset for offset in kept_offsets(log, len(log)) if log[offset] is pending] == [4, 6]
 
 
 def test_the_queue_is_full_only_if_its_records_are_large_together() -> None:

@@ -14,6 +14,8 @@ Queued = tuple[BatchHeader, int, bytes, bytes | None]
 _BYTES_MAX: Final = 4 * 1024 * 1024
 """Size limit of one queue. It is small, because a broker may load many partitions at the same time."""
 _ENTRY_BYTES: Final = 256
+_COMMIT_KEY: Final = b"\0\0\0\1"
+"""The key of a commit marker: version 0 and `ControlType.COMMIT`."""
 
 
 @final
@@ -28,8 +30,12 @@ class LogReplayQueue:
         """
         self._overwriting_types = overwriting_types
         self._committed_end = committed_end
-        self._records: dict[object, Queued] = {}
-        """The queued records. The dict key is the record key if overwriting is allowed, else the offset."""
+        self._records: dict[int, Queued] = {}
+        """The queued records by offset."""
+        self._latest: dict[bytes, int] = {}
+        """By key, the offset of the last queued record that is in effect and may be overwritten."""
+        self._pending: dict[int, list[tuple[bytes, int]]] = {}
+        """By producer id, the keys and offsets that overwrite others if the open transaction commits."""
         self._bytes = 0
 
     @property
@@ -39,32 +45,50 @@ class LogReplayQueue:
     def add(self, header: BatchHeader, data: bytes, spans: list[RecordSpan], start: int) -> None:
         """Add records of one batch, except for those before the offset `start`."""
         base_offset = header.base_offset
-        is_plain = header.producer_id == NO_PRODUCER_ID
+        producer_id = header.producer_id
+        is_control = header.is_control
         for span in spans:
             offset = base_offset + int(span.offset_delta)
             if offset < start:
                 continue
             key = span.key_in(data) or b""
             value = span.value_in(data)
-            overwrites = is_plain and value is not None and self._may_overwrite(key, offset)
-            self._put(key if overwrites else offset, (header, offset, key, value))
+            record = (header, offset, key, value)
+            self._records[offset] = record
+            self._bytes += _size(record)
+            if offset >= self._committed_end:
+                continue
+            if is_control:
+                self._end_transaction(producer_id, key)
+            elif value is not None and self._may_overwrite(key):
+                if producer_id == NO_PRODUCER_ID:
+                    self._overwrite(key, offset)
+                else:
+                    self._pending.setdefault(producer_id, []).append((key, offset))
 
     def pop_all(self) -> list[Queued]:
         records = list(self._records.values())
         self._records = {}
+        self._latest = {}
+        self._pending = {}
         self._bytes = 0
         return records
 
-    def _may_overwrite(self, key: bytes, offset: int) -> bool:
-        has_type = len(key) >= 2
-        return has_type and (key[0] << 8 | key[1]) in self._overwriting_types and offset < self._committed_end
+    def _may_overwrite(self, key: bytes) -> bool:
+        return len(key) >= 2 and (key[0] << 8 | key[1]) in self._overwriting_types
 
-    def _put(self, place: object, record: Queued) -> None:
-        overwritten = self._records.pop(place, None)
-        if overwritten is not None:
-            self._bytes -= _size(overwritten)
-        self._records[place] = record
-        self._bytes += _size(record)
+    def _end_transaction(self, producer_id: int, marker_key: bytes) -> None:
+        pending = self._pending.pop(producer_id, [])
+        if marker_key == _COMMIT_KEY:
+            for key, offset in pending:
+                self._overwrite(key, offset)
+
+    def _overwrite(self, key: bytes, offset: int) -> None:
+        """Keep the record with the higher offset, even if the other record's transaction commits later."""
+        other = self._latest.get(key, offset)
+        self._latest[key] = max(other, offset)
+        if other != offset:
+            self._bytes -= _size(self._records.pop(min(other, offset)))
 
 
 def _size(record: Queued) -> int:
