@@ -8,6 +8,8 @@ LeaderEpoch = NewType("LeaderEpoch", int)
 ProducerId = NewType("ProducerId", int)
 Ticket = NewType("Ticket", int)
 """Identifies a waiting request within its list."""
+EPOCHS_PER_RESTORE: Final = 1_000_000
+"""A restore raises all leader epochs to the next multiple of this number, above those of the lost cluster."""
 
 
 class ProducerIdAndEpoch(NamedTuple):
@@ -41,3 +43,8 @@ class TopicIdPartition(NamedTuple):
 
     topic_id: bytes
     partition: int
+
+
+def epoch_of_restore(leader_epoch: int) -> int:
+    """Return the leader epoch at which the last restore before `leader_epoch` has continued, or 0."""
+    return max(leader_epoch, 0) // EPOCHS_PER_RESTORE * EPOCHS_PER_RESTORE

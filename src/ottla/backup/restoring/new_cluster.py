@@ -7,7 +7,7 @@ from typing import Final, TypeGuard
 
 from ottla.backup.repository.manifest import TIERED, Manifest, MirroredHistory, PartitionCopy
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
-from ottla.protocol.ids import Offset, TopicPartition
+from ottla.protocol.ids import EPOCHS_PER_RESTORE, Offset, TopicPartition, epoch_of_restore
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC, is_internal
 from ottla.protocol.uuid import RESTORED_ID_PREFIX, ZERO, uuid_text
 from ottla.protocol.wire.message import Message
@@ -27,8 +27,6 @@ from ottla.server.core.tiering.records import SegmentCopy
 from ottla.server.runtime.tiering.metadata_topic import new_topic
 
 BROKER_EPOCH: Final = 0
-_EPOCHS_PER_RESTORE: Final = 1_000_000
-"""A restore raises all leader epochs to the next multiple of this number, above those of the lost cluster."""
 # The lost cluster went on after the restore point, and its clients may still run. So the new cluster skips
 # the producer ids that they may know.
 _SKIPPED_PRODUCER_IDS: Final = 10**9
@@ -97,7 +95,7 @@ class NewCluster:
         self.is_tiered = bool(manifest.history_object and tiered_topics(manifest))
         self.brokers = sorted(set(brokers))
         epochs = (copy.leader_epoch for topic in manifest.topics.values() for copy in topic.partitions)
-        self.leader_epoch = (max(epochs, default=0) // _EPOCHS_PER_RESTORE + 1) * _EPOCHS_PER_RESTORE
+        self.leader_epoch = epoch_of_restore(max(epochs, default=0)) + EPOCHS_PER_RESTORE
         self.id = restored_cluster_id(manifest.point_ms, brokers, label, keeps_expired=keeps_expired)
         self._stored = stored_image(manifest, keeps_expired=keeps_expired)
         self._log_configs: dict[str, LogConfig] = {}

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Generic, TypeVar
 
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.protocol.ids import LeaderEpoch, Ticket
+from ottla.protocol.ids import LeaderEpoch, Ticket, epoch_of_restore
 from ottla.server.core.log.disk_waits import DiskWait
 from ottla.server.core.state_machine.decision import Command, Event
 from ottla.server.core.state_machine.deferred import Deferred, settled
@@ -163,6 +163,11 @@ class Coordinator(Generic[State, Soft, Record]):
                 self.partition.topic_partition,
             )
         started = self._machine.start(loaded.state, self._clock.now())
+        if epoch_of_restore(loaded.last_write_epoch) < epoch_of_restore(self.leader_epoch):
+            # The members belong to the lost cluster. Their successors should not wait for their timeouts.
+            for key, timer in started.timers.items():
+                if timer is not None and self._type.ends_session(timer.event):
+                    started.set_timer(key, 0, timer.event)
         runner = self.runner = MachineRunner(
             self._machine,
             CoordinatorLog(

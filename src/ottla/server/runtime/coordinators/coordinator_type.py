@@ -92,3 +92,5 @@ class CoordinatorType(NamedTuple, Generic[Config, State, Soft, Record]):
     """Sends the effects of decisions to other brokers, for machines that have any."""
     on_metadata_change: Callable[[MetadataDelta], Event[Any] | None] = lambda delta: None
     """Returns an event that reacts to new cluster metadata, or None."""
+    ends_session: Callable[[object], bool] = lambda event: False
+    """Returns whether a timer's event ends the session of a client. After a restore, it is due at once."""

@@ -38,6 +38,7 @@ def group_coordinator(
         commit_timeout_ms=config.offsets_commit_timeout_ms,
         accepts_old_state=_accepts_old_state,
         on_metadata_change=on_metadata_change,
+        ends_session=_ends_session,
     )
 
 
@@ -50,3 +51,10 @@ def _accepts_old_state(command: object) -> bool:
     from ottla.server.core.groups.offsets.fetch import FetchOffsets
 
     return not isinstance(command, FetchOffsets)
+
+
+def _ends_session(event: object) -> bool:
+    from ottla.server.core.groups import member_timeouts
+    from ottla.server.core.groups.classic import rebalance
+
+    return isinstance(event, member_timeouts.SessionExpired | rebalance.SessionExpired)

@@ -53,6 +53,8 @@ class CoordinatorLoader(Generic[State]):
         self.state = machine.initial_state(self.end_offset)
         self.committed_state = self.state
         """The state at the high watermark that the partition had when loading began."""
+        self.last_write_epoch = 0
+        """The leader epoch of the last record, apart from transaction markers, which a restore writes too."""
         self.record_count = 0
         self.unknown_count = 0
         """Number of records that were skipped, because this version does not know their type."""
@@ -88,6 +90,8 @@ class CoordinatorLoader(Generic[State]):
                 for spans in span_lists(content, header.record_count):
                     queue.add(header, content, spans, start)
                 self.record_count += header.record_count
+            if not header.is_control:
+                self.last_write_epoch = header.leader_epoch
         self.end_offset = end
 
     def _replay_all(self, records: list[Queued], committed_end: int) -> Iterator[None]:
