@@ -138,14 +138,16 @@ groups:
             or enlarge the volume. A lower local.retention.ms does not help.
 
       - alert: OttlaHistoryReadsFail
-        expr: increase(kafka_server_brokertopicmetrics_remotefetcherrors_total{topic!=""}[2m]) > 0
+        expr: >-
+          increase(kafka_server_brokertopicmetrics_remotefetcherrors_total{topic!=""}[2m]) > 0
+          or max without (partition) (ottla_tiering_unreadable) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} can't read the history of {{ $labels.topic }}."
           description: >-
-            Tiered storage is unavailable, or an object is missing or damaged. Readers of old records wait or get
-            errors. The log of the broker names the cause.
+            Tiered storage is unavailable, or a segment is missing, damaged or not listed. Readers of old records wait
+            or get errors. The log of the broker names the cause.
 
       - alert: OttlaCertificateExpiresSoon
         expr: min by (job, instance, subject) (ottla_certificate_expiry_timestamp_seconds) - time() < 30 * 86400

@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.overview.disks import Disk
-from ottla.overview.late_uploads import forecast
+from ottla.overview.tier_findings import forecast
 from ottla.overview.tiering.copies import Copy, PartitionCopies
 from ottla.overview.tiering.tiers import STALLED_MS, is_behind
 from ottla.protocol.ids import TopicPartition

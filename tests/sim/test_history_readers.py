@@ -11,7 +11,7 @@ from ottla.server.config import tiering
 from ottla.server.core.log import segment
 from ottla.server.core.tiering import layout
 from ottla.server.core.tiering.remote_segment import RemoteSegment
-from ottla.server.runtime.tiering import downloads
+from ottla.server.runtime.tiering import downloads, scrubber
 from ottla.sim.world import SimWorld
 from tests.backup.site import ADDRESS, Site
 from tests.sim.test_tiered_storage import GatedObjects
@@ -56,6 +56,7 @@ def small_sizes(monkeypatch: pytest.MonkeyPatch) -> None:
         (downloads, "_ENTRY_BYTES"),
     ):
         monkeypatch.setattr(owner, name, max(getattr(owner, name) // _SCALE, HEADER_SIZE))
+    monkeypatch.setattr(scrubber, "_BYTES_PER_ROUND", 1)  # so the leader checks no copy beside the reader
 
 
 def test_a_reader_of_36_partitions_causes_one_download_of_each_block() -> None:
@@ -74,6 +75,7 @@ def test_a_reader_of_36_partitions_causes_one_download_of_each_block() -> None:
                     *(producer.send(topic, bytes(300), partition=index) for topic, index in partitions)
                 )
         await asyncio.sleep(20)
+        store.downloads.clear()
         options = {"auto_offset_reset": "earliest", "max_partition_fetch_bytes": 1024, **ADDRESS}
         async with Consumer((), **options) as consumer:
             consumer.assign(partitions)

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 
 import pytest
@@ -12,12 +12,17 @@ from ottla.client.core.admin.acls import create_acls
 from ottla.client.core.admin.records import delete_records
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.host.ports import StoreUnavailable
+from ottla.overview.cluster.fetching import fetch_cluster
+from ottla.overview.cluster.findings import findings
+from ottla.overview.tier_findings import fetch_tier_findings
+from ottla.overview.tiering.copies import RemoteCopies
 from ottla.protocol.acls import Acl, PatternType, PermissionType
 from ottla.protocol.authorization import Operation, ResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from ottla.server.core.controller import delete_topics as topic_deletion
 from ottla.server.node.monitoring import tiering
 from ottla.server.node.monitoring.slices import Slices
 from ottla.server.runtime.tiering import abandoned_copies
@@ -90,6 +95,11 @@ class Tiered(SmallCluster):
             values += [record.value for record in records]
         await consumer.close()
         return values
+
+    async def findings(self) -> str:
+        state = await fetch_cluster(self.client)
+        of_tiers = await fetch_tier_findings(self.client, state, RemoteCopies())
+        return " ".join(finding.what for finding in findings(replace(state, tier_findings=of_tiers)))
 
 
 def in_a_tiered_cluster(check: Callable[[Tiered], Awaitable[None]]) -> None:
@@ -270,7 +280,9 @@ def test_a_late_upload_is_removed_although_the_former_leader_is_killed_before_it
     in_a_tiered_cluster(check)
 
 
-def test_history_that_the_metadata_topic_does_not_list_is_an_error_and_keeps_its_epochs() -> None:
+def test_history_that_the_metadata_topic_does_not_list_is_an_error_and_keeps_its_epochs(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """So it is if another `remote.log.metadata.manager.class.name` has listed the copies."""
 
     async def check(cluster: Tiered) -> None:
@@ -278,8 +290,10 @@ def test_history_that_the_metadata_topic_does_not_list_is_an_error_and_keeps_its
         await cluster.write("old", 7)
         await rounds(3)
         objects = set(cluster.store.objects)
+        monkeypatch.setattr(topic_deletion, "_has_tiered_topic", lambda _: False)  # as in Apache Kafka
         await cluster.client.call(delete_topics([REMOTE_LOG_METADATA_TOPIC]))
         await rounds(4)
+        assert "unreadable for orders-0" in await cluster.findings()
         log = replica_at(leader).log
         assert log.log_start_offset == log.epochs.entries()[0].start_offset == 0 < log.local_start_offset
         assert set(cluster.store.objects) == objects
@@ -311,5 +325,29 @@ def test_expired_copies_count_as_lag_until_the_store_has_deleted_them() -> None:
         cluster.store.failing_deletions = 0
         await rounds(2)
         assert await lag() == [0, 0]
+
+    in_a_tiered_cluster(check)
+
+
+@pytest.mark.parametrize("suffix", [".log", ".indexes", ".rsm-manifest"])
+def test_a_lost_object_is_a_finding_without_a_reader_until_it_is_back(suffix: str) -> None:
+    async def check(cluster: Tiered) -> None:
+        await cluster.write("old", 7)
+        await rounds(3)
+        middle = sorted(key for key in cluster.store.objects if key.endswith(suffix))[1]
+        content = cluster.store.objects.pop(middle)
+        for count in (4, 1):
+            await rounds(count)
+            assert "unreadable for orders-0" in await cluster.findings()
+        cluster.store.objects[middle] = content
+        await rounds(2)
+        assert "unreadable" not in await cluster.findings()
+
+    in_a_tiered_cluster(check)
+
+
+def test_one_replica_of_the_list_of_copies_on_three_brokers_is_a_finding() -> None:
+    async def check(cluster: Tiered) -> None:
+        assert "__remote_log_metadata has too few replicas" in await cluster.findings()
 
     in_a_tiered_cluster(check)

@@ -53,6 +53,24 @@ FIELDS: Final[dict[str, list[dict[str, Any]]]] = {
             "ignorable": True,
         },
     ],
+    "ListOffsetsRequest": [
+        {
+            "name": "IncludeHistoryCheck",
+            "type": "bool",
+            "taggedVersions": "8+",
+            "tag": 10000,
+            "ignorable": True,
+        },
+    ],
+    "ListOffsetsPartitionResponse": [
+        {
+            "name": "HasUnreadableHistory",
+            "type": "bool",
+            "taggedVersions": "8+",
+            "tag": 10000,
+            "ignorable": True,
+        },
+    ],
 }
 """By the name of the struct."""
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 
-from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.tiering.history import History
 from ottla.server.core.tiering.records import CopyState, SegmentCopy
 from ottla.server.core.tiering.remote_segment import RemoteSegment
@@ -11,16 +10,14 @@ from ottla.server.runtime.tiering.tier import Tier
 from ottla.sim.invariants import Invariant
 from ottla.sim.tiering import store
 from ottla.sim.worlds import TIERS
-from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead
+from tests.sim.planted.planting import Plant, PlantedBug, instead
 
 
 def _unfinished_copies_count() -> Plant:
-    def find(self: History, log: PartitionLog, copies: Sequence[SegmentCopy]) -> None:
-        original(self, log, [copy._replace(state=max(copy.state, CopyState.FINISHED)) for copy in copies])
+    def end(_: FoundCopies, history: History) -> int:
+        return max((copy.end_offset for copy in history.copies.by_id.values()), default=0)
 
-    original = History.__init__
-    trusting = instead(FoundCopies, "end", lambda _, history: history.copied_end)
-    return all_of(instead(History, "__init__", find), trusting)
+    return instead(FoundCopies, "end", end)
 
 
 def _remote_aborts_are_ignored() -> Plant:

@@ -12,8 +12,9 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.overview.brokers import probe_brokers
 from ottla.overview.disks import fetch_disks
 from ottla.overview.findings import Finding
-from ottla.overview.late_uploads import late_uploads
+from ottla.overview.tier_findings import late_uploads
 from ottla.overview.tiering.copies import RemoteCopies
+from ottla.overview.tiering.tiers import Tier
 from ottla.overview.topics import fetch_topics
 from tests.overview.records.topics import with_cluster
 from tests.support.console import console
@@ -149,3 +150,15 @@ def test_segments_are_due_only_while_the_store_is_unavailable(tiered: TieredClus
     hidden.rename(tiered.store)
     wait_until(lambda: none_due in get(address, "/metrics")[1])
     tiered.wait_until_tiered(1)
+
+
+def test_late_uploads_of_a_restored_cluster_name_the_hand_over(tiered: TieredCluster) -> None:
+    async def find(cluster: Cluster) -> Finding | None:
+        partition = (await fetch_topics(cluster, TOPIC)).partitions[TOPIC][1]
+        brokers = await probe_brokers(cluster)
+        cluster.view.cluster_id = "restoredAAAAAAAAAAAAAA"
+        return await late_uploads(
+            cluster, brokers, {TOPIC: [partition._replace(tier=Tier(is_behind=True))]}, []
+        )
+
+    assert "ottla backup hand-over" in str(with_cluster(tiered.cluster.bootstrap, find))

@@ -16,8 +16,9 @@ from ottla.server.core.log import producer_snapshots
 from ottla.server.core.log.leader_epochs import EpochStart
 from ottla.server.core.log.producer_entry import NO_OFFSET
 from ottla.server.core.log.remote_prefix import RemotePrefix
-from ottla.server.core.tiering.history import Span, spans_between
+from ottla.server.core.tiering.history import spans_between
 from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.spans import Span
 
 _LIST_BYTES_PER_S: Final = 1000
 """Each change writes the whole list again, so a long list changes less often."""

@@ -13,8 +13,9 @@ from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.control import end_transaction
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.records import Record, records
-from ottla.server.core.tiering.history import Span, spans_between
+from ottla.server.core.tiering.history import spans_between
 from ottla.server.core.tiering.layout import RemoteDamage
+from ottla.server.core.tiering.spans import Span
 from ottla.server.runtime.tiering.objects import Objects
 
 

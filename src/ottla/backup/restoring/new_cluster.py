@@ -100,7 +100,7 @@ class NewCluster:
         self._stored = stored_image(manifest, keeps_expired=keeps_expired)
         self._log_configs: dict[str, LogConfig] = {}
         count = self.history.metadata_partitions if self.is_tiered else 0
-        self._metadata_topic = new_topic(MetadataTopicSettings(count, None, None, -1), len(self.brokers))
+        self._metadata_topic = new_topic(MetadataTopicSettings(count, None, None), len(self.brokers))
         factor = self._metadata_topic.replication_factor
         self.metadata_replicas = [self._spread(index, factor) for index in range(count)]
         """The brokers of each partition of `__remote_log_metadata`."""

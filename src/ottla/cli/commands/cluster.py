@@ -16,8 +16,8 @@ from ottla.overview.cluster.findings import findings
 from ottla.overview.cluster.state import ClusterState, NodeState
 from ottla.overview.dead_letters import DeadLetterTopics
 from ottla.overview.findings import Finding, Severity, Suggestion
-from ottla.overview.late_uploads import fetch_late_uploads
 from ottla.overview.phrases import duration_text
+from ottla.overview.tier_findings import fetch_tier_findings
 from ottla.overview.tiering.copies import RemoteCopies
 
 _COUNTING_S: Final = 4
@@ -47,7 +47,7 @@ async def _fetch(cluster: Cluster, copies: RemoteCopies, letters: DeadLetterTopi
         state,
         dead_letters=tuple(await letters.findings(_COUNTING_S)),
         durability=await fetch_durability(cluster, state),
-        late_uploads=await fetch_late_uploads(cluster, state, copies),
+        tier_findings=await fetch_tier_findings(cluster, state, copies),
     )
 
 

@@ -15,8 +15,8 @@ from ottla.overview.cluster.state import ClusterState
 from ottla.overview.explanations.explanation import explain_command
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.groups import GroupProgress
-from ottla.overview.late_uploads import late_uploads
 from ottla.overview.text import Text
+from ottla.overview.tier_findings import tier_findings
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.topics import PartitionState, by_topic
 
@@ -71,7 +71,7 @@ async def take_snapshot(cluster: Cluster, tracker: GroupTracker, copies: RemoteC
     by_name = {group.listing.id: group for group in groups.groups}
     return Snapshot(
         at_ms=wall_ms(),
-        cluster=replace(state, late_uploads=await late_uploads(cluster, groups.brokers, topics, found)),
+        cluster=replace(state, tier_findings=await tier_findings(cluster, groups.brokers, topics, found)),
         disks=found,
         topics=topics,
         groups=by_name,

@@ -9,16 +9,17 @@ from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.phrases import all_of, duration_text, listed, one_of
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 
 _METADATA_LATE_MS = 10_000
+_REMOTE_LOG_METADATA_REPLICAS = 3
 
 
 def findings(state: ClusterState) -> list[Finding]:
     """Return the problems of a cluster, the worst first."""
     found = [*_nodes(state), *_controllers(state), *_partitions(state), *_topics(state), *_backup(state)]
-    if state.late_uploads:
-        found.append(state.late_uploads)
-    return sorted([*found, *state.dead_letters], key=lambda finding: finding.severity)
+    found += [*state.tier_findings, *_remote_log_metadata(state), *state.dead_letters]
+    return sorted(found, key=lambda finding: finding.severity)
 
 
 def _backup(state: ClusterState) -> Iterator[Finding]:
@@ -182,6 +183,19 @@ def _topics(state: ClusterState) -> Iterator[Finding]:
                 topics=listed(sorted(topics)),
             ),
             more_replicas(state, topics),
+        )
+
+
+def _remote_log_metadata(state: ClusterState) -> Iterator[Finding]:
+    """Find out whether the cluster has grown since the brokers created the topic."""
+    topic = REMOTE_LOG_METADATA_TOPIC
+    factor = min(_REMOTE_LOG_METADATA_REPLICAS, len(state.brokers))
+    if any(name.topic == topic and len(found.replicas) < factor for name, found in state.partitions.items()):
+        options = *_bootstrap_option(state), "--topic", topic, "--replication-factor", str(factor)
+        yield Finding(
+            Severity.RISKY,
+            Text("{topic} has too few replicas. Without it, all tiered history is lost.", topic=topic),
+            Suggestion(Text("To add replicas to {topic}:", topic=topic), ("rebalance", *options)),
         )
 
 

@@ -1,6 +1,6 @@
 """The state of a cluster at one time, and the partitions with problems."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
@@ -65,8 +65,8 @@ class ClusterState:
     """Brokers that did not respond, although the controller has not fenced them."""
     observers: frozenset[int] = frozenset()
     """Nodes that copy the metadata without a vote. `nodes` has only the registered brokers among them."""
-    late_uploads: Finding | None = None
-    """The result of `late_uploads`, if it was called."""
+    tier_findings: Sequence[Finding] = ()
+    """The result of `tier_findings`, if it was called."""
     dead_letters: tuple[Finding, ...] = ()
 
     @property

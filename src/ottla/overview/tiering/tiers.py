@@ -1,15 +1,18 @@
 """How much of each tiered partition is in the store, and whether its uploads are behind."""
 
+import asyncio
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.offsets import EARLIEST_LOCAL
+from ottla.client.core.admin.offsets import EARLIEST_LOCAL, list_offsets
+from ottla.client.core.call import Call
 from ottla.client.runtime.ports import wall_ms
-from ottla.overview.brokers import Brokers, known_offsets
+from ottla.overview.brokers import Brokers, call_or_none
 from ottla.overview.cluster.fetching import fetch_topic_configs
 from ottla.overview.tiering.copies import PartitionCopies, RemoteCopies
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.list_offsets_response import ListOffsetsResponse
 
 STALLED_MS: Final = 10 * 60_000
 """Uploads are behind if the leader has tried for so long, and completed no copy."""
@@ -31,6 +34,8 @@ class Tier(NamedTuple):
     local_start: int | None = None
     """The first offset on the leader's disk."""
     is_behind: bool = False
+    is_unreadable: bool = False
+    """Whether the leader has found history that it can't read. Apache Kafka does not check."""
 
 
 async def fetch_tiers(
@@ -40,17 +45,42 @@ async def fetch_tiers(
     names = _ENABLE, _COPY_DISABLE, _LAG_MS, _LAG_BYTES, _SEGMENT_BYTES
     configs = await fetch_topic_configs(cluster, sorted({name.topic for name in sizes}), names)
     tiered = [name for name in sizes if configs.get(name.topic, {}).get(_ENABLE) == "true"]
-    local_starts = await known_offsets(cluster, brokers, tiered, EARLIEST_LOCAL)
+    tiers = dict.fromkeys(tiered, Tier())
+    for found in await asyncio.gather(
+        *(_ask_leader(cluster, leader, tiered) for leader in brokers.responding)
+    ):
+        tiers |= found
     is_current = bool(tiered) and await copies.catch_up(cluster)
-    tiers = {name: Tier(local_start=local_starts.get(name)) for name in tiered}
     for name, tier in tiers.items():
         if is_current and (topic := cluster.view.topics.get(name.topic)):
             own = copies.of(topic.id, name.partition)
             is_late = tier.local_start is not None and is_behind(
                 own, configs[name.topic], tier.local_start, local_size=sizes[name] or 0, now_ms=wall_ms()
             )
-            tiers[name] = Tier(own.bytes_from(0), tier.local_start, is_late)
+            tiers[name] = tier._replace(size=own.bytes_from(0), is_behind=is_late)
     return tiers
+
+
+async def _ask_leader(
+    cluster: Cluster, leader: int, partitions: list[TopicPartition]
+) -> dict[TopicPartition, Tier]:
+    """Return what a broker knows about those of the partitions that it leads."""
+    led = {name: EARLIEST_LOCAL for name in partitions if cluster.view.leader(name) == leader}
+    if not led:
+        return {}
+    call = list_offsets(leader, led, includes_history_check=True)
+    return await call_or_none(cluster, Call(call.name, call.to, call.request, _tiers_in)) or {}
+
+
+def _tiers_in(response: ListOffsetsResponse) -> dict[TopicPartition, Tier]:
+    return {
+        TopicPartition(topic.name, found.partition_index): Tier(
+            local_start=found.offset, is_unreadable=found.has_unreadable_history
+        )
+        for topic in response.topics
+        for found in topic.partitions
+        if not found.error_code
+    }
 
 
 def is_behind(

@@ -37,7 +37,7 @@ _ONLY_DEFAULT: Final = {
 _APPLIED: Final = {
     _BACKEND,
     *(f"{_STORE}{name}" for name in ("storage.root", "storage.s3.bucket.name", "key.prefix", "chunk.size")),
-    *(f"{_TOPIC}{name}" for name in ("num.partitions", "replication.factor", "min.isr", "retention.ms")),
+    *(f"{_TOPIC}{name}" for name in ("num.partitions", "replication.factor", "min.isr")),
     *_S3_OPTIONS,
     *_ONLY_DEFAULT,
 }
@@ -69,7 +69,6 @@ class MetadataTopicSettings(NamedTuple):
     partitions: int
     replication_factor: int | None
     min_isr: int | None
-    retention_ms: int
 
 
 def has_tiered_storage(values: BrokerValues) -> bool:
@@ -108,12 +107,10 @@ def store_settings(values: BrokerValues) -> StoreSettings:
 def metadata_topic_settings(values: BrokerValues) -> MetadataTopicSettings:
     """Raises ConfigException."""
     given = values.given
-    retention = f"{_TOPIC}retention.ms"
     return MetadataTopicSettings(
         partitions=_number(given, f"{_TOPIC}num.partitions") or 50,
         replication_factor=_number(given, f"{_TOPIC}replication.factor"),
         min_isr=_number(given, f"{_TOPIC}min.isr"),
-        retention_ms=cast("int", parse_type(retention, given.get(retention, "-1"), "LONG")),
     )
 
 

@@ -11,6 +11,12 @@ from ottla.server.config.definitions import TOPIC
 
 _SAME = -2
 """A local retention that equals the retention of the whole log."""
+_OF_REMOTE_LOG_METADATA = {
+    "remote.storage.enable": "false",
+    "cleanup.policy": "delete",
+    "retention.ms": "-1",
+    "retention.bytes": "-1",
+}
 
 
 def check_topic(
@@ -40,6 +46,16 @@ def check_topic(
             "storage and delete all remote data, please set "
             "`remote.storage.enable=false,remote.log.delete.on.disable=true`.",
         )
+
+
+def check_remote_log_metadata(configs: Mapping[str, str], existing: Mapping[str, str]) -> None:
+    """Refuse new overrides that would remove records of `__remote_log_metadata`. Raises ConfigException."""
+    for name, safe in _OF_REMOTE_LOG_METADATA.items():
+        value = configs.get(name, safe)
+        if value != existing.get(name) and TOPIC[name].parse(value) != TOPIC[name].parse(safe):
+            raise invalid(
+                name, value, f"It must be {safe}, because this topic lists the history of all tiered topics"
+            )
 
 
 def parsed_topic(configs: Mapping[str, str]) -> dict[str, Value]:

@@ -7,6 +7,7 @@ from ottla.protocol.ids import Offset
 from ottla.protocol.records.batch import batches
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.tiering import policy
+from ottla.server.core.tiering.copy_list import CopyList
 from ottla.server.core.tiering.history import History
 from ottla.server.core.tiering.layout import Indexes
 from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy
@@ -30,6 +31,13 @@ def a_replica(*bounds: int, epochs: str = "", **config: Any) -> PartitionLog:
     return log
 
 
+def updated(history: History) -> History:
+    history.update()
+    while not history.is_complete:
+        history.update()
+    return history
+
+
 class Store:
     """A `CopySource` that has everything downloaded."""
 
@@ -40,7 +48,7 @@ class Store:
         self._content: dict[bytes, tuple[Indexes, bytes]] = {}
 
     def history(self, log: PartitionLog) -> History:
-        return History(log, sorted(self.copies, key=lambda copy: copy.base_offset))
+        return updated(History(log, CopyList(self.copies)))
 
     def copy(
         self, log: PartitionLog, count: int | None = None, state: CopyState = CopyState.FINISHED

@@ -43,7 +43,7 @@ def test_each_record_is_read_and_counted_once_whichever_leaders_have_copied_it(
     store.serve(log)
     assert log.local_start_offset == 20
     assert read_all(log, max_bytes) == [(offset, 0) for offset in range(20)]
-    assert store.history(log).size == 20 * BATCH_BYTES
+    assert store.history(log).spans.size == 20 * BATCH_BYTES
 
 
 def test_a_slice_of_history_keeps_to_the_limit_of_the_fetch() -> None:
@@ -92,7 +92,9 @@ def test_a_new_leader_moves_its_start_only_over_copies_that_were_deleted(
     store.copy(log)
     store.serve(log)
     del store.copies[0]
-    assert policy.start_after_deletions(log, store.history(log), expired_until) == start
+    history = store.history(log)
+    history.copies.expired_until = expired_until
+    assert policy.start_after_deletions(log, history) == start
 
 
 def test_a_restart_keeps_the_start_and_the_epochs_of_the_history() -> None:
@@ -156,9 +158,9 @@ def test_an_interrupted_copy_is_deleted_once_another_has_its_records() -> None:
     """(KAFKA-17062, KAFKA-17428)"""
     store, log = Store(), a_replica(2)
     store.copy(log, state=CopyState.STARTED)
-    assert not policy.needless(store.copies, 0, store.history(log))
+    assert not policy.needless(store.history(log), 0)
     store.copy(log)
-    assert policy.needless(store.copies, 0, store.history(log)) == store.copies[:1]
+    assert policy.needless(store.history(log), 0) == store.copies[:1]
 
 
 def test_a_copy_that_a_new_leader_deletes_can_not_be_finished_any_more() -> None:
@@ -204,3 +206,13 @@ def test_a_replica_that_continues_after_the_history_knows_its_open_transactions(
     a_log(disk, remote_storage_enable=True).restart_after(leader.prefix_before(1, at()), at())
     follower, _ = opened(disk, remote_storage_enable=True)
     assert (follower.log_start_offset, follower.log_end_offset, follower.first_unstable_offset) == (0, 1, 0)
+
+
+def test_a_timestamp_in_the_future_keeps_no_copied_segment_on_the_disk() -> None:
+    log = a_log(remote_storage_enable=True, local_retention_ms=1_000)
+    put(log, a_batch(b"x", ms=3_000_000))
+    for now_ms, start in ((500, 0), (2_000, 1)):
+        log.delete_copied(0, at(now_ms))  # rolls the segment
+        log.sync()
+        log.delete_copied(1, at(now_ms))
+        assert log.local_start_offset == start

@@ -40,6 +40,7 @@ def list_offsets(
     *,
     read_committed: bool = False,
     of_any_replica: bool = False,
+    includes_history_check: bool = False,
     timeout_ms: int = 0,
 ) -> Call[dict[TopicPartition, FoundOffset]]:
     """Find the offsets of partitions that `node` leads.
@@ -50,6 +51,7 @@ def list_offsets(
         replica_id=_DEBUGGING_CONSUMER if of_any_replica else _CONSUMER,
         isolation_level=int(read_committed),
         timeout_ms=timeout_ms,
+        include_history_check=includes_history_check,
         topics=[
             ListOffsetsTopic(
                 name=topic,

@@ -8,21 +8,22 @@ from typing import Self
 from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
+    pack_bool,
     pack_int32,
     put_compact_array,
     put_compact_string,
     put_string,
+    put_tags,
 )
 
 _IB = Struct(">ib")
 _IIQ = Struct(">iiq")
 _IIQT = Struct(">iiqB")
 _IQ = Struct(">iq")
-_IT = Struct(">iB")
 
 
 class ListOffsetsRequest(Message):
-    __slots__ = ("replica_id", "isolation_level", "topics", "timeout_ms")
+    __slots__ = ("replica_id", "isolation_level", "topics", "timeout_ms", "include_history_check")
 
     KEY = 2
     VERSIONS = (1, 11)
@@ -31,6 +32,7 @@ class ListOffsetsRequest(Message):
     isolation_level: int  # 2+
     topics: list[ListOffsetsTopic]
     timeout_ms: int  # 10+
+    include_history_check: bool  # 8+
 
     def __init__(
         self,
@@ -39,11 +41,13 @@ class ListOffsetsRequest(Message):
         isolation_level: int = 0,
         topics: list[ListOffsetsTopic] = UNSET,
         timeout_ms: int = 0,
+        include_history_check: bool = False,
     ) -> None:
         self.replica_id = replica_id
         self.isolation_level = isolation_level
         self.topics = [] if topics is UNSET else topics
         self.timeout_ms = timeout_ms
+        self.include_history_check = include_history_check
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
@@ -60,14 +64,25 @@ class ListOffsetsRequest(Message):
         else:
             it.topics = [ListOffsetsTopic.read(source, version) for _ in range(source.array(3))]
         if version >= 10:
-            it.timeout_ms, tags = source.unpack(_IT)
-            if tags:
-                source.skip_more_tags()
+            it.timeout_ms = source.int32()
+        elif version >= 8:
+            it.timeout_ms = 0
         elif version >= 6:
             it.timeout_ms = 0
             source.skip_tags()
         else:
             it.timeout_ms = 0
+        it.include_history_check = False
+        if version >= 8:
+            tags = source.unsigned_varint()
+            if tags:
+                for _ in range(tags):
+                    tag, end = source.next_tag()
+                    if tag == 10000:
+                        it.include_history_check = source.boolean()
+                    else:
+                        source.at = end
+                    source.end_tag(end)
         return it
 
     def write(self, out: bytearray, version: int) -> None:
@@ -88,9 +103,19 @@ class ListOffsetsRequest(Message):
             for list_offsets_topic in self.topics:
                 list_offsets_topic.write(out, version)
         if version >= 10:
-            out += _IT.pack(self.timeout_ms, 0)
-        elif version >= 6:
+            out += pack_int32(self.timeout_ms)
+        elif 6 <= version <= 7:
             out.append(0)
+        if version >= 8:
+            tags = []
+            if self.include_history_check:
+                field = bytearray()
+                field += pack_bool(self.include_history_check)
+                tags.append((10000, field))
+            if tags:
+                put_tags(out, tags)
+            else:
+                out.append(0)
 
 
 class ListOffsetsTopic(Message):

@@ -8,10 +8,12 @@ from typing import Self
 from ottla.protocol.wire.message import UNSET, Message, cannot_carry, cannot_read, cannot_write
 from ottla.protocol.wire.primitives import (
     Reader,
+    pack_bool,
     pack_int32,
     put_compact_array,
     put_compact_string,
     put_string,
+    put_tags,
 )
 
 _IHQQ = Struct(">ihqq")
@@ -117,13 +119,21 @@ class ListOffsetsTopicResponse(Message):
 
 
 class ListOffsetsPartitionResponse(Message):
-    __slots__ = ("partition_index", "error_code", "timestamp", "offset", "leader_epoch")
+    __slots__ = (
+        "partition_index",
+        "error_code",
+        "timestamp",
+        "offset",
+        "leader_epoch",
+        "has_unreadable_history",
+    )
 
     partition_index: int
     error_code: int
     timestamp: int
     offset: int
     leader_epoch: int  # 4+
+    has_unreadable_history: bool  # 8+
 
     def __init__(
         self,
@@ -133,17 +143,27 @@ class ListOffsetsPartitionResponse(Message):
         timestamp: int = -1,
         offset: int = -1,
         leader_epoch: int = -1,
+        has_unreadable_history: bool = False,
     ) -> None:
         self.partition_index = partition_index
         self.error_code = error_code
         self.timestamp = timestamp
         self.offset = offset
         self.leader_epoch = leader_epoch
+        self.has_unreadable_history = has_unreadable_history
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
         it = cls.__new__(cls)
-        if version >= 6:
+        if version >= 8:
+            (
+                it.partition_index,
+                it.error_code,
+                it.timestamp,
+                it.offset,
+                it.leader_epoch,
+            ) = source.unpack(_IHQQI)
+        elif version >= 6:
             (
                 it.partition_index,
                 it.error_code,
@@ -165,10 +185,29 @@ class ListOffsetsPartitionResponse(Message):
         else:
             it.leader_epoch = -1
             it.partition_index, it.error_code, it.timestamp, it.offset = source.unpack(_IHQQ)
+        it.has_unreadable_history = False
+        if version >= 8:
+            tags = source.unsigned_varint()
+            if tags:
+                for _ in range(tags):
+                    tag, end = source.next_tag()
+                    if tag == 10000:
+                        it.has_unreadable_history = source.boolean()
+                    else:
+                        source.at = end
+                    source.end_tag(end)
         return it
 
     def write(self, out: bytearray, version: int) -> None:
-        if version >= 6:
+        if version >= 8:
+            out += _IHQQI.pack(
+                self.partition_index,
+                self.error_code,
+                self.timestamp,
+                self.offset,
+                self.leader_epoch,
+            )
+        elif version >= 6:
             out += _IHQQIT.pack(
                 self.partition_index,
                 self.error_code,
@@ -189,3 +228,13 @@ class ListOffsetsPartitionResponse(Message):
             if self.leader_epoch != -1:
                 raise cannot_carry("leaderEpoch", version)
             out += _IHQQ.pack(self.partition_index, self.error_code, self.timestamp, self.offset)
+        if version >= 8:
+            tags = []
+            if self.has_unreadable_history:
+                field = bytearray()
+                field += pack_bool(self.has_unreadable_history)
+                tags.append((10000, field))
+            if tags:
+                put_tags(out, tags)
+            else:
+                out.append(0)

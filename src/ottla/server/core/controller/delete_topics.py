@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from ottla.protocol.authorization import Operation, PermissionCheck, Resource, ResourceType, allow_all
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.protocol.uuid import ZERO, Uuid
 from ottla.protocol.wire.messages.delete_topics_request import DeleteTopicsRequest
 from ottla.protocol.wire.messages.delete_topics_response import DeletableTopicResult, DeleteTopicsResponse
@@ -31,6 +32,15 @@ class DeleteTopics(NamedTuple):
         results = list(self._resolve(context, found))
         records = []
         for topic in found.values():
+            if topic.name == REMOTE_LOG_METADATA_TOPIC and _has_tiered_topic(context):
+                results.append(
+                    _refused(
+                        topic.name,
+                        topic.id,
+                        "This topic lists the history of the tiered topics. Delete those first.",
+                    )
+                )
+                continue
             try:
                 self.charge(len(topic.partitions))
             except ApiError as refusal:
@@ -120,6 +130,11 @@ class DeleteTopics(NamedTuple):
         """Return whether the client may describe the topic, and whether it may delete it."""
         topic = Resource(ResourceType.TOPIC, name)
         return self.authorize(Operation.DESCRIBE, topic), self.authorize(Operation.DELETE, topic)
+
+
+def _has_tiered_topic(context: ControllerContext) -> bool:
+    image = context.image
+    return any(image.configs.is_tiered(topic.name) for topic in image.topics.sorted_by_name())
 
 
 def _failed(name: str | None, topic_id: Uuid, code: ErrorCode) -> DeletableTopicResult:

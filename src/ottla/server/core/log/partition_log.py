@@ -486,7 +486,7 @@ class PartitionLog(ReadableLog):
             return []
         self._partition_dir.remove_due(now)
         active = self.segments.active
-        if active.size and 0 <= self.config.local_ms < now.wall_ms - active.largest_timestamp:
+        if active.size and 0 <= self.config.local_ms < active.local_age_ms(now.wall_ms):
             self.roll(now)
         deletions: list[Deletion] = []
         for reason, breached in local_rules(self.config, self.size, now.wall_ms):

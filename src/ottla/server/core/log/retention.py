@@ -93,5 +93,10 @@ def local_rules(config: LogConfig, size: int, now_ms: int) -> list[tuple[Reason,
     if 0 <= config.local_bytes <= size:
         applied.append((Reason.LOCAL_BYTES, larger_than(config.local_bytes, size)))
     if config.local_ms >= 0:
-        applied.append((Reason.LOCAL_MS, older_than(config.local_ms, now_ms)))
+        applied.append(
+            (
+                Reason.LOCAL_MS,
+                lambda segment, _: not segment.size or segment.local_age_ms(now_ms) > config.local_ms,
+            )
+        )
     return applied

@@ -194,8 +194,14 @@ class Segment:
     def largest_timestamp(self) -> int:
         """The largest timestamp, for retention. If the records have none, the time of the last write."""
         timestamp = self.largest.timestamp
-        if timestamp >= 0:
-            return timestamp
+        return timestamp if timestamp >= 0 else self._last_write_ms()
+
+    def local_age_ms(self, now_ms: int) -> int:
+        """Return the age for `local.retention.ms`. The last write replaces a timestamp in the future."""
+        timestamp = self.largest_timestamp
+        return now_ms - (timestamp if timestamp <= now_ms else self._last_write_ms())
+
+    def _last_write_ms(self) -> int:
         modified_ms = self.file.modified_ms() if self.size else None
         return self.created_ms if modified_ms is None else modified_ms
 

@@ -1,5 +1,6 @@
 """The copies that one partition of `__remote_log_metadata` lists (`RemoteLogMetadataCache`)."""
 
+from collections import defaultdict
 from typing import Final
 
 from ottla.protocol.wire.message import Message
@@ -7,6 +8,7 @@ from ottla.protocol.wire.messages.remote_log_segment_metadata_record import Remo
 from ottla.protocol.wire.messages.remote_log_segment_metadata_update_record import (
     RemoteLogSegmentMetadataUpdateRecord,
 )
+from ottla.server.core.tiering.copy_list import CopyList
 from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy, copy_of, partition_of
 
 _TRANSITIONS: Final = {
@@ -25,43 +27,35 @@ class Catalog:
         """The offset of the first record that is not applied yet."""
         self.interrupted: dict[SegmentCopy, int] = {}
         """Copies that were deleted unfinished, and when, in ms since 1970. The caller may remove entries."""
-        self._copies: dict[PartitionId, dict[bytes, SegmentCopy]] = {}
-        self._expired_until: dict[PartitionId, int] = {}
+        self._lists = defaultdict[PartitionId, CopyList](CopyList)
 
     @property
     def partitions(self) -> list[PartitionId]:
-        return list(self._copies)
+        return [partition for partition, copies in self._lists.items() if copies.by_id]
+
+    def list_of(self, partition: PartitionId) -> CopyList:
+        """Return the list that `apply` keeps current."""
+        return self._lists[partition]
 
     def copies(self, partition: PartitionId) -> list[SegmentCopy]:
         """Return the copies that may have objects, in the order of their offsets."""
-        return sorted(self._copies.get(partition, {}).values(), key=lambda copy: copy.base_offset)
+        return sorted(self._lists[partition].by_id.values(), key=lambda copy: copy.base_offset)
 
     def state_of(self, copy: SegmentCopy) -> CopyState:
-        known = self._copies.get(copy.partition, {}).get(copy.id)
+        known = self._lists[copy.partition].by_id.get(copy.id)
         return CopyState.DELETED if known is None else known.state
-
-    def expired_until(self, partition: PartitionId) -> int:
-        """Return the largest end offset of a finished copy that a leader has deleted."""
-        return self._expired_until.get(partition, 0)
 
     def apply(self, record: Message) -> None:
         """Apply a record. Apache Kafka defines records that delete a partition, but writes none."""
         if isinstance(record, RemoteLogSegmentMetadataRecord):
             copy = copy_of(record)
-            self._copies.setdefault(copy.partition, {}).setdefault(copy.id, copy)
+            copies = self._lists[copy.partition]
+            if copy.id not in copies.by_id:
+                copies.put(copy)
         elif isinstance(record, RemoteLogSegmentMetadataUpdateRecord):
-            known = self._copies.get(partition_of(record), {}).get(bytes(record.remote_log_segment_id.id))
+            copies = self._lists[partition_of(record)]
+            known = copies.by_id.get(bytes(record.remote_log_segment_id.id))
             if known is not None and (known.state, record.remote_log_segment_state) in _TRANSITIONS:
                 if (known.state, record.remote_log_segment_state) == (CopyState.STARTED, CopyState.DELETING):
                     self.interrupted[known] = record.event_timestamp_ms
-                self._update(known, CopyState(record.remote_log_segment_state))
-
-    def _update(self, copy: SegmentCopy, state: CopyState) -> None:
-        copies = self._copies[copy.partition]
-        if copy.state is CopyState.FINISHED:
-            self._expired_until[copy.partition] = max(self.expired_until(copy.partition), copy.end_offset)
-        copies[copy.id] = copy._replace(state=state)
-        if state is CopyState.DELETED:
-            del copies[copy.id]
-            if not copies:
-                del self._copies[copy.partition]
+                copies.put(known._replace(state=CopyState(record.remote_log_segment_state)))

@@ -7,55 +7,77 @@ copy can also have records that the log no longer has. Leader epochs show where 
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
-from typing import NamedTuple
+from typing import Final
 
 from ottla.server.core.log.leader_epochs import EpochStart
 from ottla.server.core.log.readable_log import ReadableLog
-from ottla.server.core.tiering.records import CopyState, SegmentCopy
+from ottla.server.core.tiering.copy_list import CopyList
+from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.spans import Span, Spans, count_until
 
-
-class Span(NamedTuple):
-    """The offsets from `start` up to `end`, and the copy that has them. Without a copy, they are missing."""
-
-    start: int
-    end: int
-    copy: SegmentCopy | None
-
-    @property
-    def base_offset(self) -> int:
-        return self.start if self.copy is None else self.copy.base_offset
-
-    @property
-    def size(self) -> int:
-        """The share of the copy's bytes that these offsets have, so that overlaps count once."""
-        copy = self.copy
-        return 0 if copy is None else share_of(copy.size, copy.base_offset, copy.end_offset, self.start)
+_COPIES_PER_STEP: Final = 1_000
+"""About ten milliseconds of work."""
 
 
 class History:
-    """The remote part of a log at one moment. It stays valid until the log is truncated."""
+    """The remote part of a log. It stays valid until the log is truncated."""
 
-    def __init__(self, log: ReadableLog, copies: Sequence[SegmentCopy]) -> None:
-        """`copies` are in the order of their base offsets, and in any state."""
-        epochs = log.epochs.entries()
-        usable = [
-            Span(copy.base_offset, _shared_end(copy, epochs, log.log_end_offset), copy)
-            for copy in copies
-            if copy.state is CopyState.FINISHED
-        ]
-        self.spans = list(_cover(usable, log.log_start_offset, log.local_start_offset))
-        """In the order of their offsets. Below the local start of the log, they leave out no offset."""
-        self.local_spans = [span for span in self.spans if span.end > log.local_start_offset]
+    def __init__(self, log: ReadableLog, copies: CopyList) -> None:
+        self.copies = copies
+        self.is_complete = False
+        """Whether the last `update` has reached the end. Otherwise, the other attributes are not valid."""
+        self.spans = Spans()
+        """Below the local start of the log, they leave out no offset."""
+        self.local_spans: list[Span] = []
         """The spans with records that are also on the disk."""
         self.copied_end: int = log.local_start_offset
         """The store has all local records below this offset, in copies that belong to the log as a whole."""
+        self._log = log
+        self._settled_end = 0
+        """The copies that end at or before this offset are in `spans`. Appends can't change their spans."""
+        self._revision = copies.revision
+        self._expired_until = copies.expired_until
+
+    def update(self) -> None:
+        """Follow the changes of the log and of its copies. Call it again unless `is_complete`.
+
+        It visits only the copies that are new, have expired, or have local records.
+        """
+        log = self._log
+        copies = self.copies
+        self._drop_outdated()
+        resume = max(self._settled_end, log.log_start_offset)
+        first = copies.count_until(resume)
+        remote_count = copies.count_until(log.local_start_offset)
+        self.is_complete = remote_count - first <= _COPIES_PER_STEP
+        if first < remote_count:
+            self._settled_end = copies.finished[min(remote_count, first + _COPIES_PER_STEP) - 1].end_offset
+        stop = None if self.is_complete else copies.count_until(self._settled_end)
+        usable = _usable(copies.finished[first:stop], log.epochs.entries(), log.log_end_offset)
+        self._merge(usable, resume)
+        self.local_spans = self.spans.all[count_until(self.spans.all, log.local_start_offset) :]
+        self.copied_end = log.local_start_offset
         for start, end, copy in usable:
             if copy is not None and end == copy.end_offset and start <= self.copied_end:
                 self.copied_end = max(self.copied_end, end)
 
-    @property
-    def size(self) -> int:
-        return sum(span.size for span in self.spans)
+    def _drop_outdated(self) -> None:
+        """Drop the spans below the start of the log, or all spans after an irregular change of the list."""
+        copies = self.copies
+        start = self._log.log_start_offset
+        if copies.revision != self._revision or copies.expired_until > max(self._expired_until, start):
+            self.spans = Spans()
+            self._settled_end = 0
+        self._revision = copies.revision
+        self._expired_until = copies.expired_until
+        self.spans.start_at(start)
+
+    def _merge(self, usable: list[Span], resume: int) -> None:
+        """Cover the offsets from `resume` on again, and all earlier offsets that `usable` has."""
+        replaced = self.spans.pop_from(min(resume, usable[0].start) if usable else resume)
+        known = [span._replace(start=span.base_offset) for span in replaced if span.copy is not None]
+        start = self.spans.all[-1].end if self.spans.all else self._log.log_start_offset
+        self.spans.extend(list(_cover(sorted(known + usable), start, self._log.local_start_offset)))
 
 
 def spans_between(
@@ -65,14 +87,14 @@ def spans_between(
 
     `copies` are finished, and in any order.
     """
-    overlapping = (copy for copy in copies if start < copy.end_offset and copy.base_offset < end)
-    usable = (Span(copy.base_offset, _shared_end(copy, epochs, end), copy) for copy in overlapping)
-    return list(_cover(sorted(usable), start, end))
+    later = (copy for copy in copies if start < copy.end_offset)
+    return list(_cover(_usable(later, epochs, end), start, end))
 
 
-def share_of(size: int, base_offset: int, end_offset: int, start: int) -> int:
-    """Estimate how many bytes of a segment are at or after the offset `start`."""
-    return size * (end_offset - max(start, base_offset)) // max(end_offset - base_offset, 1)
+def _usable(copies: Iterable[SegmentCopy], epochs: Sequence[EpochStart], log_end: int) -> list[Span]:
+    """Return the parts of copies that belong to a log, in the order of their starts."""
+    reached = (copy for copy in copies if copy.base_offset < log_end)
+    return sorted(Span(copy.base_offset, _shared_end(copy, epochs, log_end), copy) for copy in reached)
 
 
 def _shared_end(copy: SegmentCopy, epochs: Sequence[EpochStart], log_end: int) -> int:

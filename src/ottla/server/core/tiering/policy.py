@@ -6,8 +6,9 @@ from typing import NamedTuple
 
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.segment import Segment
-from ottla.server.core.tiering.history import History, share_of
+from ottla.server.core.tiering.history import History
 from ottla.server.core.tiering.records import CopyState, SegmentCopy
+from ottla.server.core.tiering.spans import Span, share_of
 
 
 class ClosedSegment(NamedTuple):
@@ -49,9 +50,9 @@ def start_after_retention(log: PartitionLog, history: History, high_watermark: i
     """
     config = log.config
     start: int = log.log_start_offset
-    parts = list(_parts(log, history))
-    size = sum(part.size for part in parts)
-    for part in parts[:-1]:
+    size = history.spans.size - sum(span.size for span in history.local_spans)
+    size += sum(part.size for part in _parts(log, history.local_spans))
+    for part, _ in pairwise(_parts(log, history.spans.all)):
         is_expired = 0 <= config.retention_ms < now_ms - part.max_timestamp
         size -= part.size
         if not (config.deletes and (is_expired or 0 <= config.retention_bytes <= size)):
@@ -62,30 +63,31 @@ def start_after_retention(log: PartitionLog, history: History, high_watermark: i
     return start
 
 
-def start_after_deletions(log: PartitionLog, history: History, expired_until: int) -> int:
+def start_after_deletions(log: PartitionLog, history: History) -> int:
     """Return the start of a log that has missed how an earlier leader moved it.
 
     Other missing offsets stay in the log, so that readers get an error instead of skipping them.
     """
-    if not history.spans or history.spans[0].copy is not None:
+    spans = history.spans.all
+    if not spans or spans[0].copy is not None:
         return log.log_start_offset
     first_epoch_start = next((entry.start_offset for entry in log.epochs.entries()), 0)
-    return min(history.spans[0].end, max(expired_until, first_epoch_start))
+    return min(spans[0].end, max(history.copies.expired_until, first_epoch_start))
 
 
-def needless(copies: Sequence[SegmentCopy], log_start: int, history: History) -> list[SegmentCopy]:
+def needless(history: History, log_start: int) -> list[SegmentCopy]:
     """Return the copies to delete.
 
     An unfinished copy stays until other copies have its records. An earlier leader may still finish it, and
     replicas may then delete their segments before the deletion of the copy is recorded.
     """
-    return [
+    copies = history.copies
+    unfinished = [
         copy
-        for copy in copies
-        if copy.state is CopyState.DELETING
-        or copy.end_offset <= log_start
-        or (copy.state is CopyState.STARTED and copy.end_offset <= history.copied_end)
+        for copy in copies.unfinished.values()
+        if copy.state is CopyState.DELETING or copy.end_offset <= max(log_start, history.copied_end)
     ]
+    return unfinished + copies.finished[: copies.count_until(log_start)]
 
 
 class _Part(NamedTuple):
@@ -95,10 +97,10 @@ class _Part(NamedTuple):
     is_copied: bool
 
 
-def _parts(log: PartitionLog, history: History) -> Iterator[_Part]:
+def _parts(log: PartitionLog, spans: Sequence[Span]) -> Iterator[_Part]:
     """Yield the remote and then the local parts of the log, without overlaps. The last is the active one."""
     position: int = log.log_start_offset
-    for span in history.spans:
+    for span in spans:
         if span.start > max(position, log.local_start_offset):
             break
         if span.copy is not None:

@@ -1,13 +1,15 @@
 """The remote and the local segments of a log, as one sequence for its readers."""
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterator
 
+from ottla.protocol.ids import TopicPartition
 from ottla.server.core.log.readable_log import ReadableLog
 from ottla.server.core.log.segment import Segment
 from ottla.server.core.log.transaction_index import AbortedTransaction, collect_aborted
-from ottla.server.core.tiering.history import History, Span
+from ottla.server.core.tiering.history import History
 from ottla.server.core.tiering.remote_segment import CopySource, MissingSegment, RemoteSegment
+from ottla.server.core.tiering.spans import Span, count_until
 
 
 class TieredSegments:
@@ -41,39 +43,48 @@ class TieredSegments:
 
     def aborted_transactions(self, start: int, end: int) -> list[AbortedTransaction]:
         found: list[AbortedTransaction] = []
-        for span in self._spans_from(start):
-            if span.copy is None or span.copy.has_aborts:
-                aborted, is_complete = collect_aborted(self._segment(span).aborted(), start, end)
-                found += aborted
-                if is_complete:
-                    break
+        for span in self._spans_from(start, with_aborts=True):
+            aborted, is_complete = collect_aborted(self._segment(span).aborted(), start, end)
+            found += aborted
+            if is_complete:
+                break
         else:
             found += self._local.aborted_transactions(start, end)
         return list({entry.last_offset: entry for entry in found}.values())  # copies can overlap
 
     def reaching(self, timestamp: int, start: int) -> Iterator[Segment]:
-        for span in self._spans_from(start):
+        for span in self._spans_from(self._skip_older(timestamp, start)):
             if span.copy is None or span.copy.max_timestamp >= timestamp:
                 yield self._segment(span)
         yield from self._local.reaching(timestamp, start)
 
     def newest(self) -> Segment:
-        remote = [span for span in self._spans_from(self._log.log_start_offset) if span.copy is not None]
-        newest = max(remote, key=lambda span: span.copy.max_timestamp if span.copy else 0, default=None)
-        candidates = (
-            [self._local.newest()] if newest is None else [self._segment(newest), self._local.newest()]
-        )
+        local_base = self.first.base_offset
+        peaks = self._history().spans.peaks if self._log.log_start_offset < local_base else []
+        count = bisect_left(peaks, local_base, key=lambda span: span.base_offset)
+        candidates = [*map(self._segment, peaks[max(count - 1, 0) : count]), self._local.newest()]
         return max(candidates, key=lambda segment: segment.max_timestamp)
 
     def last_copied_offset(self) -> int:
-        return next((span.end - 1 for span in reversed(self._history().spans) if span.copy is not None), -1)
+        return next((span.end - 1 for span in reversed(self._history().spans.all) if span.copy), -1)
 
-    def _spans_from(self, offset: int) -> Iterator[Span]:
+    def _skip_older(self, timestamp: int, start: int) -> int:
+        """Return the first offset from `start` on whose span may have `timestamp` or a later one."""
+        local_base = self.first.base_offset
+        if start >= local_base:
+            return start
+        spans = self._history().spans
+        index = bisect_left(spans.peaks, timestamp, key=lambda span: span.max_timestamp)
+        candidates = spans.peaks[index : index + 1] + spans.gaps[:1]
+        return max(start, min((span.base_offset for span in candidates), default=local_base))
+
+    def _spans_from(self, offset: int, *, with_aborts: bool = False) -> Iterator[Span]:
         """Yield the spans from that of `offset` up to the first local segment."""
         local_base = self.first.base_offset
         if offset < local_base:
-            spans = self._history().spans
-            first = max(bisect_right(spans, offset, key=lambda span: span.base_offset) - 1, 0)
+            spans = self._history().spans.with_aborts if with_aborts else self._history().spans.all
+            floor = bisect_right(spans, offset, key=lambda span: span.base_offset) - 1
+            first = max(floor, count_until(spans, offset))
             for index in range(first, len(spans)):
                 if spans[index].base_offset >= local_base:
                     return
@@ -82,8 +93,11 @@ class TieredSegments:
     def _segment(self, span: Span) -> Segment:
         if span.copy is not None:
             return RemoteSegment(span.copy, span.end, self._source)
-        return MissingSegment(
-            span.start,
-            f"__remote_log_metadata lists no copy of the offsets {span.start} to {span.end - 1} of "
-            f"{self._log.partition}. To give them up, delete the records before {span.end}.",
-        )
+        return MissingSegment(span.start, describe_gap(span, self._log.partition))
+
+
+def describe_gap(gap: Span, partition: TopicPartition) -> str:
+    return (
+        f"__remote_log_metadata lists no copy of the offsets {gap.start} to {gap.end - 1} of {partition}. "
+        f"To give them up, delete the records before {gap.end}."
+    )

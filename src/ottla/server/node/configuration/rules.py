@@ -6,6 +6,7 @@ from functools import cached_property
 from ottla.config.config_exception import ConfigException
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.definitions import BROKER, TOPIC, ConfigKey, Definitions
 from ottla.server.config.tiering import has_tiered_storage
@@ -40,8 +41,10 @@ class NodeConfigRules:
         try:
             match resource.type:
                 case ConfigResourceType.TOPIC:
-                    from ottla.server.config.topic_rules import check_topic
+                    from ottla.server.config.topic_rules import check_remote_log_metadata, check_topic
 
+                    if resource.name == REMOTE_LOG_METADATA_TOPIC:
+                        check_remote_log_metadata(configs, existing)
                     is_tiered = has_tiered_storage(self._values)
                     check_topic(configs, existing, self._topic_defaults, has_tiered_storage=is_tiered)
                 case ConfigResourceType.GROUP:

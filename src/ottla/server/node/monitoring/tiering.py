@@ -9,6 +9,7 @@ from ottla.host.ports import ColdRead
 from ottla.metrics.prometheus import Family, Labels, counter, gauge
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.tiering import policy
+from ottla.server.core.tiering.copy_list import CopyList
 from ottla.server.core.tiering.history import History
 from ottla.server.node.monitoring.slices import Slices
 
@@ -42,6 +43,7 @@ async def families(manager: "RemoteLogManager", wall_ms: int, slices: Slices) ->
     """Return the counters of the broker, and the gauges of the partitions that it leads."""
     amounts = defaultdict[str, Counter[str]](Counter)
     due_bytes: list[tuple[Labels, float]] = []
+    unreadable: list[tuple[Labels, float]] = []
     async for some in slices.batches(list(manager.partitions.values())):
         for tiered in some:
             partition = tiered.partition
@@ -50,23 +52,28 @@ async def families(manager: "RemoteLogManager", wall_ms: int, slices: Slices) ->
             log = partition.log
             topic = tiered.id.topic
             # Without the list of copies, no segment can leave the disk, so all count as waiting.
-            history = tiered.history or History(log, ())
+            history = tiered.history or History(log, CopyList())
             waiting = policy.uncopied(log, history)
             amounts["remotecopylagbytes"][topic] += sum(segment.size for segment, _ in waiting)
             amounts["remotecopylagsegments"][topic] += len(waiting)
             amounts["remotedeletelagbytes"][topic] += sum(copy.size for copy in tiered.needless)
             amounts["remotedeletelagsegments"][topic] += len(tiered.needless)
-            amounts["remotelogsizebytes"][topic] += history.size
-            amounts["remotelogmetadatacount"][topic] += sum(span.copy is not None for span in history.spans)
+            amounts["remotelogsizebytes"][topic] += history.spans.size
+            amounts["remotelogmetadatacount"][topic] += len(history.spans.all) - len(history.spans.gaps)
+            labels: Labels = {"topic": topic, "partition": tiered.id.partition}
+            unreadable.append((labels, int(tiered.has_unreadable_history)))
             with suppress(ColdRead, OSError, *UNREADABLE):  # the partition's task loads or reports it
                 due = policy.due_for_copy(log, history, partition.last_stable_offset, wall_ms)
-                labels: Labels = {"topic": topic, "partition": tiered.id.partition}
                 due_bytes.append((labels, sum(segment.size for segment, _ in due)))
     found = [gauge(_PREFIX + name, text, _with_sum(amounts[name])) for name, text in _GAUGES.items()]
     for name, field, text in _COUNTERS:
         by_topic = {topic: getattr(counts, field) for topic, counts in manager.tier.objects.counts.items()}
         found.append(counter(f"{_PREFIX}{name}_total", text, _with_sum(by_topic)))
-    return [*found, gauge("ottla_tiering_due_bytes", "Bytes that should be copied now.", due_bytes)]
+    return [
+        *found,
+        gauge("ottla_tiering_due_bytes", "Bytes that should be copied now.", due_bytes),
+        gauge("ottla_tiering_unreadable", "1 if history is unreadable or not listed.", unreadable),
+    ]
 
 
 def _with_sum(by_topic: Mapping[str, int]) -> list[tuple[Labels, float]]:

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.ids import BrokerId
+from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.server.config.broker_configs import BrokerConfigs
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.definitions import TOPIC
@@ -32,6 +33,9 @@ class ConfigsPublisher:
         """Return the configuration for the logs of `topic`: its overrides and this broker's defaults."""
         assert self._image is not None, "logs are opened after the first image"
         overrides = self._image.configs.in_effect(ConfigResource(ConfigResourceType.TOPIC, topic))
+        if topic == REMOTE_LOG_METADATA_TOPIC:
+            # Its oldest record may list a copy. So no retention, compaction or DeleteRecords applies.
+            overrides = {**overrides, "cleanup.policy": ""}
         if not overrides:
             return self._default_log_config
         return LogConfig.of({**self._defaults, **overrides})

@@ -1,13 +1,13 @@
-"""Checks that a broker finds a copy in its own store, before it deletes the local records.
+"""Checks that a broker can read a copy from its own store, before it deletes the local records.
 
-The list of copies can't show this. Its leader may have another bucket, or a share that is not mounted.
+The list of copies can't show this. Its leader may have other keys, another bucket, or an unmounted share.
 """
 
 from typing import Final
 
 from ottla.server.core.tiering.history import History
 from ottla.server.core.tiering.layout import RemoteDamage
-from ottla.server.core.tiering.records import CopyState, SegmentCopy
+from ottla.server.core.tiering.records import SegmentCopy
 from ottla.server.runtime.tiering.tier import Tier
 
 _LOOKUPS_MAX: Final = 20
@@ -39,12 +39,8 @@ class FoundCopies:
         return bool(new)
 
     async def _find(self, copy: SegmentCopy) -> None:
-        metadata = self._tier.metadata
         try:
-            await self._tier.objects.require(copy)
-        except RemoteDamage as missing:
-            catalog = await metadata.read(metadata.index_of(copy.partition))
-            if catalog.state_of(copy) is CopyState.FINISHED:  # otherwise it has just expired
-                raise RemoteDamage(f"{missing} All brokers need the same store.") from None
-        else:
-            self._ids.add(copy.id)
+            if await self._tier.check(copy):
+                self._ids.add(copy.id)
+        except RemoteDamage as damage:
+            raise RemoteDamage(f"{damage} All brokers need the same store and key pairs.") from None

@@ -144,7 +144,7 @@ def new_topic(settings: MetadataTopicSettings, broker_count: int) -> CreatableTo
     replicas = settings.replication_factor or min(3, broker_count)
     configs = {
         "cleanup.policy": "delete",
-        "retention.ms": settings.retention_ms,
+        "retention.ms": -1,
         "retention.bytes": -1,
         "min.insync.replicas": settings.min_isr or (replicas + 1) // 2,
         # Brokers delete segments because of these records, so a power cut must not remove any.

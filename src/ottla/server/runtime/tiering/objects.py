@@ -104,10 +104,6 @@ class Objects:
             raise
         counts.copy_bytes += copy.size
 
-    async def require(self, copy: SegmentCopy) -> None:
-        """Raise RemoteDamage unless the store has the manifest, which an upload writes last."""
-        await self._download(copy, MANIFEST, None, bytes)
-
     async def open(self, copy: SegmentCopy) -> StoredCopy:
         """Download the manifest and the indexes."""
 

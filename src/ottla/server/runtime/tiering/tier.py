@@ -1,9 +1,11 @@
 """What all tiered partitions of a broker share."""
 
+import asyncio
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
+from ottla.server.core.tiering.layout import RemoteDamage
 from ottla.server.core.tiering.records import CopyState, SegmentCopy
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.tiering.downloads import Downloads
@@ -13,6 +15,8 @@ from ottla.server.runtime.tiering.problems import Problems
 
 DELETIONS_MAX: Final = 100
 """The copies that one call of `Tier.delete` takes."""
+_CHECKS_MAX: Final = 4
+"""Bounds the memory when all partitions check a copy at the start."""
 
 
 @dataclass(slots=True)
@@ -26,6 +30,24 @@ class Tier:
     clock: Clock
     interval_s: float
     """`remote.log.manager.task.interval.ms`"""
+    _check_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(_CHECKS_MAX))
+
+    async def check(self, copy: SegmentCopy) -> int:
+        """Read the indexes and the last block of a copy with this broker's keys, and return their bytes.
+
+        Returns 0 if the copy has just expired. Raises PeerUnavailable, StoreUnavailable and RemoteDamage.
+        """
+        try:
+            async with self._check_slots:
+                stored = await self.objects.open(copy)
+                count = stored.manifest.block_count
+                block = await self.objects.block(copy, stored, count - 1) if count else b""
+        except RemoteDamage:
+            catalog = await self.metadata.read(self.metadata.index_of(copy.partition))
+            if catalog.state_of(copy) is CopyState.FINISHED:
+                raise
+            return 0
+        return sum(map(len, stored.indexes)) + len(block)
 
     async def delete(self, copies: Sequence[SegmentCopy]) -> None:
         """Delete copies of one partition. Raises PeerUnavailable and StoreUnavailable.

@@ -14,6 +14,7 @@ from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.tiering import policy
 from ottla.server.core.tiering.catalog import Catalog
+from ottla.server.core.tiering.copy_list import CopyList
 from ottla.server.core.tiering.history import History
 from ottla.server.core.tiering.records import PartitionId, SegmentCopy
 from ottla.server.core.tiering.tiered_segments import TieredSegments
@@ -21,6 +22,7 @@ from ottla.server.runtime.loop.disk_steps import complete
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.tiering.found_copies import FoundCopies
 from ottla.server.runtime.tiering.peer_requests import PeerUnavailable
+from ottla.server.runtime.tiering.scrubber import Scrubber
 from ottla.server.runtime.tiering.tier import DELETIONS_MAX, Tier
 from ottla.server.runtime.tiering.uploader import Uploader
 
@@ -43,6 +45,7 @@ class TieredPartition:
         self._tier = tier
         self._uploader = Uploader(partition, self.id, tier, entropy)
         self._found = FoundCopies(tier)
+        self._scrubber = Scrubber(partition.topic_partition, tier)
         self._history: History | None = None
         self._history_of: tuple[PartitionLog, int] | None = None
         """The log for which the history was found, and the number of its truncations at that time."""
@@ -55,7 +58,12 @@ class TieredPartition:
     def history(self) -> History | None:
         """The remote part of the log, or None if it is not known yet."""
         log = self.partition.log
-        return self._history if self._history_of == (log, log.truncations) else None
+        is_current = self._history_of == (log, log.truncations)
+        return self._history if is_current and self._history and self._history.is_complete else None
+
+    @property
+    def has_unreadable_history(self) -> bool:
+        return self.partition.leader is not None and self._scrubber.has_failed
 
     @property
     def is_active(self) -> bool:
@@ -100,11 +108,17 @@ class TieredPartition:
 
     async def _lead(self, catalog: Catalog) -> bool:
         # A store that is full still allows deletions, and one that forbids them still takes copies.
-        has_deleted = await self._attempt("Expired copies stay in the store.", partial(self._expire, catalog))
+        has_deleted = await self._attempt("Expired copies stay in the store.", self._expire)
         has_copied = await self._attempt(
             "Segments are not copied, so the disks fill.", partial(self._copy, catalog)
         )
-        return has_deleted or has_copied
+        if has_deleted or has_copied:
+            return True
+        return await self._attempt("History is unreadable.", self._scrub)
+
+    async def _scrub(self) -> bool:
+        await self._scrubber.check_next(self._history_as_leader())
+        return False
 
     async def _release(self, catalog: Catalog) -> None:
         """Leave no objects of an interrupted copy that the catalog does not list."""
@@ -136,18 +150,29 @@ class TieredPartition:
         """Find the current history. Raises PeerUnavailable, and LogGone if the partition has ended."""
         await complete(self.partition.preload(lambda log: [segment.largest for segment in log.segments]))
         catalog = await self._read_catalog()
-        await complete(self.partition.settled())
-        if not self.is_active:
-            raise LogGone
+        while True:
+            await complete(self.partition.settled())
+            if not self.is_active:
+                raise LogGone
+            history = self._update_history(catalog.list_of(self.id))
+            if history.is_complete:
+                return catalog, history
+            await asyncio.sleep(0)
+
+    def _update_history(self, copies: CopyList) -> History:
         log = self.partition.log
-        history = History(log, catalog.copies(self.id))
-        start = policy.start_after_deletions(log, history, catalog.expired_until(self.id))
-        if start > log.log_start_offset:
+        history = self._history
+        if history is None or history.copies is not copies or self._history_of != (log, log.truncations):
+            history = self._history = History(log, copies)
+            self._history_of = log, log.truncations
+        history.update()
+        if (
+            history.is_complete
+            and (start := policy.start_after_deletions(log, history)) > log.log_start_offset
+        ):
             self.partition.advance_log_start(Offset(start))
-            history = History(log, catalog.copies(self.id))
-        self._history = history
-        self._history_of = log, log.truncations
-        return catalog, history
+            history.update()
+        return history
 
     async def refresh_for_reader(self) -> bool:
         """Try to find the current history, and return whether that has succeeded."""
@@ -175,15 +200,16 @@ class TieredPartition:
                 deletion.base_offsets,
             )
 
-    async def _expire(self, catalog: Catalog) -> bool:
+    async def _expire(self) -> bool:
         partition = self.partition
         log = partition.log
         history = self._history_as_leader()
         now_ms = self._tier.clock.now().wall_ms
         start = Offset(policy.start_after_retention(log, history, partition.high_watermark, now_ms))
         current = self._uploader.current
-        others = [copy for copy in catalog.copies(self.id) if current is None or copy.id != current.id]
-        self.needless = policy.needless(others, start, history)
+        self.needless = [
+            copy for copy in policy.needless(history, start) if current is None or copy.id != current.id
+        ]
         needless = self.needless[:DELETIONS_MAX]
         if start > log.log_start_offset or needless:
             # A crash must not bring back a start whose objects are gone.

@@ -145,7 +145,14 @@ def _find_offset(
         timestamp=found.timestamp,
         offset=found.offset,
         leader_epoch=found.leader_epoch if context.version >= _EPOCHS_FROM else -1,
+        has_unreadable_history=request.include_history_check and _has_unreadable_history(partition, context),
     )
+
+
+def _has_unreadable_history(partition: Partition, context: RequestContext) -> bool:
+    tiering = context.broker.tiering
+    tiered = tiering.partitions.get(partition) if tiering else None
+    return tiered is not None and tiered.has_unreadable_history
 
 
 def _until(deadline_ms: int, clock: Clock, steps: WithJobs[FoundOffset]) -> WithJobs[FoundOffset]:

@@ -1,4 +1,4 @@
-"""Reports uploads that are behind, and how long the disks will last."""
+"""Reports unreadable history, uploads that are behind, and how long the disks will last."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -14,16 +14,38 @@ from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.tiering.tiers import STALLED_MS
 from ottla.overview.topics import PartitionState, by_topic
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.uuid import is_restored
 
 
-async def fetch_late_uploads(cluster: Cluster, state: ClusterState, copies: RemoteCopies) -> Finding | None:
-    """Return `late_uploads` for a caller that has not fetched the topics."""
+async def fetch_tier_findings(cluster: Cluster, state: ClusterState, copies: RemoteCopies) -> list[Finding]:
+    """Return `tier_findings` for a caller that has not fetched the topics."""
     if not state.has_tiering:
-        return None
+        return []
     brokers = await probe_brokers(cluster)
     disks = await fetch_disks(cluster, brokers.responding)
     topics = await by_topic(cluster, brokers, state.partitions, disks, copies)
-    return await late_uploads(cluster, brokers, topics, disks)
+    return await tier_findings(cluster, brokers, topics, disks)
+
+
+async def tier_findings(
+    cluster: Cluster, brokers: Brokers, topics: Mapping[str, Sequence[PartitionState]], disks: Iterable[Disk]
+) -> list[Finding]:
+    """Return the problems of the tiered partitions."""
+    found = _unreadable_history(topics), await late_uploads(cluster, brokers, topics, disks)
+    return [finding for finding in found if finding]
+
+
+def _unreadable_history(topics: Mapping[str, Sequence[PartitionState]]) -> Finding | None:
+    partitions = (partition for of_topic in topics.values() for partition in of_topic)
+    names = [
+        partition.topic_partition
+        for partition in partitions
+        if partition.tier and partition.tier.is_unreadable
+    ]
+    if not names:
+        return None
+    what = Text("History in tiered storage is unreadable for {partitions}.", partitions=listed(names))
+    return Finding(Severity.BAD, what, Suggestion(Text("The logs of the leaders name the cause.")))
 
 
 async def late_uploads(
@@ -39,6 +61,8 @@ async def late_uploads(
     rates = {name: _bytes_from(late[name], offset) / STALLED_MS for name, offset in recent.items()}
     what = Text("Uploads to tiered storage are behind for {partitions}.", partitions=listed(late))
     advice = Text("Segments stay on the disks until they are copied. The logs of the leaders say what fails.")
+    if is_restored(cluster.view.cluster_id):
+        advice = joined(advice, Text("A restored cluster uploads only after `ottla backup hand-over`."))
     return Finding(Severity.RISKY, joined(what, *forecast(disks, rates)), Suggestion(advice))
 
 

@@ -1,0 +1,49 @@
+"""The copies of one partition, sorted so that no periodic work needs to visit all of them."""
+
+from bisect import bisect_right
+from collections.abc import Iterable
+
+from ottla.server.core.tiering.records import CopyState, SegmentCopy
+
+
+class CopyList:
+    """The copies that may have objects. Normally, they finish at the end and expire at the start."""
+
+    def __init__(self, copies: Iterable[SegmentCopy] = ()) -> None:
+        self.by_id: dict[bytes, SegmentCopy] = {}
+        self.finished: list[SegmentCopy] = []
+        """In the order of their end offsets."""
+        self.unfinished: dict[bytes, SegmentCopy] = {}
+        """The copies that are being uploaded or deleted, by id."""
+        self.expired_until = 0
+        """The largest end offset of a finished copy that a leader has deleted."""
+        self.revision = 0
+        """Counts the changes of `finished` that are not in the order of the end offsets."""
+        for copy in copies:
+            self.put(copy)
+
+    def count_until(self, offset: int) -> int:
+        """Return how many finished copies end at or before `offset`."""
+        return bisect_right(self.finished, offset, key=lambda copy: copy.end_offset)
+
+    def put(self, copy: SegmentCopy) -> None:
+        """Add a copy, or change its state."""
+        if copy.id in self.by_id:
+            self._remove(self.by_id.pop(copy.id))
+        if copy.state is CopyState.DELETED:
+            return
+        self.by_id[copy.id] = copy
+        if copy.state is not CopyState.FINISHED:
+            self.unfinished[copy.id] = copy
+        elif self.finished and copy.end_offset <= self.finished[-1].end_offset:
+            self.finished.insert(self.count_until(copy.end_offset), copy)
+            self.revision += 1
+        else:
+            self.finished.append(copy)
+
+    def _remove(self, copy: SegmentCopy) -> None:
+        if self.unfinished.pop(copy.id, None) is None:
+            del self.finished[self.finished.index(copy, self.count_until(copy.end_offset - 1))]
+            if copy.end_offset <= self.expired_until:
+                self.revision += 1
+            self.expired_until = max(self.expired_until, copy.end_offset)

@@ -1,0 +1,92 @@
+"""Ranges of offsets with the copies that have them, indexed for the lookups of readers."""
+
+from bisect import bisect_right
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import takewhile
+from math import inf
+from typing import NamedTuple
+
+from ottla.server.core.tiering.records import SegmentCopy
+
+
+class Span(NamedTuple):
+    """The offsets from `start` up to `end`, and the copy that has them. Without a copy, they are missing."""
+
+    start: int
+    end: int
+    copy: SegmentCopy | None
+
+    @property
+    def base_offset(self) -> int:
+        return self.start if self.copy is None else self.copy.base_offset
+
+    @property
+    def size(self) -> int:
+        """The share of the copy's bytes that these offsets have, so that overlaps count once."""
+        copy = self.copy
+        return 0 if copy is None else share_of(copy.size, copy.base_offset, copy.end_offset, self.start)
+
+    @property
+    def max_timestamp(self) -> int:
+        return -1 if self.copy is None else self.copy.max_timestamp
+
+
+class Spans:
+    """A sequence that changes only at its ends. All lists are in the order of the offsets."""
+
+    def __init__(self) -> None:
+        self.all: list[Span] = []
+        self.gaps: list[Span] = []
+        """The spans without a copy."""
+        self.with_aborts: list[Span] = []
+        """The spans that may have abort markers."""
+        self.peaks: list[Span] = []
+        """The spans with a larger timestamp than all earlier spans, as in a time index."""
+        self.size = 0
+        self._lists = self.all, self.gaps, self.with_aborts, self.peaks
+
+    def extend(self, spans: Sequence[Span]) -> None:
+        self.all += spans
+        self.gaps += (span for span in spans if span.copy is None)
+        self.with_aborts += (span for span in spans if span.copy is None or span.copy.has_aborts)
+        self.peaks += _peaks(spans, above=self.peaks[-1].max_timestamp if self.peaks else -1)
+        self.size += sum(span.size for span in spans)
+
+    def pop_from(self, offset: int) -> list[Span]:
+        """Remove and return the spans that end after `offset`."""
+        removed = self.all[count_until(self.all, offset) :]
+        self.size -= sum(span.size for span in removed)
+        for spans in self._lists:
+            del spans[count_until(spans, offset) :]
+        return removed
+
+    def start_at(self, offset: int) -> None:
+        """Remove all offsets below `offset`."""
+        if not self.all or offset <= self.all[0].start:
+            return
+        self.size -= sum(span.size for span in self.all[: count_until(self.all, offset) + 1])
+        for spans in self._lists:
+            del spans[: count_until(spans, offset)]
+            if spans and spans[0].start < offset:
+                spans[0] = spans[0]._replace(start=offset)
+        self.size += self.all[0].size if self.all else 0
+        # A removed peak has hidden the lower peaks up to the next one.
+        next_peak = self.peaks[0].start if self.peaks else inf
+        self.peaks[:0] = _peaks(takewhile(lambda span: span.start < next_peak, self.all), above=-1)
+
+
+def count_until(spans: Sequence[Span], offset: int) -> int:
+    """Return how many spans end at or before `offset`."""
+    return bisect_right(spans, offset, key=lambda span: span.end)
+
+
+def share_of(size: int, base_offset: int, end_offset: int, start: int) -> int:
+    """Estimate how many bytes of a segment are at or after the offset `start`."""
+    return size * (end_offset - max(start, base_offset)) // max(end_offset - base_offset, 1)
+
+
+def _peaks(spans: Iterable[Span], above: int) -> Iterator[Span]:
+    for span in spans:
+        if span.max_timestamp > above:
+            above = span.max_timestamp
+            yield span

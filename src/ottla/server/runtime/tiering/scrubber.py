@@ -1,0 +1,47 @@
+"""Reads the copies of a partition in turn, so that lost history is noticed before a reader needs it."""
+
+from typing import Final
+
+from ottla.host.ports import StoreUnavailable
+from ottla.protocol.ids import TopicPartition
+from ottla.server.core.tiering.history import History
+from ottla.server.core.tiering.layout import RemoteDamage
+from ottla.server.core.tiering.spans import count_until
+from ottla.server.core.tiering.tiered_segments import describe_gap
+from ottla.server.runtime.tiering.tier import Tier
+
+_BYTES_PER_ROUND: Final = 256 * 1024
+"""A larger check counts for several rounds. The indexes of one copy can have megabytes."""
+
+
+class Scrubber:
+    """Checks the oldest copy first, and one more in each round. It stays at a copy that it can't read."""
+
+    def __init__(self, partition: TopicPartition, tier: Tier) -> None:
+        self.has_failed = False
+        """Whether the last check has found history that is unreadable or not listed."""
+        self._partition = partition
+        self._tier = tier
+        self._next_offset = 0
+        self._idle_rounds = 0
+
+    async def check_next(self, history: History) -> None:
+        """Raises PeerUnavailable, StoreUnavailable and RemoteDamage."""
+        try:
+            await self._check_next(history)
+        except (StoreUnavailable, RemoteDamage):
+            self.has_failed = True
+            raise
+        self.has_failed = False
+
+    async def _check_next(self, history: History) -> None:
+        if gaps := history.spans.gaps:
+            raise RemoteDamage(describe_gap(gaps[0], self._partition))
+        if self._idle_rounds:
+            self._idle_rounds -= 1
+        elif spans := history.spans.all:
+            span = spans[count_until(spans, self._next_offset) % len(spans)]
+            assert span.copy is not None, "the history has no gaps"
+            self._next_offset = span.start
+            self._idle_rounds = await self._tier.check(span.copy) // _BYTES_PER_ROUND
+            self._next_offset = 0 if span in spans[-1:] else span.end
