@@ -14,10 +14,12 @@ from ottla.client import ClusterRestored, Consumer, Producer, Topic, TopicPartit
 from ottla.client.core.stored_offset import Offsets
 from ottla.connect import ConnectError, Sink, SinkRecord
 from ottla.connect.herder.herder import Herder
+from ottla.connect.herder.restored_offsets import confirm_offsets
 from ottla.connect.hosts.host import InlineHost
 from ottla.connect.storage.file_log import encode
 from ottla.registry.config import RegistryConfig
 from ottla.registry.topic_reader import TopicReader
+from ottla.sim.object_store import SimStore
 from ottla.streams import App
 from ottla.streams.runtime.runner import Runner
 from ottla.streams.runtime.state_directory import StateDirectory
@@ -162,6 +164,21 @@ async def test_a_sink_fails_after_a_restore_until_its_offsets_are_confirmed(site
     assert table.rows == ["kept", "lost", "new", "newer"]
 
 
+@on_site()
+async def test_a_sink_that_has_missed_two_restores_continues_at_the_ends_of_the_first(site: Site) -> None:
+    await site.admin.create_topic("empty")
+    await write_past_backup(site)
+    await restore_and_grow(site)
+    site.store = SimStore()
+    await site.back_up()
+    await site.lose_and_restore()
+    await site.admin.create_topic("later")
+    await asyncio.sleep(1)
+    properties = {"name": "a", "connector.class": "ahead.Ahead", "topics.regex": "[a-z]+"}
+    confirmed = await confirm_offsets(worker_config(SERVERS), properties)
+    assert {found.topic: found.offset for found in confirmed} == {"empty": 0, "later": 0, "vitals": 1}
+
+
 def worker(settings: dict[str, str]) -> Herder:
     config = worker_config(SERVERS, settings)
     return Herder(config, InlineHost(config))
@@ -238,12 +255,17 @@ def registry() -> TopicReader:
 
 
 @on_site()
-async def test_a_registry_that_kept_running_needs_a_restart(site: Site) -> None:
-    async with (reader := registry()).reading():
-        await site.back_up()
-        await site.lose_and_restore()
-        assert not await reader.refresh()
-        assert reader.failure is not None
+async def test_a_registry_that_kept_running_exits(site: Site) -> None:
+    async def serve() -> None:
+        async with registry().reading():
+            await asyncio.Event().wait()
+
+    serving = asyncio.create_task(serve())
+    await asyncio.sleep(1)
+    await site.back_up()
+    await site.lose_and_restore()
+    with pytest.raises(ClusterRestored):
+        await serving
 
 
 @on_site()

@@ -2,14 +2,13 @@
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
 from typing import Final
 
 from ottla.client import Admin
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.client.runtime.ports import wall_ms
 from ottla.client.state.compacted_topic import CompactedTopic
 from ottla.config.config_exception import ConfigException
@@ -35,18 +34,19 @@ class TopicReader:
         self.state = State(config.level)
         self.applied = 0
         """The number of applied records, which serves as the version of the state."""
-        self.failure: ClusterRestored | None = None
-        """Set if the state may have schemas that the cluster has lost."""
         self._config = config
         self._is_unavailable = asyncio.Event()
 
     @asynccontextmanager
     async def reading(self) -> AsyncIterator[None]:
-        """Create the topic if it is missing, and read it. Raises ConfigException and KafkaError."""
+        """Create the topic if it is missing, and read it. Raises ConfigException and KafkaError.
+
+        A restore ends the block with ClusterRestored, because the state may have schemas that are lost.
+        """
         async with Admin(**self._config.client) as self._admin:
             self.topic = CompactedTopic(self._config.topic, self._admin, self._config.client)
             self._topic_id = await self._ensure_topic()
-            async with self.topic.reading(self._apply):
+            async with _interruptible() as interrupt, self.topic.reading(self._apply, on_restored=interrupt):
                 watcher = asyncio.create_task(self._watch_outages())
                 try:
                     await self.catch_up()
@@ -71,11 +71,7 @@ class TopicReader:
 
     async def catch_up(self) -> None:
         """Apply all records that are committed now. Raises KafkaError."""
-        try:
-            await self.topic.read_to_end(partition_count=1, awaits_transactions=False)
-        except ClusterRestored as error:
-            self.failure = error
-            raise
+        await self.topic.read_to_end(partition_count=1, awaits_transactions=False)
 
     async def check_topic(self) -> None:
         """Raise Refusal if the topic was deleted or recreated since the start. Raises KafkaError."""
@@ -137,3 +133,21 @@ class TopicReader:
                 "expire. Set its cleanup.policy to compact."
             )
         return found.id
+
+
+@asynccontextmanager
+async def _interruptible() -> AsyncIterator[Callable[[Exception], None]]:
+    """Yield a function with which another task cancels the block, and lets it raise an error."""
+    errors: list[Exception] = []
+
+    def interrupt(error: Exception) -> None:
+        errors.append(error)
+        scope.reschedule(0)
+
+    try:
+        async with asyncio.timeout(None) as scope:
+            yield interrupt
+    except TimeoutError:
+        if errors:
+            raise errors[0] from None
+        raise

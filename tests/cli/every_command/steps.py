@@ -194,6 +194,7 @@ CONNECT = [
     Step("connect apply connectors --connect $URL --yes", "lines"),
     Step("connect snapshot lines public.beds --connect $URL --yes", "Only change capture", code=1),
     Step("connect dismiss lines --connect $URL", "Only change capture", code=1),
+    Step("connect confirm-offsets --yes --connect $URL", "was not restored", code=1),
     Step("connect show --connect $URL [--json]", "lines.*RUNNING", waits=True),
     Step("tail lines $B --no-follow", "one", waits=True),
 ]

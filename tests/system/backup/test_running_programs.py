@@ -1,23 +1,25 @@
 """Programs that keep running while their cluster is lost and restored."""
 
-import asyncio
+import json
+import re
 import shutil
+import sqlite3
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from os import environ
 from pathlib import Path
 
+import confluent_kafka
 import pytest
 from confluent_kafka import Consumer
 
-from ottla.client import ClusterRestored, TopicPartition
-from ottla.client.blocking import Admin, Producer
-from ottla.connect.connectors.object_storage.sink import S3SinkConnector
-from tests.connect.tasks.running import runner, running, until
+from ottla.client.blocking import Producer
 from tests.support.nodes.ottla_node import OttlaNode, ottla_node
+from tests.support.oracle.ports import free_ports
 from tests.support.paths import sources
-from tests.support.waiting import wait_until
+from tests.support.waiting import wait_for_output, wait_until
 from tests.system.backup.commands import committed, ottla
 
 COUNTING = """
@@ -90,26 +92,96 @@ def test_librdkafka_skips_no_new_record(node: OttlaNode) -> None:
     assert b"new" in values
 
 
-def test_an_s3_sink_is_refused_until_it_is_confirmed_and_replaces_no_object(
-    node: OttlaNode, tmp_path: Path
-) -> None:
-    def objects(topics_dir: str) -> list[str]:
-        return [path.read_text().strip() for path in sorted(tmp_path.glob(f"{topics_dir}/vitals/*/*.json"))]
+@contextmanager
+def service(node: OttlaNode, *words: str) -> Iterator[tuple["subprocess.Popen[bytes]", str]]:
+    """Run a service, and yield its process and its URL."""
+    [port] = free_ports(1)
+    command = [sys.executable, "-m", "ottla", *words, "--bootstrap-server", node.bootstrap, f"--port={port}"]
+    output = node.directory / "service.out"
+    environment = {**environ, "PYTHONPATH": sources()}
+    with (
+        output.open("wb") as file,
+        subprocess.Popen(
+            command, env=environment, stdout=file, stderr=file, cwd=node.directory.parent
+        ) as process,
+    ):
+        try:
+            wait_for_output(process, output, "is ready", timeout_s=120)
+            yield process, f"http://localhost:{port}"
+        finally:
+            process.terminate()
 
-    async def copy(topics_dir: str, count: int) -> None:
-        sink = S3SinkConnector.configured(
-            {"store.folder": str(tmp_path), "topics.dir": topics_dir, "flush.size": "1"}
-        )
-        task = runner(node.bootstrap, sink, {"name": "archive", "topics": "vitals"})
-        async with asyncio.timeout(120), running(task):
-            await until(lambda: len(objects(topics_dir)) == count)
 
-    asyncio.run(copy("old", 2))
+def test_the_registry_exits_with_a_message_and_no_traceback(node: OttlaNode) -> None:
+    with service(node, "registry") as (process, _):
+        lose_and_restore(node)
+        assert process.wait(120) == 1
+    output = (node.directory / "service.out").read_text()
+    assert "Traceback" not in output, output
+    assert "was restored from a backup" in output.splitlines()[-1]
+
+
+def test_one_command_lets_sinks_continue_without_skipping_or_replacing(tmp_path: Path) -> None:
+    common = {
+        "topics": "vitals",
+        "key.converter": "StringConverter",
+        "value.converter": "JsonConverter",
+        "value.converter.schemas.enable": "false",
+    }
+    sinks: dict[str, dict[str, object]] = {
+        "archive": {"connector.class": "S3SinkConnector", "store.folder": tmp_path, "flush.size": 1},
+        "table": {
+            "connector.class": "JdbcSinkConnector",
+            "connection.url": f"jdbc:sqlite:{tmp_path}/db",
+            "offsets.table": "offsets",
+        },
+    }
+    (tmp_path / "sinks").mkdir()
+    for name, own in sinks.items():
+        lines = (f"{key}={value}\n" for key, value in {"name": name, **common, **own}.items())
+        (tmp_path / f"sinks/{name}.properties").write_text("".join(lines))
+
+    def copied() -> list[list[int]]:
+        objects = (json.loads(path.read_text())["n"] for path in tmp_path.glob("topics/vitals/*/*.json"))
+        return [sorted(objects), [n for (n,) in database.execute("SELECT n FROM vitals")]]
+
+    start = ("connect", "start", f"--override=allowed.paths={tmp_path}")
+    with ottla_node(tmp_path / "node") as node, closing(sqlite3.connect(tmp_path / "db")) as database:
+        database.execute("CREATE TABLE vitals (n INTEGER)")
+        write(node, '{"n": 1}')
+        with service(node, *start) as (_, url):
+            ottla("connect", "apply", tmp_path / "sinks", "--connect", url, "--yes")
+            ottla("backup", "run", tmp_path / "backup", node.bootstrap)
+            write(node, '{"n": 2}')
+            wait_until(copied, equals=[[1, 2]] * 2, timeout_s=120)
+        lose_and_restore(node)
+        shutil.rmtree(tmp_path / "backup")
+        write(node, '{"n": 3}', '{"n": 4}')
+        with service(node, *start) as (_, url):
+            confirm = ("connect", "confirm-offsets", "--connect", url, "--yes")
+            output = node.directory / "service.out"
+            wait_until(
+                lambda: all(re.search(f"{name}.*confirm-offsets", output.read_text()) for name in sinks),
+                timeout_s=120,
+            )
+            assert ottla(*confirm).count("vitals-0 continues at 1 instead of 2.") == 2
+            wait_until(copied, equals=[[1, 2, 3, 4]] * 2, timeout_s=120)
+            assert ottla(*confirm).count("nothing to confirm") == 2
+
+
+def test_an_idempotent_producer_of_librdkafka_delivers_its_queue_to_the_new_site(node: OttlaNode) -> None:
+    producer = confluent_kafka.Producer(
+        {"bootstrap.servers": node.bootstrap, "enable.idempotence": True, "reconnect.backoff.max.ms": 200}
+    )
+    producer.produce("counts", b"kept")
+    assert not producer.flush(60)
+    ottla("backup", "run", node.directory.parent / "backup", node.bootstrap)
+    producer.produce("counts", b"lost")
+    assert not producer.flush(60)
+    node.kill()
+    queued = [b"%d" % number for number in range(100)]
+    for value in queued:
+        producer.produce("counts", value)
     lose_and_restore(node)
-    write(node, "new", "newer")
-    with pytest.RaisesGroup(ClusterRestored):
-        asyncio.run(copy("old", 3))
-    with Admin(bootstrap_servers=node.bootstrap) as admin:
-        admin.alter_group_offsets("connect-archive", {TopicPartition("vitals", 0): 1})
-    asyncio.run(copy("new", 2))
-    assert (objects("old"), objects("new")) == (['"kept"', '"lost"'], ['"new"', '"newer"'])
+    assert not producer.flush(60)
+    assert committed(node.bootstrap, "counts") == [b"kept", *queued]

@@ -58,10 +58,14 @@ class CompactedTopic:
         return None
 
     @asynccontextmanager
-    async def reading(self, apply: Callable[[RawRecord], None]) -> AsyncIterator[None]:
-        """Pass each record to `apply` in the background, until the block ends."""
+    async def reading(
+        self,
+        apply: Callable[[RawRecord], None],
+        on_restored: Callable[[ClusterRestored], None] = lambda _: None,
+    ) -> AsyncIterator[None]:
+        """Pass each record to `apply` in the background, until the block ends or the cluster is restored."""
         async with self._consumer:
-            reader = asyncio.create_task(self._read(apply))
+            reader = asyncio.create_task(self._read(apply, on_restored))
             try:
                 yield
             finally:
@@ -83,12 +87,15 @@ class CompactedTopic:
                 async with asyncio.timeout(_POLL_S):
                     await self._progress.wait()
 
-    async def _read(self, apply: Callable[[RawRecord], None]) -> None:
+    async def _read(
+        self, apply: Callable[[RawRecord], None], on_restored: Callable[[ClusterRestored], None]
+    ) -> None:
         while True:
             try:
                 records = await self._consumer.poll()
             except ClusterRestored as error:  # `read_to_end` raises it too
                 _log.error("%s is no longer read. %s", self._name, error)
+                on_restored(error)
                 return
             except KafkaError as error:
                 _log.warning("%s can't be read: %s Trying again.", self._name, error)

@@ -16,6 +16,7 @@ from ottla.client import Admin
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.restored_cluster import ClusterRestored
 from ottla.client.runtime.background import Background
+from ottla.connect.api.confirmation import ConfirmedOffset
 from ottla.connect.api.snapshot_source import SnapshotRequest
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.core import config_state
@@ -24,9 +25,10 @@ from ottla.connect.core.config_state import LoggerLevel, Properties, Restart, Ta
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.status_state import ReportedStatus, State, Subject, topic_removal_entry
 from ottla.connect.core.task_spec import TaskId
+from ottla.connect.herder import restored_offsets
 from ottla.connect.herder.changes import now_ms
 from ottla.connect.herder.connector_offsets import ConnectorOffsets
-from ottla.connect.herder.errors import AlreadyExists, NotFound, OtherWorker, Unavailable
+from ottla.connect.herder.errors import AlreadyExists, BadRequest, NotFound, OtherWorker, Unavailable
 from ottla.connect.herder.group_member import GroupMember
 from ottla.connect.herder.leader import Leader
 from ottla.connect.herder.loggers import LEVELS, Loggers
@@ -39,6 +41,7 @@ from ottla.connect.hosts.host import Host
 from ottla.connect.storage.file_log import FileLog
 from ottla.connect.storage.logs import logs_of
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
+from ottla.protocol.uuid import is_restored
 
 _REBALANCE_S: Final = 15
 """How long a request waits for the worker to become a member."""
@@ -176,6 +179,16 @@ class Herder:
         await self.refresh()
         await self._offsets.store_request(name, self.properties_of(name), request)
         await self.restart(Restart(name, include_tasks=True))
+
+    async def confirm_offsets(self, name: str) -> list[ConfirmedOffset]:
+        """Confirm the offsets in a sink's target, and restart its tasks. Also raises ConnectError."""
+        await self.refresh()
+        properties = self.properties_of(name)
+        if not is_restored(self.cluster_id):
+            raise BadRequest(f"The cluster {self.cluster_id} was not restored from a backup.")
+        if confirmed := await self.state.host.call(restored_offsets.confirm_offsets, properties):
+            await self.restart(Restart(name, include_tasks=True))
+        return confirmed
 
     async def reset_topics(self, name: str) -> None:
         """Forget which topics a connector has used."""

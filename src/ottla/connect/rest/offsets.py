@@ -28,6 +28,11 @@ async def reset(context: Context, request: Request) -> Response:
     return json_response({"message": "The offsets for this connector have been reset successfully"})
 
 
+async def confirm(context: Context, request: Request) -> Response:
+    confirmed = await context.herder.confirm_offsets(request.parts["name"])
+    return json_response({"offsets": [offset._asdict() for offset in confirmed]})
+
+
 def _offset(given: object) -> SourceOffset:
     # A misspelt `offset` must not count as null, which deletes the offset.
     if not isinstance(given, dict) or not given.keys() <= set(SourceOffset._fields):

@@ -62,6 +62,7 @@ _PATHS: Final[dict[str, _Handler]] = {
     "GET /metrics": metrics.get_metrics,
     "GET /ottla/overview": overview.get_overview,
     "POST /ottla/connectors/{name}/requests": lifecycle.request_snapshot,
+    "POST /ottla/connectors/{name}/confirm-offsets": offsets.confirm,
     "POST /ottla/check-permission": health.check_permission,
 }
 _ADMIN_PATHS: Final[dict[str, _Handler]] = {

@@ -24,11 +24,7 @@ from ottla.connect.tasks.sink_offsets import SinkOffsets
 from ottla.connect.tasks.steps import Interrupted
 from ottla.protocol.ids import TopicPartition
 
-_ADVICE: Final = (
-    "For a JDBC sink, change next_offset and cluster_id in its offsets.table, and restart the task. For an "
-    "S3 sink, stop the connector, give it these offsets through the REST API, choose another topics.dir, and "
-    "resume it."
-)
+_ADVICE: Final = "After a restore, `ottla connect confirm-offsets` lets JDBC and S3 sinks continue."
 
 
 class SinkPartitions(RebalanceListener):

@@ -121,8 +121,6 @@ async def _result(handler: Handler, call: Call, is_unchanging: bool) -> object:
         with suppress(Refusal):
             return await handler(call)
     is_current = await call.store.reader.refresh()
-    if call.store.reader.failure is not None:
-        raise Refusal(Code.STORE_ERROR, f"The schema registry needs a restart. {call.store.reader.failure}")
     try:
         return await handler(call)
     except Refusal as refusal:

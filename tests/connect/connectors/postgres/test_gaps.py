@@ -1,5 +1,7 @@
 """The warning of change capture."""
 
+from ottla.backup.restoring.standby import AGE_MAX_MS
+from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.gaps import Gap, warning_of
 
 
@@ -10,3 +12,8 @@ def test_the_warning_names_each_table_of_a_large_migration() -> None:
 
 def test_the_warning_stays_short_for_thousands_of_tables() -> None:
     assert len(str(warning_of("db", [Gap(f"public.t{number}", "one", 0) for number in range(5_000)]))) < 3_000
+
+
+def test_by_default_the_slot_outlasts_the_oldest_point_of_a_ready_standby() -> None:
+    required = dict.fromkeys(["topic.prefix", "database.hostname", "database.user", "database.dbname"], "a")
+    assert CaptureConfig.configured(required).slot_retention_ms > AGE_MAX_MS

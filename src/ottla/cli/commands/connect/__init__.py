@@ -1,9 +1,16 @@
 """`ottla connect`: show and change connectors, or run a Connect worker."""
 
-from ottla.cli.commands.connect import apply, show, snapshot, start
+from ottla.cli.commands.connect import apply, confirm_offsets, show, snapshot, start
 from ottla.cli.toolkit.default_group import DefaultGroup
 
 command = DefaultGroup(
-    commands=[show.command, start.command, apply.command, snapshot.snapshot, snapshot.dismiss],
+    commands=[
+        show.command,
+        start.command,
+        apply.command,
+        snapshot.snapshot,
+        snapshot.dismiss,
+        confirm_offsets.command,
+    ],
     help="Show and change connectors, or run a worker. The exit code is 3 if a connector has a problem.",
 )

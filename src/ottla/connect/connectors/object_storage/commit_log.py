@@ -10,7 +10,8 @@ A new owner repeats step 3 of the last commit, and creates an empty commit, whic
 """
 
 import asyncio
-from collections.abc import Awaitable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from contextlib import suppress
 from typing import Final, TypeVar
 
 import msgspec
@@ -22,6 +23,7 @@ from ottla.connect.connectors.object_storage.store import Store
 
 Result = TypeVar("Result")
 _COMMIT: Final = ".commit"
+_REPLACE_RETRIES: Final = 3
 
 
 class Fenced(ConnectError):
@@ -38,6 +40,8 @@ class Commit(msgspec.Struct, frozen=True):
     next_offset: StoredOffset | None
     """The offset of the next record. None before the first record."""
     paths: list[str]
+    lost_end: int = 0
+    """Objects below this offset may have records that a restore of the cluster has lost."""
 
 
 class CommitLog:
@@ -46,6 +50,7 @@ class CommitLog:
     def __init__(self, store: Store, folder: str) -> None:
         self._store = store
         self.folder = folder
+        self.lost_end = 0
         self._number = 0
         """The number of the last commit that is published."""
         self._prepared: Commit | None = None
@@ -59,6 +64,7 @@ class CommitLog:
             last = await self._read(self._number)
             await self._publish(self._number, last, names)
             offset = last.next_offset
+            self.lost_end = last.lost_end
         await self.prepare({}, offset)
         try:
             await self.complete()
@@ -66,10 +72,27 @@ class CommitLog:
             raise Retry(str(error)) from None
         return offset
 
+    async def replace_offset(self, replace: Callable[[StoredOffset], StoredOffset | None]) -> None:
+        """Commit the result of `replace`. If that is None, the owner stays. Raises Fenced and Retry."""
+        for _ in range(_REPLACE_RETRIES):
+            with suppress(Fenced, Retry):  # a task that refuses the offset takes over at each restart
+                return await self._replace_offset(replace)
+        return await self._replace_offset(replace)
+
+    async def _replace_offset(self, replace: Callable[[StoredOffset], StoredOffset | None]) -> None:
+        names = await self._store.names(self.folder)
+        self._number = _last_number(names)
+        last = await self._read(self._number) if self._number else None
+        if last and last.next_offset and (offset := replace(last.next_offset)):
+            await self._publish(self._number, last, names)
+            self.lost_end = max(last.lost_end, last.next_offset.offset)
+            await self.prepare({}, offset)
+            await self.complete()
+
     async def prepare(self, objects: Mapping[str, bytes], offset: StoredOffset | None) -> None:
         """Stage objects, given by final path (step 1). `complete` must succeed before the next call."""
         await finish_all(self._check_is_free(path) for path in objects)
-        commit = Commit(f"{current_ports().entropy.below(2**128):032x}", offset, list(objects))
+        commit = Commit(f"{current_ports().entropy.below(2**128):032x}", offset, list(objects), self.lost_end)
         staged = zip(_staged_names(self._number + 1, commit), objects.values(), strict=True)
         await finish_all(self._store.put(self._path(name), content) for name, content in staged)
         self._prepared = commit

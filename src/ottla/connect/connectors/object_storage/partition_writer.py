@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Hashable, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from msgspec import Struct
 
@@ -10,6 +10,8 @@ from ottla.client.core.stored_offset import StoredOffset
 from ottla.connect import ConnectError
 from ottla.connect.connectors.object_storage.commit_log import CommitLog
 from ottla.connect.connectors.object_storage.views import View
+
+_CLUSTER_TAG_LENGTH: Final = 8
 
 
 class Run(Struct, frozen=True):
@@ -88,6 +90,8 @@ class PartitionWriter:
     def objects_of(self, runs: Sequence[Run], suffix: str = "") -> dict[str, bytes]:
         """Return the content by path for runs with the same folder and layout: one object for each view."""
         first = runs[0]
+        if first.offsets[0] < self._log.lost_end:  # an object of the lost cluster may have the plain name
+            suffix = f"+{self._cluster_id[-_CLUSTER_TAG_LENGTH:]}{suffix}"
         stem = f"{first.folder}/{self._name}+{first.offsets[0]:010}{suffix}"
         return {
             stem + view.extension: view.format.content([run.rows[view] for run in runs])

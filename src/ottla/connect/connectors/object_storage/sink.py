@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from hashlib import sha256
 from itertools import groupby
 from typing import Final
@@ -16,6 +16,7 @@ from ottla.client import TopicPartition
 from ottla.client.core.stored_offset import StoredOffset
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect import DataError, Retry, Sink, SinkRecord
+from ottla.connect.api.confirmation import Confirmation
 from ottla.connect.api.connector import SelfReconnecting
 from ottla.connect.connectors.object_storage import foreign_settings
 from ottla.connect.connectors.object_storage.commit_log import CommitLog, finish_all
@@ -74,6 +75,13 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
         self._writers.update(writers.items())
         return {partition: found for partition, found in zip(writers, stored, strict=True) if found}
 
+    async def confirm_offsets(self, confirmation: Confirmation) -> None:
+        self.open()
+        await finish_all(
+            self._commit_log(partition).replace_offset(partial(confirmation.confirm, partition))
+            for partition in confirmation.ends
+        )
+
     async def release(self, partitions: Sequence[TopicPartition]) -> None:
         for partition in partitions:
             self._writers.pop(partition, None)
@@ -101,15 +109,17 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
     async def _upload_due(self) -> None:
         await finish_all(writer.upload(is_flush=False) for writer in self._writers.values() if writer.is_due)
 
-    def _new_writer(self, partition: TopicPartition) -> PartitionWriter:
-        topic = partition.topic
-        number = partition.partition
+    def _commit_log(self, partition: TopicPartition) -> CommitLog:
+        topic, number = partition
         connector = quote(self.task.connector, safe="").replace("%", "+").replace("~", "+7E")
         folders = [
             _shortened(part, NAME_LENGTH_MAX) for part in (f"connector={connector}", f"{topic}+{number}")
         ]
-        log = CommitLog(self._store, self._root + "/".join([_COMMITS, *folders]))
-        name = f"{_shortened(topic, _TOPIC_IN_NAME_MAX)}+{number}"
+        return CommitLog(self._store, self._root + "/".join([_COMMITS, *folders]))
+
+    def _new_writer(self, partition: TopicPartition) -> PartitionWriter:
+        log = self._commit_log(partition)
+        name = f"{_shortened(partition.topic, _TOPIC_IN_NAME_MAX)}+{partition.partition}"
         span_ms = self.rotate_interval_ms if self.rotate_interval_ms > 0 else None
         return PartitionWriter(name, log, Limits(self.flush_size, span_ms), self.task.cluster_id)
 

@@ -165,7 +165,7 @@ class CaptureConfig(Configurable):
     """
     status_update_interval_ms: int = setting(default=10_000, at_least=1, importance="LOW")
     """How often the stored offset is confirmed to the server, which can then delete older WAL."""
-    slot_retention_ms: int = setting(default=60_000, at_least=0, importance="LOW")
+    slot_retention_ms: int = setting(default=1_800_000, at_least=0, importance="LOW")
     """How far the slot stays behind the stored offset.
 
     If Kafka is restored from a backup that is at most this old, the connector reads the lost changes again.

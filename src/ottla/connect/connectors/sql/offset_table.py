@@ -7,6 +7,7 @@ import sqlalchemy as sa
 from sqlalchemy import exc
 
 from ottla.client.core.stored_offset import StoredOffset
+from ottla.connect.api.confirmation import Confirmation
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.api.task import SinkTask
 from ottla.connect.connectors.sql.database import Database
@@ -78,6 +79,18 @@ class OffsetTable:
         self._expected |= {
             partition: end for partition, end in ends.items() if end >= written.get(partition, -1)
         }
+
+    def replace_foreign(self, confirmation: Confirmation) -> None:
+        """Replace the offsets of another cluster. A row that has got this cluster's id meanwhile stays."""
+        stored = self.load(list(confirmation.ends))
+        foreign = sa.update(self._table).where(
+            self._table.c.cluster_id.is_distinct_from(confirmation.cluster_id)
+        )
+        with self._database.transaction() as connection:
+            for partition, offset in stored.items():
+                if new := confirmation.confirm(partition, offset):
+                    update = foreign.filter_by(**self._key(partition))
+                    connection.execute(update.values(next_offset=new.offset, cluster_id=new.cluster_id))
 
     def _create(self) -> None:
         with self._database.transaction() as connection:

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import field
 from functools import cache, lru_cache, partial
 from itertools import filterfalse, groupby
@@ -15,6 +15,7 @@ from ottla import __version__
 from ottla.client.core.stored_offset import StoredOffset
 from ottla.config.config_exception import invalid
 from ottla.config.settings import not_empty, setting
+from ottla.connect.api.confirmation import Confirmation
 from ottla.connect.api.connector import SelfReconnecting, Sink
 from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.api.records import SinkRecord
@@ -153,6 +154,13 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
                 "offsets.table."
             )
         return {} if self._offsets is None else self._offsets.load(partitions)
+
+    def confirm_offsets(self, confirmation: Confirmation) -> None:
+        if self.offsets_table:
+            with closing(Database(self.address(), self.task, is_source=False)) as database:
+                OffsetTable(database, self._table(self.offsets_table), self.task).replace_foreign(
+                    confirmation
+                )
 
     def write(self, records: Sequence[SinkRecord]) -> None:
         """Write the records in one transaction, except those that must wait for another row."""

@@ -1,0 +1,48 @@
+"""Confirms the offsets that a built-in sink has stored in its target, after a restore of the cluster."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import NamedTuple, Protocol, runtime_checkable
+
+from ottla.client.core.stored_offset import StoredOffset, is_foreign
+from ottla.connect.api.connector import MaybeAsync
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.uuid import is_restored
+
+
+class ConfirmedOffset(NamedTuple):
+    """The target keeps the lost records from `offset` up to `previous`, and gets the new records too."""
+
+    topic: str
+    partition: int
+    previous: int
+    offset: int
+
+
+@dataclass
+class Confirmation:
+    """Decides on the offsets of one sink. It also stands in for the sink's task."""
+
+    connector: str
+    cluster_id: str
+    allows: Callable[[Path], bool]
+    ends: Mapping[TopicPartition, Sequence[int]]
+    """For each partition of the sink, its restored ends, from the first restore to the last."""
+    confirmed: dict[TopicPartition, ConfirmedOffset] = field(default_factory=dict)
+
+    def confirm(self, partition: TopicPartition, stored: StoredOffset) -> StoredOffset | None:
+        """Return the offset that the sink must store instead, or None if `stored` is valid."""
+        if not (stored.offset and is_foreign(stored.cluster_id, self.cluster_id)):
+            return None
+        offset = min(stored.offset, self.ends[partition][-1 if is_restored(stored.cluster_id) else 0])
+        self.confirmed[partition] = ConfirmedOffset(*partition, previous=stored.offset, offset=offset)
+        return StoredOffset(offset, self.cluster_id)
+
+
+@runtime_checkable
+class ConfirmingSink(Protocol):
+    """A sink that can replace its stored offsets."""
+
+    def confirm_offsets(self, confirmation: Confirmation) -> MaybeAsync[None]:
+        """Store the results of `confirmation.confirm`. The sink is not open, and its tasks may be running."""
