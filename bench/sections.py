@@ -3,6 +3,7 @@
 import re
 
 from bench.cases import (
+    aged_cluster,
     backup,
     change_capture,
     clients,
@@ -40,7 +41,7 @@ SECTIONS: dict[str, list[Case]] = {
     "Transactions": transactions.CASES,
     "Groups": [*groups.CASES, *group_loading.CASES],
     "Security": security.CASES,
-    "Logs": [*logs.CASES, *backup.CASES],
+    "Logs": [*logs.CASES, *backup.CASES, *aged_cluster.CASES],
     "Tiered storage": tiering.CASES,
     "Three nodes": cluster.CASES,
     "Failover": [cluster.kill],
