@@ -16,7 +16,6 @@ from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.apache_kafka import ApacheKafka
 from tests.support.paths import sources
 from tests.support.waiting import wait_until
-from tests.system.connectors.s3_server import BUCKET, SECRET, USER, S3Server
 from tests.system.tiering.aiven import plugin_settings
 
 from bench.cases.aged_site import GROUP, HISTORY, INPUT, age, value_at
@@ -51,6 +50,9 @@ _SETTINGS = {
 
 
 def _lose_site(contender: Contender, copies: int, *, uses_s3: bool) -> Figures:
+    # `make budgets` imports all cases, and lacks the packages of this module.
+    from tests.system.connectors.s3_server import BUCKET, SECRET, USER, S3Server
+
     copies = int(copies * contender.scale)
     with ExitStack() as stack:
         root = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="aged-")))
