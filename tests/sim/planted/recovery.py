@@ -76,7 +76,12 @@ def _a_base_restarts_the_standby() -> Plant:
     return instead(StagedLog, "continued", only_in_series)
 
 
-_WRONG_RECORDS = [Invariant.DATA_INTEGRITY, Invariant.EXACT_RESTORE, Invariant.NO_UNEXPECTED_ERRORS]
+_WRONG_RECORDS = [
+    Invariant.DATA_INTEGRITY,
+    Invariant.LIVENESS,
+    Invariant.EXACT_RESTORE,
+    Invariant.NO_UNEXPECTED_ERRORS,
+]
 _UNREADABLE = [Invariant.COMPLETE_HISTORY, Invariant.LIVENESS]
 BUGS = tuple(
     PlantedBug(f"recovery: {name}", invariants, plant, RECOVERY)

@@ -191,6 +191,7 @@ class StagedLogs:
             if (log := self._open.get(staged.id)) and copy.start_offset < min(
                 copy.end_offset, staged.end_offset
             ):
+                assert log.log_start_offset <= copy.start_offset, "a log keeps what its held points need"
                 staged.cut = min(cluster.manifest.unchanged_end(copy), staged.end_offset)
                 cuts[partition] = log, staged.cut, save_tail(self._disk, log, staged.cut)
         await self.save()
