@@ -51,7 +51,9 @@ async def create_topics(admin: Admin) -> None:
     for level in LEVELS:
         await admin.create_topic(level, PARTITIONS, configs=_TIERED | {"segment.ms": "4000"})
     await admin.create_topic(BILLS.topic, 1, configs=_TIERED | {"segment.ms": f"{1000 * _SEGMENT_S:.0f}"})
-    await admin.create_topic(BEDS.topic, 1, configs=_SMALL | {"cleanup.policy": "compact"})
+    await admin.create_topic(
+        BEDS.topic, 1, configs=_SMALL | {"cleanup.policy": "compact", "min.compaction.lag.ms": "2500"}
+    )
     await admin.create_topic(NOTES.topic, 1)
 
 
