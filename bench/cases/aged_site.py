@@ -131,7 +131,8 @@ def _listing(copy: SegmentCopy) -> bytearray:
 
 def _batch_of(messages: Iterable[Message]) -> bytearray:
     values = (encode_metadata_record(message, 0) for message in messages)
-    return build_batch([Record(index, _now_ms(), None, value) for index, value in enumerate(values)])
+    now_ms = _now_ms()
+    return build_batch([Record(index, now_ms, None, value) for index, value in enumerate(values)])
 
 
 def _transaction() -> list[bytearray]:
