@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 import signal
 import subprocess
 import sys
@@ -49,6 +50,11 @@ def test_the_chosen_records_are_printed_oldest_first(
 ) -> None:
     assert run(["tail", topic, kafka.bootstrap, "--json", "--no-follow", *options]) == 0
     assert [json.loads(each)["value"]["n"] for each in capsys.readouterr().out.splitlines()] == list(numbers)
+
+
+def test_the_time_of_a_record_names_its_zone(kafka: Kafka, topic: str, capsys: Output) -> None:
+    run(["tail", topic, kafka.bootstrap, "--no-follow"])
+    assert re.search(r":\d\d\.\d{3} \S+  partition", capsys.readouterr().out)
 
 
 def test_a_record_can_not_control_the_terminal(kafka: Kafka, capsys: Output) -> None:

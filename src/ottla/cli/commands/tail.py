@@ -7,7 +7,6 @@ import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from datetime import datetime
 from types import SimpleNamespace
 from typing import Any, Final
 
@@ -16,7 +15,7 @@ import click
 from ottla.cli.toolkit.addresses import REGISTRY
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.output import EXIT_PROBLEMS
+from ottla.cli.toolkit.output import EXIT_PROBLEMS, time_text
 from ottla.cli.toolkit.record_schemas import record_schemas
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -221,7 +220,8 @@ class _Tail:
 
 def _text(record: Shown) -> str:
     """Return a line about the record, and its headers and its value below."""
-    place = f"{_time_text(record.timestamp_ms)}  partition {record.partition}  offset {record.offset}"
+    time = time_text(record.timestamp_ms, with_ms=True)
+    place = f"{time}  partition {record.partition}  offset {record.offset}"
     title = click.style(place, dim=True)
     if record.key is not None:
         title += f"  {click.style('key', dim=True)} {click.style(one_line(record.key, _LINE_MAX), bold=True)}"
@@ -254,11 +254,3 @@ def _value_lines(value: Content | None) -> list[str]:
         text or click.style("(empty)", dim=True),
         *(click.style(f"({note})", "red") for note in [*notes, *cut]),
     ]
-
-
-def _time_text(timestamp_ms: int) -> str:
-    try:
-        time = datetime.fromtimestamp(timestamp_ms // 1000)  # noqa: DTZ006  # the user's own zone
-    except (ValueError, OverflowError, OSError):
-        return str(timestamp_ms)
-    return f"{time:%Y-%m-%d %H:%M:%S}.{timestamp_ms % 1000:03}" if timestamp_ms >= 0 else "no time"

@@ -129,11 +129,12 @@ def size_text(size: int) -> str:
     return f"{amount:.{0 if unit == 0 or amount >= 99.95 else 1}f} {_UNITS[unit]}"
 
 
-def time_text(time_ms: int | None) -> str:
+def time_text(time_ms: int | None, *, with_ms: bool = False) -> str:
     """Format a time in the zone of this machine, with the zone's name. An unknown time is a dash."""
     if time_ms is None or time_ms < 0:
         return "-"
+    fraction = f".{time_ms % 1000:03}" if with_ms else ""
     try:
-        return f"{datetime.fromtimestamp(time_ms // 1000).astimezone():%Y-%m-%d %H:%M:%S %Z}"
+        return f"{datetime.fromtimestamp(time_ms // 1000).astimezone():%Y-%m-%d %H:%M:%S{fraction} %Z}"
     except (ValueError, OverflowError, OSError):
         return str(time_ms)
