@@ -188,5 +188,19 @@ def test_a_reset_commits_the_chosen_offset(ottla: Ottla, aged: str, option: str,
     )
 
 
+def test_a_reset_creates_a_group_only_if_it_names_a_topic(ottla: Ottla, aged: str) -> None:
+    reset = f"groups reset-offsets new-{aged} --to-offset 7 --yes"
+    assert ottla(reset)[0] == 1
+    assert "has no offsets in" in ottla(f"{reset} --topic {aged}")[1]
+    [group] = json.loads(ottla(f"groups describe new-{aged} --json")[1]).values()
+    assert group["partitions"][0]["committed"] == 7
+
+
+def test_a_reset_can_add_a_topic_to_a_group(ottla: Ottla, kafka: Kafka, aged: str) -> None:
+    topic = kafka.topic()
+    ottla(f"groups reset-offsets {aged} --topic {topic} --to start --yes")
+    assert topic in ottla(f"groups describe {aged}")[1]
+
+
 def test_a_group_is_deleted_only_with_a_confirmation(ottla: Ottla, aged: str) -> None:
     assert [ottla(f"groups delete {aged} {option}")[0] for option in ("", "--yes", "--yes")] == [1, 0, 1]

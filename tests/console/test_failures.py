@@ -28,7 +28,7 @@ os._exit(0)
 """Leaves two transactions open, whose coordinators are in different directories."""
 
 
-async def time_out(*_: object) -> None:
+async def time_out(*_: object, **__: object) -> None:
     attempt = Attempt(0)
     attempt.tries = 1
     raise attempt.timed_out("listTransactions")

@@ -6,7 +6,7 @@ from math import inf
 from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.groups import GroupListing, GroupType
+from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.admin.single_record import record_at
 from ottla.client.core.cluster_view import ClusterView
@@ -119,10 +119,11 @@ class GroupsState(NamedTuple):
     brokers: Brokers = Brokers(frozenset(), frozenset())
 
 
-async def fetch_groups(cluster: Cluster, name: str | None) -> GroupsState:
+async def fetch_groups(cluster: Cluster, name: str | None, *, missing_ok: bool = False) -> GroupsState:
     """Get the state of all groups, or of one. Raises ApiError, CallTimedOut, NotFound.
 
     The number of requests depends on the number of brokers, and hardly on the number of groups.
+    With `missing_ok`, a group that does not exist is returned without members and offsets.
     """
     brokers = await probe_brokers(cluster)
     nodes = sorted(brokers.responding)
@@ -133,7 +134,10 @@ async def fetch_groups(cluster: Cluster, name: str | None) -> GroupsState:
     view = await cluster.refresh({OFFSETS_TOPIC}.union(*map(_topics, found)))
     gap = _gap(view, failed)
     if name is not None and not found:
-        raise _not_found(name, gap, cluster.address)
+        if gap is not None or not missing_ok:
+            raise _not_found(name, gap, cluster.address)
+        listing = GroupListing(name, "", GroupType.CLASSIC, GroupState.EMPTY)
+        return GroupsState([GroupProgress(listing, (), {})], is_one=True, now_ms=wall_ms(), brokers=brokers)
     groups = await _with_offsets(cluster, brokers, [_within_topics(view, group) for group in found])
     now_ms = wall_ms()
     if name is not None:

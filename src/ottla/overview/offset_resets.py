@@ -87,11 +87,13 @@ async def plan_reset(
 ) -> Plan:
     """Compute the new offsets. Each lies between the start and the end of its partition.
 
-    `topic` and `partition` limit the reset. Raises NotFound if the group has no such partition.
+    `topic` and `partition` limit the reset, and `topic` may be new to the group. Raises NotFound if there is
+    no such partition.
     """
+    new_topics = [] if topic is None or topic in group.topics else [topic]
     partitions = [
         TopicPartition(name, number)
-        for name in await input_topics(cluster, group)
+        for name in new_topics or await input_topics(cluster, group)
         for number in cluster.view.partitions_of(name)
         if topic in (None, name) and partition in (None, number)
     ]
@@ -118,6 +120,8 @@ async def plan_reset(
         for name in sorted(known)
     ]
     warnings = [_STATE_STAYS] if group.listing.type is GroupType.STREAMS else []
+    if new_topics:
+        warnings.append(Text("The group has no offsets in {topic} yet. Check both names.", topic=topic))
     if left_out := [name for name in partitions if name not in known]:
         warnings.append(
             Text(
@@ -153,7 +157,7 @@ def check_is_stopped(group: GroupProgress) -> None:
 
 async def apply_reset(cluster: Cluster, name: str, moves: Sequence[Move]) -> None:
     """Set the offsets, unless they have moved since the plan. Raises ApiError, CallTimedOut, NotFound."""
-    (group,) = (await fetch_groups(cluster, name)).groups
+    (group,) = (await fetch_groups(cluster, name, missing_ok=True)).groups
     check_is_stopped(group)
     committed = {partition: at.committed for partition, at in group.partitions.items()}
     if any(committed.get(move.partition) != move.before for move in moves):

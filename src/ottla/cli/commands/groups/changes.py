@@ -17,6 +17,7 @@ from ottla.overview.offset_resets import Plan, ResetTarget
 from ottla.overview.phrases import listed
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_time
+from ottla.overview.topics import fetch_topics
 
 _group_options = cluster_options("GROUP", complete_groups, is_change=True)
 
@@ -44,12 +45,15 @@ def reset_offsets(
 ) -> int:
     """Let a stopped group read records again, or skip them (seek).
 
+    With --topic, it also sets the first offsets of a new consumer group.
     The exit code is 3 if a partition is left out, for example because it is offline.
     """
     position = _position(to, to_offset, shift_by)
 
     async def work(cluster: Cluster) -> int:
-        state = await fetch_groups(cluster, name)
+        if topic is not None:
+            await fetch_topics(cluster, topic)  # raises NotFound with suggestions
+        state = await fetch_groups(cluster, name, missing_ok=topic is not None)
         [group] = state.groups
         offset_resets.check_is_stopped(group)
         plan = await offset_resets.plan_reset(
