@@ -43,7 +43,7 @@ def test_a_dialog_does_not_change_a_new_topic_of_the_same_name(
     page = (
         f"{path}/preview?key=retention.ms&value=1d"
         if path.endswith("/settings")
-        else f"/topics/{topic}/settings"
+        else f"/topics/{topic}/settings/{action}?partitions=2"
     )
     old = hidden_fields(visitor.get(page), path)
     create_again(admin, topic)

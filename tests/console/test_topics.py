@@ -66,6 +66,17 @@ def test_the_preview_of_a_retention_counts_the_messages_that_go(visitor: Visitor
     assert "deletes about 2 of 2 records" in shown.text
 
 
+def test_the_preview_of_a_deletion_counts_the_messages_that_go(visitor: Visitor, kafka: Kafka) -> None:
+    topic = kafka.topic()
+    kafka.produce(topic, b"1", b"2")
+    assert "2 records are deleted" in visitor.get(f"/topics/{topic}/settings/delete").text
+
+
+def test_the_preview_of_more_partitions_warns_that_keys_move(visitor: Visitor, kafka: Kafka) -> None:
+    shown = visitor.get(f"/topics/{kafka.topic(2)}/settings/partitions", partitions="5")
+    assert "from 2 to 5. Moves keys" in shown.text
+
+
 def test_emptying_keeps_the_messages_that_arrive_after_the_preview(visitor: Visitor, kafka: Kafka) -> None:
     topic = kafka.topic()
     kafka.produce(topic, b"1", b"2")

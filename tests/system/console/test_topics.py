@@ -41,6 +41,7 @@ def test_a_topic_is_created_changed_and_deleted(page: Page, url: str) -> None:
 
     page.get_by_role("button", name="Add partitions").click()
     page.keyboard.press("Enter")
+    page.get_by_role("button", name="Save").click()
     expect(page.get_by_text("The topic has 2 partitions now.")).to_be_visible()
 
     page.get_by_role("link", name="Settings").click()
@@ -51,6 +52,9 @@ def test_a_topic_is_created_changed_and_deleted(page: Page, url: str) -> None:
     expect(page.get_by_text("The topic lab-results is emptied.")).to_be_visible()
 
     page.get_by_role("link", name="Settings").click()
+    page.get_by_role("link", name="Delete the topic").click()
+    expect(page.get_by_text("0 records are deleted")).to_be_visible()
+    check_page(page, "topic-deletion")
     page.get_by_role("button", name="Delete the topic").click()
     page.get_by_label("To confirm").fill("lab-results")
     page.keyboard.press("Enter")

@@ -1,4 +1,4 @@
-"""The changes of a topic that can delete records. Each has a preview that counts these records."""
+"""The previews of the changes of a topic, and the changes of its settings and its start offsets."""
 
 import re
 from collections.abc import Awaitable
@@ -7,7 +7,7 @@ from typing import Final
 
 from ottla.client.administering.configs import alter_configs
 from ottla.console.pages.topic_identity import check_identity, identity
-from ottla.console.pages.topics import snapshot_with_topic
+from ottla.console.pages.topics import count_field, snapshot_with_topic
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview.text import Text
 from ottla.overview.topic_changes import TopicChange, TopicPlanner
@@ -66,6 +66,21 @@ async def empty_topic(request: ConsoleRequest) -> Response:
     return request.redirect(request.url("topics", name), Text("The topic {name} is emptied.", name=name))
 
 
+async def preview_partitions(request: ConsoleRequest) -> Response:
+    partitions = (await snapshot_with_topic(request)).topics[request.parts["topic"]]
+    count = count_field(request, "partitions", 2**31)
+    planning = TopicPlanner(request.cluster, partitions).more_partitions(count - len(partitions))
+    return await _preview(request, "topic_partitions.html", planning, count=count)
+
+
+async def preview_deletion(request: ConsoleRequest) -> Response:
+    await request.watcher.refresh()
+    partitions = (await snapshot_with_topic(request)).topics[request.parts["topic"]]
+    return await _preview(
+        request, "topic_deletion.html", TopicPlanner(request.cluster, partitions).deletion()
+    )
+
+
 async def _preview(
     request: ConsoleRequest, template: str, planning: Awaitable[TopicChange], **values: object
 ) -> Response:
@@ -82,4 +97,6 @@ PAGES: Final = [
     Page("POST", "/topics/{topic}/settings", change_setting),
     Page("GET", "/topics/{topic}/settings/empty", preview_emptying),
     Page("POST", "/topics/{topic}/settings/empty", empty_topic),
+    Page("GET", "/topics/{topic}/settings/partitions", preview_partitions),
+    Page("GET", "/topics/{topic}/settings/delete", preview_deletion),
 ]

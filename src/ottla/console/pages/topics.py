@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from ottla.client.administering import configs, topics
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT
-from ottla.console.pages.topic_identity import check_identity, identity
+from ottla.console.pages.topic_identity import check_identity
 from ottla.console.rendering.listing import listing
 from ottla.console.request import ConsoleRequest, Page
 from ottla.console.watching.snapshot import Snapshot
@@ -93,20 +93,13 @@ async def show_settings(request: ConsoleRequest) -> Response:
     entries.sort(key=lambda setting: (setting.source, setting.name))
     rows = listing(request.query, entries, lambda setting: setting.name)
     count = len(snapshot.topics[name])
-    return request.render(
-        "topic_settings.html",
-        topic=name,
-        listing=rows,
-        entries=entries,
-        partitions=count,
-        identity=identity(request, [name]),
-    )
+    return request.render("topic_settings.html", topic=name, listing=rows, entries=entries, partitions=count)
 
 
 async def create_topic(request: ConsoleRequest) -> Response:
     name = request.form["name"].strip()
-    partitions = _count(request, "partitions", 2**31)
-    replicas = _count(request, "replicas", 2**15)
+    partitions = count_field(request, "partitions", 2**31)
+    replicas = count_field(request, "replicas", 2**15)
     given = _configs(request.form.get("configs", ""))
     await request.audit("topic.create", topic=name, partitions=partitions, replicas=replicas, configs=given)
     await topics.create_topic(request.cluster, name, partitions, replicas, configs=given)
@@ -116,7 +109,7 @@ async def create_topic(request: ConsoleRequest) -> Response:
 
 async def add_partitions(request: ConsoleRequest) -> Response:
     name = request.parts["topic"]
-    count = _count(request, "partitions", 2**31)
+    count = count_field(request, "partitions", 2**31)
     await request.audit("topic.partitions", topic=name, partitions=count)
     await check_identity(request, [name])
     await topics.create_partitions(request.cluster, {name: count})
@@ -171,7 +164,8 @@ def _row(request: ConsoleRequest, snapshot: Snapshot, name: str) -> TopicRow:
     )
 
 
-def _count(request: ConsoleRequest, field: str, limit: int) -> int:
+def count_field(request: ConsoleRequest, field: str, limit: int) -> int:
+    """Return a number below `limit`, or CLUSTER_DEFAULT for an empty field. Raises ApiError, HttpError."""
     if (count := request.whole_number(field, CLUSTER_DEFAULT)) >= limit:
         raise ApiError(ErrorCode.INVALID_REQUEST, Text("{name} is too large.", name=field))
     return count
