@@ -111,6 +111,16 @@ def test_the_command_warns_and_explains(kafka: Kafka, topic: str, capsys: pytest
     assert json.loads(command(topic, "--json")[1])["open"] == 2
 
 
+@pytest.mark.parametrize(
+    ("verb", "field", "count"), [("replay", "requested", 2), ("discard", "discarded", 3)]
+)
+def test_a_change_prints_its_count_as_json(
+    kafka: Kafka, topic: str, capsys: pytest.CaptureFixture[str], *, verb: str, field: str, count: int
+) -> None:
+    run(["dead-letters", verb, topic, kafka.bootstrap, "--all", "--yes", "--json"])
+    assert json.loads(capsys.readouterr().out)[field] == count
+
+
 def test_a_message_shows_what_each_reader_has_done_with_it(kafka: Kafka) -> None:
     origin = kafka.topic(3)
     write_letters(kafka.bootstrap, f"{origin}.failed", None, None, origin=origin)

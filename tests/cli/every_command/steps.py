@@ -160,6 +160,8 @@ READERS = [
     Step("dead-letters show failed $B [--json]", "0@1", code=3),
     Step("dead-letters discard failed $B --id 0@0 --yes", "Discarded: 1"),
     Step("dead-letters replay failed $B --all --yes", "Replays requested: 1"),
+    Step("dead-letters discard failed $B --all --yes --json", '"discarded": '),
+    Step("dead-letters replay failed $B --all --yes --json", '"requested": 0', waits=True),
 ]
 
 _TOKENS = "delegation-tokens $S --command-config data/client.properties"
@@ -192,8 +194,9 @@ CONSOLE = [Step("console $S --port $PORT &", "is ready")]
 CONNECT = [
     Step("connect start $S --port $PORT &", "is ready"),
     Step("connect apply connectors --connect $URL --yes", "lines"),
-    Step("connect snapshot lines public.beds --connect $URL --yes", "Only change capture", code=1),
-    Step("connect dismiss lines --connect $URL", "Only change capture", code=1),
+    Step("connect apply connectors --connect $URL --yes --json", '"status": "done"'),
+    Step("connect snapshot lines public.beds --connect $URL --yes [--json]", "Only change capture", code=1),
+    Step("connect dismiss lines --connect $URL [--json]", "Only change capture", code=1),
     Step("connect confirm-offsets --yes --connect $URL", "was not restored", code=1),
     Step("connect show --connect $URL [--json]", "lines.*RUNNING", waits=True),
     Step("tail lines $B --no-follow", "one", waits=True),

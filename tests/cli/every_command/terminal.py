@@ -105,7 +105,7 @@ class Terminal:
         if code != step.code or not found:
             expected = f"the exit code {step.code} and {step.prints!r}"
             return f"`ottla {shlex.join(words)}`: expected {expected}, got {code} and:\n{out}{err}"
-        if "--json" in words:
+        if "--json" in words and (out or code != 1):  # a failure is reported on standard error
             _check_json(out)
         self.variables |= found.groupdict()
         return ""

@@ -56,6 +56,8 @@ def test_apply_shows_the_difference_and_makes_the_connectors_equal_to_the_files(
     (tmp_path / "deleted.json").unlink()
     shown = "~ changed\n    - topic=t\n    + topic=u\n- deleted\n"
     assert connect("apply", tmp_path, "--dry-run") == (0, shown)
+    planned = json.loads(connect("apply", tmp_path, "--dry-run", "--json")[1])
+    assert [change["action"] for change in planned["changes"]] == ["delete", "change"]
     assert connect("apply", tmp_path, "--yes") == (0, f"{shown}Deleted deleted.\nChanged changed.\n")
     assert connect("apply", tmp_path) == (0, "The connectors are equal to the files.\n")
 

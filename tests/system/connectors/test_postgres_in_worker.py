@@ -93,7 +93,7 @@ def test_commands_and_a_button_dismiss_a_warning_and_request_a_snapshot(
         lambda: [(task["state"], task.get("trace")) for task in worker.tasks("orders")],
         equals=[("RUNNING", None)],
     )
-    assert "requested" in ottla("snapshot", "orders", "public.orders", "--yes")
+    assert '"status": "requested"' in ottla("snapshot", "orders", "public.orders", "--yes", "--json")
     assert [event["after"] for event in values(deployment, "o.public.orders", 2)] == [
         {"id": 1},
         {"id": 1, "dose": 5},

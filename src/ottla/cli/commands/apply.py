@@ -13,11 +13,11 @@ import click
 
 from ottla.cli.commands.connect.rest_client import worker_client
 from ottla.cli.toolkit.addresses import CONNECT, REGISTRY
-from ottla.cli.toolkit.changes import make_changes, show_changes
+from ottla.cli.toolkit.changes import changes_json, make_changes, show_changes
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.http_access import Endpoint, service_url_options
 from ottla.cli.toolkit.move_command import DEFAULT_BYTES_PER_S, reach_goal
-from ottla.cli.toolkit.options import confirm, json_option, yes_option
+from ottla.cli.toolkit.options import check_json_needs_no_prompt, confirm, json_option, yes_option
 from ottla.cli.toolkit.output import printable, progress
 from ottla.client.connecting.cluster import Cluster
 from ottla.operations.apply.acls import plan_acls
@@ -57,8 +57,7 @@ def command(
     The difference is shown first. Nothing changes if a file is invalid, and nothing is deleted without
     --prune. The command `export` writes such files.
     """
-    if as_json and not (yes or dry_run):
-        raise click.UsageError("--json can't ask for confirmation. Add --yes or --dry-run.")
+    check_json_needs_no_prompt(as_json=as_json, yes=yes, dry_run=dry_run)
 
     async def apply(cluster: Cluster) -> None:
         async with AsyncExitStack() as clients:
@@ -74,14 +73,7 @@ def command(
                     confirm("Apply these changes?")
                 await make_changes(changes, is_quiet=as_json)
         if as_json:
-            fields = ("action", "resource", "details", "warnings")
-            shown = [{name: getattr(change, name) for name in fields} for change in changes]
-            print(
-                json.dumps(
-                    {"status": "planned" if dry_run else "done", "changes": shown, "undeclared": undeclared},
-                    indent=2,
-                )
-            )
+            print(json.dumps(changes_json(changes, dry_run=dry_run) | {"undeclared": undeclared}, indent=2))
 
     try:
         files = Files(Path(directory))

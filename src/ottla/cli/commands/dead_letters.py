@@ -1,5 +1,6 @@
 """`ottla dead-letters`: list the records that have failed, and replay or discard them."""
 
+import json
 import sys
 from collections.abc import Iterable, Sequence
 from functools import partial
@@ -11,7 +12,7 @@ import click
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.default_group import DefaultGroup
 from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.options import combined, confirm, yes_option
+from ottla.cli.toolkit.options import check_json_needs_no_prompt, combined, confirm, json_option, yes_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, table, time_text
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.connecting.cluster import Cluster
@@ -35,6 +36,7 @@ _selection_options = combined(
     click.option("--all", "is_all", is_flag=True, help="All open dead letters."),
     _reader_option,
     yes_option,
+    json_option,
 )
 
 
@@ -75,20 +77,26 @@ def show(
 @click.command()
 @cluster_options("TOPIC", complete_topics, is_change=True)
 @_selection_options
-def replay(target: TargetCluster, topic: str, *, yes: bool, **selection: Any) -> int:
+def replay(target: TargetCluster, topic: str, *, yes: bool, as_json: bool, **selection: Any) -> int:
     """Give dead letters to the reader that failed, and to no other. Correct their cause first."""
+    check_json_needs_no_prompt(as_json=as_json, yes=yes)
 
     async def work(cluster: Cluster) -> int:
         found, ids, count = await _select(cluster, topic, **selection)
-        print(ORDER_WARNING if count else _NONE_OPEN)
+        if not as_json:
+            print(ORDER_WARNING if count else _NONE_OPEN)
         if count and not yes:
             confirm(f"Replay {count} of the dead letters in {topic}?")
         accepted, refused = await found.replay(ids)
-        if accepted:
-            progress = ottla_command("dead-letters", topic, target.bootstrap)
-            print(f"Replays requested: {accepted}. To see which are still open: {progress}")
-        for reason, number in refused.items():
-            print(f"Not replayed: {number}. {reason}")
+        if as_json:
+            reasons = [{"reason": reason, "count": number} for reason, number in refused.items()]
+            _print_result(target, topic, requested=accepted, refused=reasons)
+        else:
+            if accepted:
+                progress = ottla_command("dead-letters", topic, target.bootstrap)
+                print(f"Replays requested: {accepted}. To see which are still open: {progress}")
+            for reason, number in refused.items():
+                print(f"Not replayed: {number}. {reason}")
         return EXIT_PROBLEMS if refused else 0
 
     return run_connected(target, work)
@@ -97,8 +105,9 @@ def replay(target: TargetCluster, topic: str, *, yes: bool, **selection: Any) ->
 @click.command()
 @cluster_options("TOPIC", complete_topics, is_change=True)
 @_selection_options
-def discard(target: TargetCluster, topic: str, *, yes: bool, **selection: Any) -> int:
+def discard(target: TargetCluster, topic: str, *, yes: bool, as_json: bool, **selection: Any) -> int:
     """Close dead letters without a replay. This can't be undone."""
+    check_json_needs_no_prompt(as_json=as_json, yes=yes)
 
     async def work(cluster: Cluster) -> int:
         found, ids, count = await _select(cluster, topic, **selection)
@@ -107,10 +116,17 @@ def discard(target: TargetCluster, topic: str, *, yes: bool, **selection: Any) -
                 confirm(f"Discard {count} of the dead letters in {topic}? They can't be replayed afterwards.")
             if await found.discard(ids):
                 print(DISCARD_WARNING, file=sys.stderr)
-        print(f"Discarded: {count}." if count else _NONE_OPEN)
+        if as_json:
+            _print_result(target, topic, discarded=count)
+        else:
+            print(f"Discarded: {count}." if count else _NONE_OPEN)
         return 0
 
     return run_connected(target, work)
+
+
+def _print_result(target: TargetCluster, topic: str, **fields: object) -> None:
+    print(json.dumps({"status": "done", "cluster": target.bootstrap, "topic": topic, **fields}, indent=2))
 
 
 async def _select(

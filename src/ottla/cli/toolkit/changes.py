@@ -21,6 +21,14 @@ def show_changes(changes: Sequence[PlannedChange]) -> None:
             click.secho(printable(line), fg=_COLOURS.get(line.lstrip()[0]))
 
 
+def changes_json(changes: Sequence[PlannedChange], *, dry_run: bool) -> dict[str, object]:
+    fields = ("action", "resource", "details", "warnings")
+    return {
+        "status": "planned" if dry_run else "done",
+        "changes": [{name: getattr(change, name) for name in fields} for change in changes],
+    }
+
+
 async def make_changes(changes: Sequence[PlannedChange], *, is_quiet: bool = False) -> None:
     """Make the changes in order, and stop at the first failure."""
     for count, change in enumerate(changes):

@@ -7,7 +7,7 @@ from typing import NamedTuple
 import click
 
 from ottla.cli.toolkit.addresses import TargetCluster
-from ottla.cli.toolkit.options import combined, confirm, json_option, yes_option
+from ottla.cli.toolkit.options import check_json_needs_no_prompt, combined, confirm, json_option, yes_option
 from ottla.cli.toolkit.output import Screen, render
 
 change_options = combined(
@@ -29,8 +29,7 @@ class Confirmation(NamedTuple):
         self, make: Callable[[], Awaitable[object]], *, effect: Screen, fields: dict[str, object], done: str
     ) -> None:
         """Call `make` if the user agrees. JSON has the `fields` instead of the `effect` and of `done`."""
-        if self.as_json and not (self.yes or self.dry_run):
-            raise click.UsageError("--json can't ask for confirmation. Add --yes or --dry-run.")
+        check_json_needs_no_prompt(as_json=self.as_json, yes=self.yes, dry_run=self.dry_run)
         if not self.as_json:
             print(render(effect), flush=True)
         if not self.dry_run:

@@ -48,6 +48,13 @@ def confirm(question: str) -> None:
         signal.signal(signal.SIGINT, handler)
 
 
+def check_json_needs_no_prompt(*, as_json: bool, **waivers: bool) -> None:
+    """Refuse `--json` without one of the flags that make a confirmation needless, such as `yes`."""
+    if as_json and not any(waivers.values()):
+        flags = " or ".join(f"--{name.replace('_', '-')}" for name in waivers)
+        raise click.UsageError(f"--json can't ask for confirmation. Add {flags}.")
+
+
 FILE = click.Path(readable=False)
 """A parameter type that shells complete as a path. The code that opens the file reports errors."""
 config_option = click.option(

@@ -1,12 +1,13 @@
 """`ottla connect snapshot` and `dismiss`: the two answers to a warning of change capture."""
 
+import json
 from urllib.parse import quote
 
 import click
 
 from ottla.cli.commands.connect.rest_client import RestClient, run_with_client, worker_options
 from ottla.cli.toolkit.http_access import Endpoint
-from ottla.cli.toolkit.options import confirm, yes_option
+from ottla.cli.toolkit.options import check_json_needs_no_prompt, confirm, json_option, yes_option
 from ottla.ottla_command import ottla_command
 
 
@@ -15,34 +16,42 @@ from ottla.ottla_command import ottla_command
 @click.argument("tables", nargs=-1, required=True)
 @worker_options
 @yes_option
-def snapshot(endpoint: Endpoint, connector: str, tables: tuple[str, ...], yes: bool) -> int:
+@json_option
+def snapshot(endpoint: Endpoint, connector: str, tables: tuple[str, ...], *, yes: bool, as_json: bool) -> int:
     """Let change capture send all rows of tables again.
 
     Give each table as SCHEMA.TABLE. The snapshot ends their warnings, and deletes no row of a copy.
     """
+    check_json_needs_no_prompt(as_json=as_json, yes=yes)
     if not yes:
         confirm("All consumers and sinks get these rows again. Take the snapshot?")
     progress = ottla_command("connect", "--connect", endpoint.url)
-    return _request(endpoint, connector, "snapshot", tables, f"The snapshot is requested. See `{progress}`.")
+    done = f"The snapshot is requested. See `{progress}`."
+    return _request(endpoint, connector, "snapshot", tables, done=done, as_json=as_json)
 
 
 @click.command("dismiss")
 @click.argument("connector")
 @click.argument("tables", nargs=-1)
 @worker_options
-def dismiss(endpoint: Endpoint, connector: str, tables: tuple[str, ...]) -> int:
+@json_option
+def dismiss(endpoint: Endpoint, connector: str, tables: tuple[str, ...], *, as_json: bool) -> int:
     """Dismiss warnings of change capture, without a snapshot.
 
     Give each table as SCHEMA.TABLE. Default: all tables.
     """
-    return _request(endpoint, connector, "dismiss", tables, "The warnings end when the task has restarted.")
+    done = "The warnings end when the task has restarted."
+    return _request(endpoint, connector, "dismiss", tables, done=done, as_json=as_json)
 
 
-def _request(endpoint: Endpoint, connector: str, action: str, tables: tuple[str, ...], done: str) -> int:
+def _request(
+    endpoint: Endpoint, connector: str, action: str, tables: tuple[str, ...], *, done: str, as_json: bool
+) -> int:
     async def send(worker: RestClient) -> int:
         path = f"/ottla/connectors/{quote(connector, safe='')}/requests"
         await worker.call("POST", path, {"action": action, "tables": tables})
-        print(done)
+        result = {"status": "requested", "connector": connector, "action": action, "tables": tables}
+        print(json.dumps(result, indent=2) if as_json else done)
         return 0
 
     return run_with_client(endpoint, send)
