@@ -84,7 +84,7 @@ def test_commands_and_a_button_dismiss_a_warning_and_request_a_snapshot(
     worker.put("orders", CONNECTOR, topic_prefix="o", slot_name="orders", **database.capture_keys(), **JSON)
     values(deployment, "o.public.orders", 1)
     database.execute("alter table orders add dose int default 5")
-    worker.expect(lambda: "public.orders" in worker.tasks("orders")[0].get("trace", ""))
+    worker.expect(lambda: "new column dose" in worker.tasks("orders")[0].get("trace", ""))
     with urlopen(f"{worker.url}/metrics") as metrics:
         assert re.search(r'task_warning{.*warning=".*public.orders.*} 1', metrics.read().decode())
     assert "captures no table public.order." in ottla("snapshot", "orders", "public.order", "--yes")
