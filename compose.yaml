@@ -84,3 +84,14 @@ services:
       <<: *broker
       KAFKA_NODE_ID: 6
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://broker-3:19092,PLAINTEXT_HOST://localhost:49092
+
+  # Does nothing, but starts last. So `docker-compose up -d` returns only when all brokers serve.
+  ready:
+    <<: *node
+    command: [sleep, infinity]
+    stop_signal: SIGKILL
+    healthcheck: {disable: true}
+    depends_on:
+      broker-1: {condition: service_healthy}
+      broker-2: {condition: service_healthy}
+      broker-3: {condition: service_healthy}

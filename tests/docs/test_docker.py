@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.docs.deployment import shell
 from tests.docs.page import Block, blocks
 from tests.docs.page_runner import PageRunner
 from tests.support.oracle.apache_kafka import KAFKA_LIB
@@ -164,11 +165,21 @@ def composed(tmp_path: Path) -> Iterator[Path]:
 
 
 @pytest.mark.needs("docker-compose")
-def test_the_compose_commands_start_six_healthy_services(composed: Path) -> None:
-    repeated = "until docker-compose ps | grep -c '(healthy)' | grep 6; do :; done"
-    runner = PageRunner(composed, lambda text: text.replace("docker-compose ps", repeated), timeout_s=600)
+def test_the_compose_commands_work_when_pasted_although_two_brokers_start_late(composed: Path) -> None:
+    late = "{command: [sh, -c, 'sleep 25; exec /etc/kafka/docker/run']}"
+    (composed / "compose.override.yaml").write_text(f"services: {{broker-2: {late}, broker-3: {late}}}")
+    runner = PageRunner(composed, lambda text: text, timeout_s=600)
     run_docker_blocks(blocks(ROOT / "docs/operations/starting.md"), runner)
     wait_until(lambda: run("docker-compose", "ps", within=composed).count("(healthy)"), equals=6)
+
+
+@pytest.mark.needs("docker-compose")
+def test_a_broken_broker_fails_the_command_but_the_other_nodes_start(composed: Path) -> None:
+    (composed / "compose.override.yaml").write_text("services: {broker-2: {command: ['false']}}")
+    assert "broker-2" in shell("docker-compose up -d", composed, succeeds=False)
+    wait_until(
+        lambda: run("docker-compose", "ps", within=composed).count("(healthy)"), equals=5, interval_s=1
+    )
 
 
 @pytest.mark.needs("kafka", "mvn")

@@ -33,6 +33,7 @@ class ComposedCluster:
     def __init__(self, directory: Path, files: Sequence[Path]) -> None:
         """Later files override earlier ones, as with `docker-compose -f`."""
         self.directory, self.services, self._project = directory, read_services(files), files[0].parent
+        self.services.pop("ready", None)  # `up` waits for the nodes by itself
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self._databases = ExitStack()
         self._ports = defaultdict[tuple[str, int], int](list(free_ports(_PORTS_MAX)).pop)
