@@ -58,12 +58,27 @@ def test_nodes_that_start_at_once_become_ready_and_stay_ready_when_others_fail()
         nodes = await asyncio.gather(*(machine.start() for machine in machines))
         await asyncio.sleep(3)
         assert not any(node.reason_not_ready() for node in nodes)
-        for machine in machines[1:-1]:
+        for machine in machines[2:-1]:
             machine.kill()
         await asyncio.sleep(15)
         assert (nodes[0].reason_not_ready(), nodes[-1].reason_not_ready()) == (None, None)
 
     in_a_cluster(check, controllers=3)
+
+
+def test_a_broker_is_not_ready_while_no_controller_confirms_its_heartbeats() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        [controller] = cluster.members.controllers
+        node = cluster.brokers[0].running
+        assert node.reason_not_ready() is None
+        controller.kill()
+        await asyncio.sleep(15)
+        assert "fenced" in str(node.reason_not_ready())
+        await controller.start()
+        await asyncio.sleep(15)
+        assert node.reason_not_ready() is None
+
+    in_a_cluster(check)
 
 
 def test_the_result_is_current_although_the_first_broker_has_old_metadata() -> None:

@@ -57,7 +57,7 @@ def test_each_lost_controller_raises_the_next_alert(cluster: ComposedCluster, pr
     cluster.kill("controller-2")
     prometheus.expect("OttlaNoActiveController")
     last, broker = cluster.address("controller-1", 9404), cluster.address("broker-1", 9404)
-    assert (get(last, "/ready")[0], get(broker, "/ready")[0]) == (200, 200)
+    wait_until(lambda: (get(last, "/ready")[0], get(broker, "/ready")[0]), equals=(200, 503))
     cluster.kill("controller-1")
     prometheus.expect("OttlaNoActiveController")
     for name in ("controller-1", "controller-2", "controller-3"):

@@ -91,7 +91,8 @@ class Node:
     def reason_not_ready(self) -> str | None:
         """Return why the node is not ready, in one sentence, or None if it is ready."""
         metadata = self.replica.metadata if self.has_started and self.replica is not None else None
-        return self._readiness.reason_not_ready(metadata, is_stopping=self.is_stopping)
+        is_fenced = self.broker is not None and self.broker.lifecycle.may_be_fenced
+        return self._readiness.reason_not_ready(metadata, is_stopping=self.is_stopping, is_fenced=is_fenced)
 
     @cached_property
     def _readiness(self) -> "Readiness":
@@ -159,7 +160,7 @@ class Node:
             from ottla.server.node.security.audit_file import open_audit_log
 
             services.audit_log = open_audit_log(config.values, platform.clock)
-        services.authorizer = build_authorizer(config, replica.metadata)
+        authorizer = services.authorizer = build_authorizer(config, replica.metadata)
         if "controller" in config.roles:
             self.controller = build_controller(self._resources, services, replica)
             await self.controller.open_listeners(self._listen, early=True)
@@ -167,6 +168,10 @@ class Node:
         if self.controller is not None:
             await self.controller.open_listeners(self._listen, early=False)
         if "broker" in config.roles:
+            if authorizer is not None:
+                from ottla.server.node.security.lockout import check_broker
+
+                await check_broker(config, replica.metadata, authorizer)
             self.broker = build_broker(self._resources, services, replica.metadata, found.formatted)
             await self.broker.start(self._listen)
         if self.controller is not None:

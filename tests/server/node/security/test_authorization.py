@@ -15,6 +15,7 @@ from ottla.protocol.wire.messages.describe_quorum_request import DescribeQuorumR
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER, super_users
 from ottla.server.node.system.ports import free_port
 from tests.server.requests.node_in_process import a_frame, a_node, new_node
+from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until_async
 
 ALICE = Principal("User", "alice")
@@ -56,15 +57,21 @@ async def _without_acls(directory: Path) -> AsyncIterator[tuple[int, int]]:
 
     Yields the ports of a listener that starts early and of one that does not.
     """
-    early, late = free_port(), free_port()
+    early, late, of_nodes = free_ports(3)
     node = new_node(
         {
             "node.id": "1",
             "process.roles": "controller",
-            "listeners": f"LATE://127.0.0.1:{late},EARLY://127.0.0.1:{early}",
-            "listener.security.protocol.map": "LATE:PLAINTEXT,EARLY:PLAINTEXT",
-            "controller.listener.names": "EARLY,LATE",
-            "controller.quorum.voters": f"1@127.0.0.1:{early},2@127.0.0.1:{free_port()}",
+            "listeners": f"LATE://127.0.0.1:{late},EARLY://127.0.0.1:{early},NODES://127.0.0.1:{of_nodes}",
+            "listener.security.protocol.map": "LATE:PLAINTEXT,EARLY:PLAINTEXT,NODES:SASL_PLAINTEXT",
+            "controller.listener.names": "NODES,EARLY,LATE",
+            "sasl.enabled.mechanisms": "PLAIN",
+            "sasl.mechanism.controller.protocol": "PLAIN",
+            "listener.name.nodes.plain.sasl.jaas.config": (
+                'org.apache.kafka.common.security.plain.PlainLoginModule required username="n" password="p";'
+            ),
+            "super.users": "User:n",
+            "controller.quorum.voters": f"1@127.0.0.1:{of_nodes},2@127.0.0.1:{free_port()}",
             "early.start.listeners": "EARLY",
             "authorizer.class.name": STANDARD_AUTHORIZER,
             "log.dirs": str(directory),

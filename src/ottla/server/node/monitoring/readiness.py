@@ -7,7 +7,7 @@ from ottla.server.runtime.quorum.node_metadata import NodeMetadata
 
 
 class Readiness:
-    """The state behind `/ready`. A node that has caught up stays ready until it stops.
+    """The state behind `/ready`. A node that has caught up stays ready until it stops or is fenced.
 
     Otherwise the failure of one node could make a load balancer remove the healthy nodes too.
     """
@@ -18,13 +18,18 @@ class Readiness:
         self._behind: set[TopicPartition] = set()
         """The replicas that were catching up at the last check."""
 
-    def reason_not_ready(self, metadata: NodeMetadata | None, *, is_stopping: bool) -> str | None:
+    def reason_not_ready(
+        self, metadata: NodeMetadata | None, *, is_stopping: bool, is_fenced: bool
+    ) -> str | None:
         """Return why the node is not ready, in one sentence, or None if it is ready.
 
         `metadata` is None until the node has started.
         """
         if is_stopping:
             return "The node is stopping."
+        if metadata is not None and is_fenced:
+            self._has_caught_up = False
+            return "The broker is fenced, or no controller confirms its heartbeats."
         reason = None if self._has_caught_up else self._reason_behind(metadata)
         self._has_caught_up = reason is None
         return reason

@@ -11,9 +11,16 @@ _log = logging.getLogger("org.apache.kafka.metadata.authorizer.StandardAuthorize
 
 
 def build_authorizer(config: NodeConfig, metadata: NodeMetadata) -> StandardAuthorizer | None:
-    """Return the authorizer, which follows the ACLs in `metadata`, or None if clients may do everything."""
+    """Return the authorizer, which follows the ACLs in `metadata`, or None if clients may do everything.
+
+    Raises ConfigException.
+    """
     if not config.values.text("authorizer.class.name"):
         return None
+    if "controller" in config.roles:
+        from ottla.server.node.security.lockout import check_controller
+
+        check_controller(config)
     users = super_users(config.values.given)
     allows = allows_without_acls(config.values.given)
     for user in users:

@@ -9,6 +9,7 @@ import logging
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
+from math import inf
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.uuid import Uuid
@@ -57,6 +58,13 @@ class BrokerLifecycle:
     _is_refused: bool = False
     """Whether the controller has refused the last heartbeat with a non-retriable error."""
     _wake: asyncio.Event = field(default_factory=asyncio.Event)
+    _session_end_ms: float = -inf
+    """The monotonic time up to which the last heartbeat keeps the broker unfenced."""
+
+    @property
+    def may_be_fenced(self) -> bool:
+        """Whether the session has ended. A broker that is cut off does not learn that it is fenced."""
+        return self.clock.mono_ms() > self._session_end_ms
 
     async def register(self) -> None:
         """Register the broker and keep its epoch. Raises RegistrationFailed."""
@@ -147,6 +155,7 @@ class BrokerLifecycle:
             )
             return False
         self.reported_offline.update(offline)
+        self._session_end_ms = -inf if response.is_fenced else self.clock.mono_ms() + self.session_timeout_ms
         if response.is_caught_up and not self.caught_up.is_set():
             _log.info("The broker has caught up. Transitioning from STARTING to RECOVERY.")
             self.caught_up.set()
