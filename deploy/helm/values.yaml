@@ -38,6 +38,7 @@ broker:
 # A service runs if it has replicas.
 connect:
   replicas: 0
+  ports: {} # those on which connectors listen, such as {hl7: 2575}
   resources:
     requests: {cpu: 100m, memory: 512Mi}
 
@@ -93,12 +94,16 @@ external:
   firstPort: 30090
   # For the Service of each broker, such as those that keep a load balancer in your private network.
   annotations: {}
+  # With LoadBalancer: the networks that may connect, such as [10.0.0.0/8]. Empty means all.
+  loadBalancerSourceRanges: []
 
 secrets:
   # Whether the chart creates certificates and passwords. Use false with Argo CD or `helm template`.
   create: true
-  # Raise this number to renew the chart's certificates. The old ones can then no longer log in.
+  # Raise this number to renew the chart's certificates. Only a change of the authority revokes the old ones.
   renewal: 0
+  # How long certificates are valid, in hours, such as 2160h. Default: 825 days, or that of cert-manager.
+  duration: ""
   # Names for the chart's authorities. All are trusted, and the first signs the certificates.
   authorities: [first]
   # Lets cert-manager issue the certificates instead, such as {name: kafka, kind: Issuer}.

@@ -12,7 +12,7 @@ x-container: &container
 
 x-node: &node
   <<: *container
-  command: [ottla, container, --mounted=/etc/kafka/production/node.properties]
+  command: [/etc/kafka/production/run-node]
   restart: unless-stopped
   env_file: [{path: tiering.env, required: false}, {path: restore.env, required: false}]
   stop_grace_period: 2m
@@ -53,8 +53,9 @@ x-restore-directory: &restore-directory ${RESTORE_DIRECTORY:-/dev/null}:/backups
 # Add your settings for all nodes here, such as KAFKA_LOG_RETENTION_HOURS.
 x-variables: &variables
   KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: controller-1:9093,controller-2:9093,controller-3:9093
-  KAFKA_LISTENER_NAME_CONTROLLER_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/logins.crt
-  KAFKA_LISTENER_NAME_CLUSTER_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/logins.crt
+  # After a change of PUBLIC_HOST, only the public listener keeps its old certificate until the node restarts.
+  KAFKA_SSL_ALLOW_SAN_CHANGES: "true"
+  KAFKA_LISTENER_NAME_EXTERNAL_SSL_ALLOW_SAN_CHANGES: "false"
 
 x-controller: &controller
   <<: *variables
@@ -135,7 +136,7 @@ services:
     ports: ["9021:9021"]
     volumes: ["console-secrets:/etc/kafka/secrets:ro"]
     command:
-      - ottla
+      - /etc/kafka/production/run-service
       - console
       - /etc/kafka/production/console.properties
       - *bootstrap
@@ -147,14 +148,16 @@ services:
     <<: *service
     ports: ["8081:8081"]
     volumes: ["registry-secrets:/etc/kafka/secrets:ro"]
-    command: [ottla, registry, /etc/kafka/production/registry.properties, *bootstrap]
+    labels: {host: "${REGISTRY_HOST:-${PUBLIC_HOST:-}}"} # another name needs a restart
+    command: [/etc/kafka/production/run-service, registry, /etc/kafka/production/registry.properties, *bootstrap]
 
   connect:
     <<: *service
     hostname: connect
     ports: ["8083:8083"]
     volumes: ["connect:/files", "connect-secrets:/etc/kafka/secrets:ro"]
-    command: [ottla, connect, start, /etc/kafka/production/connect.properties, *bootstrap]
+    labels: {host: "${CONNECT_HOST:-${PUBLIC_HOST:-}}"}
+    command: [/etc/kafka/production/run-service, connect, start, /etc/kafka/production/connect.properties, *bootstrap]
 
   backup:
     <<: *service

@@ -143,7 +143,7 @@ def restart_nodes(directory: Path) -> list[str]:
     shutil.copytree(_CHART / "files", directory, dirs_exist_ok=True)
     (directory / "kubernetes_api.py").write_text(_KUBERNETES_WITH_BROKEN_SIDECARS)
     for command in ("ottla", "ottla-admin"):
-        (directory / command).write_text('#!/bin/sh\necho "$1 $2"\n')
+        (directory / command).write_text("#!/bin/sh\necho $1 $2\n")
         (directory / command).chmod(0o755)
     options = "--timeout=9 --pending=9 --accept-outage=false --selector=all --domain=test"
     command = f"POD=hook PATH=$PWD:$PATH '{sys.executable}' restart_nodes.py kafka {options}"
@@ -158,8 +158,10 @@ def test_an_upgrade_first_gives_all_nodes_their_secrets_and_then_logs_in_at_each
 
 
 def test_an_upgrade_asks_before_it_restarts_a_broker_whose_sidecar_is_broken(tmp_path: Path) -> None:
-    assert restart_nodes(tmp_path)[6:] == [
-        line for index in range(3) for line in (f"may-stop {index}", f"Restarting kafka-broker-{index}.")
+    assert restart_nodes(tmp_path)[6:-1] == [
+        line
+        for index in range(3)
+        for line in (f"may-stop {index}", f"Restarting kafka-broker-{index}.", "check-writes")
     ]
 
 
@@ -305,9 +307,30 @@ def test_a_bundle_of_authorities_replaces_the_one_beside_each_certificate() -> N
         assert source["configMap"]["name"] == "bundle"
 
 
-@pytest.mark.parametrize("options", ["", "--set secrets.issuerRef.name=hospital"])
-def test_nodes_trust_the_authority_if_others_issue_the_certificates(options: str) -> None:
-    assert "logins.crt" not in template(options)
+def test_the_port_of_a_connector_is_open_in_the_container_the_service_and_the_policy() -> None:
+    objects = render(f"{_ALL_GROUPS} --set connect.ports.hl7=2575")
+    assert {"name": "hl7", "containerPort": 2575} in pods(objects)["connect"]["spec"]["containers"][0][
+        "ports"
+    ]
+    assert {"name": "hl7", "port": 2575} in objects["Service", "kafka-connect"]["spec"]["ports"]
+    assert 2575 in open_ports(objects)
+
+
+def test_nodes_and_services_have_disruption_budgets() -> None:
+    budgets = {name for kind, name in render() if kind == "PodDisruptionBudget"}
+    assert budgets == {f"kafka-{group}" for group in _GROUPS[:5]}
+
+
+def test_load_balancers_take_source_ranges() -> None:
+    objects = render(f"{_ALL_OBJECTS} --set 'external.loadBalancerSourceRanges={{10.0.0.0/8}}'")
+    assert objects["Service", "kafka-external-0"]["spec"]["loadBalancerSourceRanges"] == ["10.0.0.0/8"]
+
+
+def test_certificates_take_a_duration() -> None:
+    assert (
+        render(f"{_ALL_OBJECTS},secrets.duration=720h")["Certificate", "kafka-broker"]["spec"]["duration"]
+        == "720h"
+    )
 
 
 def test_a_cluster_for_development_has_one_node() -> None:

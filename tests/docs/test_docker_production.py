@@ -197,7 +197,6 @@ def test_each_secret_changes_under_load_and_the_old_one_never_works_again(produc
         certificate = ssl.get_server_certificate(broker)
         production.follow("Renew the certificates")
         assert ssl.get_server_certificate(broker) != certificate
-        expect_only_the_new_certificate_logs_in(production)
         load.expect_progress()
         production.follow("Change the authority")
         password = production.follow("Change a password").splitlines()[-1]

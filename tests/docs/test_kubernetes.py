@@ -236,8 +236,7 @@ def renew_certificates(release: Release) -> None:
     certificate = ssl.get_server_certificate((release.host, 30090))
     release.follow("Renew the certificates")
     release.values["secrets"] = {"renewal": 1}
-    assert ssl.get_server_certificate((release.host, 30090)) != certificate
-    expect_only_the_new_certificate_logs_in(release)
+    wait_until(lambda: ssl.get_server_certificate((release.host, 30090)) != certificate, interval_s=1)
     save_certificate(release, "old-admin.pem")  # the change of the authority revokes this one
     assert release.node_pods() == pods
 

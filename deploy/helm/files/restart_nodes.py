@@ -72,14 +72,22 @@ class Waits(NamedTuple):
 @click.option("--timeout", "timeout_s", type=int, help="The limit of each wait, in seconds.")
 @click.option("--pending", "pending_s", type=int, help="How long a pod may be pending, in seconds.")
 @click.option("--accept-outage", type=bool)
+@click.option("--standby", "is_standby", type=bool, help="Whether the pods are a standby, without brokers.")
 @click.option("--selector", help="The labels of the release's other pods.")
 @click.option("--domain", help="The DNS domain of the release's Services.")
 def main(
-    release: str, *, timeout_s: int, pending_s: int, accept_outage: bool, selector: str, domain: str
+    release: str,
+    *,
+    timeout_s: int,
+    pending_s: int,
+    accept_outage: bool,
+    is_standby: bool,
+    selector: str,
+    domain: str,
 ) -> None:
     waits = Waits(timeout_s, pending_s)
     nodes = [node for role in _FIRST_IDS for node in _nodes(release, role, timeout_s)]
-    for node in nodes:  # a node with renewed certificates can't connect to a node that still has the old ones
+    for node in nodes:  # the next upgrade may remove the authority of their old certificates
         node.refresh_secrets()
     # This upgrade may repair a node that can't start. Promoted standbys must all start together.
     _replace([node for node in nodes if node.is_outdated() and not node.serves_clients()], waits)
@@ -94,9 +102,20 @@ def main(
                 f"{node.name} was not restarted. Fix the cause, and upgrade again. "
                 "The chart's value for --accept-outage is upgrade.acceptOutage."
             )
+        was_ready = node.status().get("ready", False)
         _replace([node], waits)
+        if was_ready:  # after the repair of one node, others may still be broken
+            _check_writes()
     _wait_until_ready(nodes, waits)  # also those that this upgrade has added
     wait_until_started(selector, pending_s)
+    if not is_standby:
+        _check_writes()
+
+
+def _check_writes() -> None:
+    command = ["ottla-admin", "check-writes"]
+    if exit_code := subprocess.call(command):
+        sys.exit(exit_code)
 
 
 def _nodes(release: str, role: str, timeout_s: int) -> list[Node]:

@@ -77,3 +77,24 @@ broker admin
 {{- define "ottla.users" -}}
 admin connect registry console prometheus
 {{- end }}
+
+{{/* The values of a role's nodes that can't change one node at a time, as JSON. Refuses a change of them. */}}
+{{- define "ottla.fixedValues" -}}
+{{- $values := .root.Values }}
+{{- $storage := (include "ottla.group" . | fromJson).storage }}
+{{- $fixed := dict "nameOverride" ($values.nameOverride | default .root.Chart.Name) "clusterDomain" $values.clusterDomain "development" $values.development }}
+{{- $_ := set $fixed (print .role ".storage.size") $storage.size }}
+{{- $_ := set $fixed (print .role ".storage.className") ($storage.className | default "") }}
+{{- if ne $values.external.type "None" }}{{ $_ := set $fixed "external.type" $values.external.type }}{{ end }}
+{{- if eq $values.external.type "NodePort" }}{{ $_ := set $fixed "external.firstPort" (int $values.external.firstPort) }}{{ end }}
+{{- $running := lookup "apps/v1" "StatefulSet" .root.Release.Namespace (print (include "ottla.fullname" .root) "-" .role) }}
+{{- range $key, $old := dig "metadata" "annotations" "ottla/fixed-values" "{}" $running | fromJson }}
+{{- if and (hasKey $fixed $key) (ne (toJson $old) (get $fixed $key | toJson)) }}
+{{- $remedy := "" }}
+{{- if hasSuffix ".size" $key }}{{ $remedy = " To enlarge a disk, edit its PersistentVolumeClaim." }}{{ end }}
+{{- if hasPrefix "external." $key }}{{ $remedy = " It would cut off all external clients at once. If you accept that, first upgrade with external.type=None." }}{{ end }}
+{{- fail (printf "%s can't change in a running release. Set it to %s again.%s" $key (toJson $old) $remedy) }}
+{{- end }}
+{{- end }}
+{{- toJson $fixed }}
+{{- end }}

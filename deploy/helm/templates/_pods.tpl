@@ -20,7 +20,7 @@
 {{- $annotations := merge dict ($group.podAnnotations | default dict) (.podAnnotations | default dict) ($values.commonAnnotations | default dict) }}
 {{- /* A restart proves that a pod trusts a new authority, and ends the connections of a removed one. */}}
 {{- $_ := set $annotations "ottla/authorities" (sortAlpha $values.secrets.authorities | join ",") }}
-{{- /* Nodes refuse an old certificate at once, and a running pod would get the new one only after a minute. */}}
+{{- /* A running pod would get its new certificate only after a minute, when the old authority may be gone. */}}
 {{- if has .role (list "admin" "backup") }}
 {{- $_ := set $annotations "ottla/certificate" (print (first $values.secrets.authorities) "/" (int $values.secrets.renewal)) }}
 {{- end }}
@@ -74,9 +74,6 @@ affinity: # the scheduler ignores the constraints above on machines without a zo
           items:
             - {key: tls.crt, path: tls.crt}
             - {key: tls.key, path: tls.key}
-            {{- if include "ottla.listsLogins" . }}
-            - {key: logins.crt, path: logins.crt}
-            {{- end }}
       - {{ .root.Values.secrets.trust | empty | ternary "secret" "configMap" }}:
           name: {{ .root.Values.secrets.trust | default $tls | quote }}
           optional: {{ $optional }}

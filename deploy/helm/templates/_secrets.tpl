@@ -26,11 +26,6 @@
 {{ if and .Values.secrets.create (not .Values.secrets.issuerRef) }}true{{ end }}
 {{- end }}
 
-{{/* Not empty if the role accepts only the certificates in logins.crt, so that a renewal revokes the old ones. */}}
-{{- define "ottla.listsLogins" -}}
-{{ if has .role (list "controller" "broker") }}{{ include "ottla.issuesCertificates" .root }}{{ end }}
-{{- end }}
-
 {{/* Takes the chart's context. The data of the Secret with its authorities, as JSON: NAME.crt and NAME.key for each,
 and the name of the `signer`. Refuses a change after which running pods would not trust each other. */}}
 {{- define "ottla.authorities" -}}
@@ -47,6 +42,11 @@ and the name of the `signer`. Refuses a change after which running pods would no
 {{- end }}
 {{- if not (has $signer $names) }}
 {{- fail (printf "Running pods have certificates of the authority %s. First upgrade with secrets.authorities: [%s, %s]" $signer (first $names) $signer) }}
+{{- end }}
+{{- if lt (len $names) (div (len $old) 2) }}{{/* a broker whose names have changed keeps its certificate until it restarts */}}
+{{- with (lookup "apps/v1" "StatefulSet" .Release.Namespace (print (include "ottla.fullname" .) "-broker")).status }}
+{{- if ne (int .updatedReplicas) (int .replicas) }}{{ fail "Brokers may still use the old authority. Finish the last upgrade before you remove it." }}{{ end }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- $data := dict "signer" (first $names | b64enc) }}

@@ -5,6 +5,7 @@ apiVersion: v1
 kind: Service
 metadata: {{ include "ottla.metadata" (dict "root" . "role" "broker" "suffix" "bootstrap") }}
 spec:
+  publishNotReadyAddresses: true # without a quorum, no broker is ready, but all serve their partitions
   selector: {{ include "ottla.selector" $this }}
   ports: [{name: clients, port: 9092}]
 {{- if ne $external.type "None" }}
@@ -19,6 +20,10 @@ kind: Service
 metadata: {{ include "ottla.metadata" (dict "root" $ "role" "broker" "suffix" (print "external-" $index) "annotations" $annotations) }}
 spec:
   type: {{ $external.type }}
+  {{- with $external.loadBalancerSourceRanges }}
+  {{- if ne $external.type "LoadBalancer" }}{{ fail "external.loadBalancerSourceRanges needs external.type=LoadBalancer." }}{{ end }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   publishNotReadyAddresses: true # a broker can lead some partitions while it catches up with others
   selector: {statefulset.kubernetes.io/pod-name: {{ $name }}-broker-{{ $index }}}
   ports:

@@ -25,7 +25,7 @@ spec:
             matchExpressions: [{key: app.kubernetes.io/component, operator: In, values: [controller, broker, admin, backup, upgrade, test]}]
     {{- end }}
     {{- if $clientPort }}
-    - ports: [{port: {{ $clientPort }}}{{ if $isNode }}, {port: 9094}{{ end }}]
+    - ports: [{port: {{ $clientPort }}}{{ if $isNode }}, {port: 9094}{{ end }}{{ range (get $.Values $role).ports }}, {port: {{ . }}}{{ end }}]
       {{- with $policy.clients }}
       from: {{ append . (dict "podSelector" (dict "matchLabels" (fromJson $release))) | toJson }}
       {{- end }}

@@ -49,7 +49,7 @@ spec:
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {{ include "ottla.metadata" $this }}
+metadata: {{ include "ottla.metadata" (dict "root" $ "role" $role "annotations" (dict "ottla/fixed-values" (include "ottla.fixedValues" $this))) }}
 spec:
   serviceName: {{ $name }}-{{ $role }}
   replicas: {{ $group.replicas }}
@@ -85,10 +85,6 @@ spec:
             - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
               value: {{ include "ottla.addresses" (dict "root" $ "role" "controller" "count" $.Values.controller.replicas "port" 9093) }}
             {{- end }}
-            {{- if include "ottla.listsLogins" $this }}
-            - {name: KAFKA_LISTENER_NAME_CONTROLLER_SSL_TRUSTSTORE_LOCATION, value: /etc/kafka/secrets/logins.crt}
-            - {name: KAFKA_LISTENER_NAME_CLUSTER_SSL_TRUSTSTORE_LOCATION, value: /etc/kafka/secrets/logins.crt}
-            {{- end }}
             {{- range $key, $value := mergeOverwrite (deepCopy $config) ($group.config | default dict) }}
             - name: KAFKA_{{ $key | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}
               value: {{ include "ottla.setting" $value | quote }}
@@ -117,7 +113,7 @@ spec:
               {{- end }}
               [ ! -s /tmp/rack ] || export KAFKA_BROKER_RACK=$(</tmp/rack)
               {{- end }}
-              exec ottla container --mounted=/etc/kafka/production/node.properties
+              exec /etc/kafka/production/run-node
           ports: [{name: metrics, containerPort: 9404}]
           startupProbe:
             httpGet: {path: /health, port: metrics}

@@ -38,6 +38,9 @@ spec:
   secretName: {{ $name }}-{{ $role }}-tls
   issuerRef: {{ toJson $secrets.issuerRef }}
   commonName: {{ $role }}
+  {{- with $secrets.duration }}
+  duration: {{ . }}
+  {{- end }}
   usages: [digital signature, server auth, client auth]
   privateKey: {algorithm: ECDSA, rotationPolicy: Always}
   {{- range $field, $names := include "ottla.certificateNames" $this | fromJson }}
@@ -60,18 +63,17 @@ kind: Secret
 metadata: {{ include "ottla.metadata" (dict "root" . "suffix" "authority" "annotations" (dict "helm.sh/resource-policy" "keep")) }}
 data: {{ toJson $authorities }}
 {{- $issued := dict }}
-{{- $logins := "" }}
+{{- $days := div ($secrets.duration | default "19800h" | trimSuffix "h" | atoi) 24 | int }}
 {{- range $role := $roles }}
 {{- $names := include "ottla.certificateNames" (dict "root" $ "role" $role) | fromJson }}
-{{- $request := list $names $authority.Cert $secrets.renewal | toJson | sha256sum }}
+{{- $request := list $names $authority.Cert $secrets.renewal $days | toJson | sha256sum }}
 {{- $old := lookup "v1" "Secret" $namespace (print $name "-" $role "-tls") }}
 {{- $data := pick ($old.data | default dict) "tls.crt" "tls.key" }}
 {{- if ne $request (dig "metadata" "annotations" "checksum/request" "" $old) }}
-{{- $new := genSignedCertWithKey $role $names.ipAddresses $names.dnsNames 825 $authority (genPrivateKey "ecdsa") }}
+{{- $new := genSignedCertWithKey $role $names.ipAddresses $names.dnsNames $days $authority (genPrivateKey "ecdsa") }}
 {{- $data = dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) }}
 {{- end }}
 {{- $_ := set $issued $role (dict "request" $request "data" $data) }}
-{{- if has $role (list "controller" "broker" "admin" "backup") }}{{ $logins = print $logins (get $data "tls.crt" | b64dec) }}{{ end }}
 {{- end }}
 {{- range $role, $secret := $issued }}
 ---
@@ -82,8 +84,5 @@ metadata: {{ include "ottla.metadata" (dict "root" $ "role" $role "suffix" (prin
 data:
   ca.crt: {{ b64enc $trusted }}
   {{- toYaml $secret.data | nindent 2 }}
-  {{- if include "ottla.listsLogins" (dict "root" $ "role" $role) }}
-  logins.crt: {{ b64enc $logins }} # in the same Secret, so that a node gets it together with its own certificate
-  {{- end }}
 {{- end }}
 {{- end }}

@@ -15,7 +15,19 @@ spec:
   sessionAffinity: ClientIP
   {{- end }}
   selector: {{ include "ottla.selector" $this }}
-  ports: [{name: https, port: {{ $port }}}]
+  ports:
+    - {name: https, port: {{ $port }}}
+    {{- range $name, $number := $group.ports }}
+    - {name: {{ $name }}, port: {{ $number }}}
+    {{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{ include "ottla.metadata" $this }}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow # a service has no data, so a broken one must not block a drain
+  selector: {matchLabels: {{ include "ottla.selector" $this }}}
 ---
 apiVersion: apps/v1
 kind: {{ eq $role "connect" | ternary "StatefulSet" "Deployment" }}
@@ -38,7 +50,7 @@ spec:
             - bash
             - -ec
             - sha256sum /etc/kafka/secrets/{{ $role }}.password > /tmp/password.sha256; exec "$0" "$@"
-            - ottla
+            - /etc/kafka/production/run-service
           args:
             - {{ $role }}
             {{- if eq $role "connect" }}
@@ -64,7 +76,11 @@ spec:
             {{- range $key, $value := $group.config }}
             - {{ print "--override=" $key "=" (include "ottla.setting" $value) | quote }}
             {{- end }}
-          ports: [{name: {{ $role }}, containerPort: {{ $port }}}]
+          ports:
+            - {name: {{ $role }}, containerPort: {{ $port }}}
+            {{- range $name, $number := $group.ports }}
+            - {name: {{ $name }}, containerPort: {{ $number }}}
+            {{- end }}
           readinessProbe:
             {{- if eq $role "registry" }}
             httpGet: {scheme: HTTPS, path: /, port: registry} # it serves known schemas even without brokers

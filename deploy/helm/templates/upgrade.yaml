@@ -9,6 +9,7 @@
     (print "--timeout=" (int $upgrade.timeoutSeconds))
     (print "--pending=" (int $upgrade.pendingSeconds))
     (print "--accept-outage=" (or $upgrade.acceptOutage .Values.development))
+    (print "--standby=" .Values.restore.follow)
     (print "--domain=" .Release.Namespace ".svc." .Values.clusterDomain)
     (print "--selector=" (include "ottla.labelQuery" (dict "root" . "components" (include "ottla.roles" . | splitList " "))))
     $name)

@@ -34,7 +34,7 @@ def logs_in(client: Path, node: Path) -> bool:
     """Return whether the node accepts the client's certificate. Both arguments are volumes."""
 
     def settings(volume: Path) -> TlsSettings:
-        trusted = volume / ("logins.crt" if volume.name in NODES else "ca.crt")
+        trusted = volume / "ca.crt"
         return TlsSettings(str(volume), truststore_location=str(trusted), client_auth="required")
 
     try:
@@ -45,17 +45,17 @@ def logs_in(client: Path, node: Path) -> bool:
 
 
 @pytest.mark.slow
-def test_a_renewal_revokes_the_old_logins_and_never_locks_out_a_current_one(tmp_path: Path) -> None:
+def test_a_new_authority_revokes_the_old_logins_and_never_locks_out_a_current_one(tmp_path: Path) -> None:
     new = tmp_path / "new"
     for name in VOLUMES:
         (new / name).mkdir(parents=True)
-    assert create_secrets(new, "") == 0
+    assert create_secrets(new, "next-authority") == 0
     old = shutil.copytree(new, tmp_path / "old")
     obstacle = new / "broker-1/tls-combined.pem.new"
     obstacle.mkdir()
     (obstacle / "broker-1.pem").mkdir()
     for is_interrupted in (True, False):
-        assert bool(create_secrets(new, "certificates")) == is_interrupted
+        assert bool(create_secrets(new, "authority")) == is_interrupted
         assert all(logs_in(new / client, new / node) for client in LOGINS for node in NODES)
         shutil.rmtree(obstacle, ignore_errors=True)
     for client in LOGINS:
