@@ -9,6 +9,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
+from textwrap import indent
 from urllib.request import Request, urlopen
 
 import pytest
@@ -27,7 +28,9 @@ RECIPES = {
 GEVENT, UWSGI, CELERY = (
     block.text for block in blocks(ROOT / "docs/clients/recipes.md") if block.language == "shell"
 )
-RETRIES, STORED_OFFSETS, SUPERVISOR = (block.text for block in blocks(ROOT / "docs/clients/services.md"))
+RETRIES, BATCHES, STORED_OFFSETS, SUPERVISOR = (
+    block.text for block in blocks(ROOT / "docs/clients/services.md")
+)
 AROUND_RETRIES = """
 import asyncio, sys
 from ottla.client import Consumer
@@ -46,6 +49,22 @@ async def admit(record):
 async def main():
     async with consumer:
         {}
+asyncio.run(main())
+"""
+AROUND_BATCHES = """
+import asyncio, sys
+from ottla.client import Consumer
+
+consumer = Consumer("pulses", bootstrap_servers=sys.argv[1], group_id="a")
+
+class database:
+    async def insert(values):
+        print(values)
+        consumer.stop()
+
+async def main():
+    async with consumer:
+{}
 asyncio.run(main())
 """
 BEFORE_SUPERVISOR = """
@@ -178,6 +197,13 @@ def test_each_request_gets_its_own_reply(kafka: Kafka) -> None:
 def test_a_record_is_handled_after_an_outage(kafka: Kafka) -> None:
     kafka.produce("admissions", b"ana")
     assert output_of(AROUND_RETRIES.format(RETRIES), kafka.bootstrap) == "b'ana'\n"
+
+
+def test_a_batch_reaches_the_database_in_one_call(kafka: Kafka) -> None:
+    for pulse in (b"70", b"71"):
+        kafka.produce("pulses", pulse, key=b"ana")
+    program = AROUND_BATCHES.format(indent(BATCHES, " " * 8))
+    assert output_of(program, kafka.bootstrap) == "[b'70', b'71']\n"
 
 
 def test_stored_offsets_write_each_record_once_across_a_restart(kafka: Kafka) -> None:
