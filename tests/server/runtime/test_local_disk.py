@@ -4,6 +4,7 @@ import asyncio
 import errno
 import os
 import resource
+import shutil
 import threading
 from contextlib import closing
 from functools import partial
@@ -106,6 +107,26 @@ def test_the_kernel_syncs_an_open_file_and_a_thread_syncs_one_that_was_closed(tm
     with patch("os.fsync", lambda descriptor: in_threads.append(os.fstat(descriptor).st_ino)):
         asyncio.run(story())
     assert (errors, in_threads) == ([None, None], [(tmp_path / "closed").stat().st_ino])
+
+
+@pytest.mark.parametrize("change", ["removed", "renamed"])
+def test_the_sync_of_an_open_file_fails_if_its_directory_is_gone(tmp_path: Path, change: str) -> None:
+    directory = tmp_path / "vitals-0"
+    directory.mkdir()
+
+    async def story() -> OSError | None:
+        synced = asyncio.Future[OSError | None]()
+        with closing(LocalDisk(lambda path, error: pytest.fail(path))) as disk:
+            file = disk.open(str(directory / "segment"))
+            if change == "removed":
+                shutil.rmtree(directory)
+            else:
+                directory.rename(tmp_path / "elsewhere")
+            file.write(0, b"records")
+            disk.sync_later([file], synced.set_result)
+            return await synced
+
+    assert isinstance(asyncio.run(story()), FileNotFoundError)
 
 
 def test_a_directory_that_hangs_does_not_delay_another(tmp_path: Path) -> None:

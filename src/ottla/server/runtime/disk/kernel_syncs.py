@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import os
 from collections.abc import Callable
 from contextlib import suppress
 from itertools import count
@@ -72,14 +73,21 @@ class KernelSyncs:
         """Start the queued syncs. Their descriptors are looked up now, because the cache may close them."""
         queued = self._queued
         self._queued = {}
-        find = self._descriptors.find
-        syncs = [(token, fd) for token, (path, _) in queued.items() if (fd := find(path)) is not None]
+        syncs = [(token, fd) for token, (path, _) in queued.items() if (fd := self._find(path)) is not None]
         if syncs:
             with suppress(OSError):  # a thread repeats a refused sync, and reports any error of the disk
                 for token, _ in syncs[: kernel.submit(syncs)]:
                     _, self._running[token] = queued.pop(token)
         for path, done in queued.values():
             self._sync_in_thread(path, done)
+
+    def _find(self, path: str) -> int | None:
+        """Return the descriptor of a file that is open and still has this path.
+
+        The kernel would also sync a file whose directory was removed, although its records are lost.
+        """
+        descriptor = self._descriptors.find(path)
+        return descriptor if descriptor is not None and os.access(path, os.F_OK) else None
 
     def _collect(self, kernel: "AsyncFsync", loop: asyncio.AbstractEventLoop, at_least: int = 0) -> None:
         for token, error in kernel.collect(at_least=at_least):
