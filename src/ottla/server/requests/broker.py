@@ -16,18 +16,18 @@ from ottla.server.core.transactions.config import TransactionsConfig
 from ottla.server.requests.auto_creation import AutoCreation
 from ottla.server.requests.settings import BrokerSettings
 from ottla.server.runtime.coordinators.coordinators import Coordinators
-from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
 from ottla.server.runtime.loop.workers import Workers
 from ottla.server.runtime.partitions.directory_moves import DirectoryMoves
 from ottla.server.runtime.partitions.log_directories import LogDirectories
 from ottla.server.runtime.partitions.partitions import Partitions
 from ottla.server.runtime.peers.controller_channel import ControllerChannel, OnAbandon
-from ottla.server.runtime.peers.latest_offsets import LatestOffsets
 from ottla.server.runtime.peers.producer_ids import ProducerIds
 from ottla.server.runtime.quorum.node_metadata import NodeMetadata
 
 if TYPE_CHECKING:
     from ottla.server.requests.data.implicit_sessions import ImplicitSessions
+    from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
+    from ottla.server.runtime.peers.latest_offsets import LatestOffsets
     from ottla.server.runtime.peers.share_states import ShareStates
     from ottla.server.runtime.peers.transaction_verifier import TransactionVerifier
     from ottla.server.runtime.shares.share_partitions import SharePartitions
@@ -53,8 +53,8 @@ class Broker:
     share_states: Callable[[], "ShareStates"]
     """The client that sends requests to the share coordinators on all brokers."""
     share_partitions: Callable[[], "SharePartitions"]
-    latest_offsets: LatestOffsets
-    marker_writer: MarkerWriter
+    latest_offsets: Callable[[], "LatestOffsets"]
+    marker_writer: Callable[[], "MarkerWriter"]
     transaction_verifier: Callable[[], "TransactionVerifier"]
     directories: LogDirectories
     lost_leaders: Callable[[], frozenset[int]]

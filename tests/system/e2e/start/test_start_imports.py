@@ -28,7 +28,7 @@ from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
 
 PRODUCE, CREATE_TOPICS = (0, 9), (19, 5)
-OUR_MODULES_MAX, OTHER_MODULES_MAX = 475, 215
+OUR_MODULES_MAX, OTHER_MODULES_MAX = 455, 215
 """The time of a start follows these numbers. Import what a plain node doesn't need when it is first used."""
 NOT_NEEDED = (
     "argparse",

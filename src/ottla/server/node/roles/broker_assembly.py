@@ -43,7 +43,6 @@ from ottla.server.requests.context import Services
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorType, Leadership
 from ottla.server.runtime.coordinators.coordinators import Coordinators
 from ottla.server.runtime.coordinators.groups import group_coordinator
-from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
 from ottla.server.runtime.coordinators.shares import share_coordinator
 from ottla.server.runtime.coordinators.transactions import transaction_coordinator
 from ottla.server.runtime.loop.workers import Workers
@@ -60,8 +59,6 @@ from ottla.server.runtime.peers.broker_lifecycle import BrokerLifecycle
 from ottla.server.runtime.peers.controller_channel import ControllerChannel
 from ottla.server.runtime.peers.directory_assignments import DirectoryAssignments
 from ottla.server.runtime.peers.failed_directories import FailedDirectories
-from ottla.server.runtime.peers.isr_proposals import IsrProposals
-from ottla.server.runtime.peers.latest_offsets import LatestOffsets
 from ottla.server.runtime.peers.metadata_barrier import catch_up
 from ottla.server.runtime.peers.producer_ids import ProducerIds
 from ottla.server.runtime.peers.replica_fetchers import ReplicaFetchers
@@ -74,7 +71,10 @@ from ottla.server.runtime.quorum.node_metadata import NodeMetadata
 if TYPE_CHECKING:
     from ottla.server.core.transactions.machine import WriteMarkers
     from ottla.server.requests.data.implicit_sessions import ImplicitSessions
+    from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
     from ottla.server.runtime.peers.dead_letter_queues import DeadLetterQueues
+    from ottla.server.runtime.peers.isr_proposals import IsrProposals
+    from ottla.server.runtime.peers.latest_offsets import LatestOffsets
     from ottla.server.runtime.peers.share_states import ShareStates
     from ottla.server.runtime.peers.transaction_markers import TransactionMarkers
     from ottla.server.runtime.peers.transaction_verifier import TransactionVerifier
@@ -274,6 +274,18 @@ class _Assembly:
         )
 
     @cached_property
+    def _latest_offsets(self) -> "LatestOffsets":
+        from ottla.server.runtime.peers.latest_offsets import LatestOffsets
+
+        return LatestOffsets(
+            self._partitions,
+            lambda: self._metadata.image,
+            self._broker_channels("latest-offsets"),
+            self._tasks,
+            self._config.values.number("request.timeout.ms") / 1000,
+        )
+
+    @cached_property
     def _dead_letter_queues(self) -> "DeadLetterQueues":
         from ottla.server.runtime.peers.dead_letter_queues import DeadLetterQueues
 
@@ -316,7 +328,9 @@ class _Assembly:
         self._services.broker.auto_creation.create_topics(topics)
 
     @cached_property
-    def _marker_writer(self) -> MarkerWriter:
+    def _marker_writer(self) -> "MarkerWriter":
+        from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
+
         timeout_ms = self._config.values.number("request.timeout.ms")
         return MarkerWriter(self._partitions, self._groups, self._platform.clock, timeout_ms)
 
@@ -396,14 +410,8 @@ class _Assembly:
             shares=self._shares,
             share_states=lambda: self._share_states,
             share_partitions=lambda: self._share_partitions,
-            latest_offsets=LatestOffsets(
-                self._partitions,
-                lambda: self._metadata.image,
-                self._broker_channels("latest-offsets"),
-                self._tasks,
-                settings.request_timeout_s,
-            ),
-            marker_writer=self._marker_writer,
+            latest_offsets=lambda: self._latest_offsets,
+            marker_writer=lambda: self._marker_writer,
             transaction_verifier=lambda: self._transaction_verifier,
             directories=self._logs,
             lost_leaders=lambda: self._fetchers.lost_leaders() if notices_death else frozenset(),
@@ -437,7 +445,9 @@ class _Assembly:
         )
 
     @cached_property
-    def _isr_proposals(self) -> IsrProposals:
+    def _isr_proposals(self) -> "IsrProposals":
+        from ottla.server.runtime.peers.isr_proposals import IsrProposals
+
         timeout_s = broker_settings(self._config.values).controller_socket_timeout_s
         channel = self._channel("alter-partition")
         clock = self._platform.clock

@@ -1,7 +1,7 @@
 """All coordinators of one type on this broker: one for each partition of the internal topic that it leads."""
 
 from collections.abc import Iterator
-from typing import Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ottla.java.hash_order import partition_for_key
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -10,12 +10,14 @@ from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.image import EMPTY, MetadataImage
 from ottla.server.core.state_machine.decision import Command
 from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
-from ottla.server.runtime.coordinators.coordinator import Coordinator
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorType
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.machine_runner import MachineRunner
 from ottla.server.runtime.partitions.partition import Partition
+
+if TYPE_CHECKING:
+    from ottla.server.runtime.coordinators.coordinator import Coordinator
 
 Config = TypeVar("Config")
 Response = TypeVar("Response")
@@ -56,6 +58,8 @@ class Coordinators(Generic[Config]):
         present = self._coordinators.get(index)
         if self._is_closed or (present is not None and present.partition is partition):
             return
+        from ottla.server.runtime.coordinators.coordinator import Coordinator  # not every broker has one
+
         self.resign(index)
         self._coordinators[index] = Coordinator(
             self._type,
@@ -134,7 +138,7 @@ class Coordinators(Generic[Config]):
             else coordinator.read(command)
         )
 
-    def _coordinator(self, partition: int | None) -> Coordinator[Any, Any, Any] | ErrorCode:
+    def _coordinator(self, partition: int | None) -> "Coordinator[Any, Any, Any] | ErrorCode":
         if self._is_closed:
             return ErrorCode.COORDINATOR_NOT_AVAILABLE
         coordinator = None if partition is None else self._coordinators.get(partition)

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ottla.net.dialer import Dialer
 from ottla.server.core.metadata.brokers import Endpoint
@@ -12,11 +12,13 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.partitions.partitions import Partitions
-from ottla.server.runtime.peers.replica_fetcher import ReplicaFetcher, SkipRemotePrefix
+
+if TYPE_CHECKING:
+    from ottla.server.runtime.peers.replica_fetcher import ReplicaFetcher, SkipRemotePrefix
 
 
 class _RunningFetcher(NamedTuple):
-    fetcher: ReplicaFetcher
+    fetcher: "ReplicaFetcher"
     task: "asyncio.Task[Any]"
 
 
@@ -33,7 +35,7 @@ class ReplicaFetchers:
         clock: Clock,
         dialer: Dialer,
         tasks: Tasks,
-        skip_remote_prefix: SkipRemotePrefix | None,
+        skip_remote_prefix: "SkipRemotePrefix | None",
     ) -> None:
         """Create the manager. `listener` is the value of `inter.broker.listener.name`."""
         self._broker = broker
@@ -88,6 +90,8 @@ class ReplicaFetchers:
         ) % self._partitions.config.num_replica_fetchers
 
     def _start(self, leader: int, slot: int) -> _RunningFetcher:
+        from ottla.server.runtime.peers.replica_fetcher import ReplicaFetcher  # a single node has none
+
         def endpoint() -> Endpoint | None:
             broker = self._image().brokers.get(leader)
             return None if broker is None else broker.endpoint(self._listener)

@@ -140,7 +140,7 @@ def _partition(
             described.lag = _UNKNOWN if end is None else max(end - processed, _UNKNOWN)
             return described
 
-        return context.broker.latest_offsets.find(TopicPartition(topic.name, index)).then(set_lag)
+        return context.broker.latest_offsets().find(TopicPartition(topic.name, index)).then(set_lag)
 
     command = ReadSummary(SharePartitionKey(group_id, topic.id, index), PartitionData(partition=index))
     return context.broker.share_states().submit(command).and_then(add_lag)

@@ -68,4 +68,4 @@ def _marker(marker: WritableTxnMarker) -> TransactionMarker:
 def _write(marker: TransactionMarker, to: TopicPartition, context: RequestContext) -> Deferred[ErrorCode]:
     if marker.producer.id < 0 or marker.producer.epoch < 0:
         return settled(ErrorCode.UNKNOWN_SERVER_ERROR)  # as in Kafka
-    return context.broker.marker_writer.write(marker, to)
+    return context.broker.marker_writer().write(marker, to)
