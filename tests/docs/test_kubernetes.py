@@ -136,6 +136,7 @@ def test_a_promoted_standby_has_all_records(release: Release) -> None:
     destroy(release)
     release.values["restore"] = _STORE | {"follow": True, "brokers": 3}
     release.follow("Install")
+    release.run(f"kubectl wait --for=condition=Ready {NODES} --timeout=10m")
     listed = release.run("kubectl exec kafka-broker-0 -- ottla standby list --dir /var/lib/kafka/data/logs")
     point = listed.split()[-1]
     release.values["restore"] = _STORE | {"at": point, "brokers": 3}
