@@ -167,6 +167,7 @@ def test_one_command_lets_sinks_continue_without_skipping_or_replacing(tmp_path:
             assert ottla(*confirm).count("vitals-0 continues at 1 instead of 2.") == 2
             wait_until(copied, equals=[[1, 2, 3, 4]] * 2, timeout_s=120)
             assert ottla(*confirm).count("nothing to confirm") == 2
+            assert json.loads(ottla(*confirm, "--json"))["confirmed"] == {name: [] for name in sinks}
 
 
 def test_an_idempotent_producer_of_librdkafka_delivers_its_queue_to_the_new_site(node: OttlaNode) -> None:

@@ -1,46 +1,63 @@
 """`ottla connect confirm-offsets`: let sinks continue on a cluster that was restored from a backup."""
 
+import json
 import sys
+from typing import TypedDict
 from urllib.parse import quote
 
 import click
 
 from ottla.cli.commands.connect.rest_client import RestClient, run_with_client, worker_options
 from ottla.cli.toolkit.http_access import Endpoint
-from ottla.cli.toolkit.options import confirm, yes_option
+from ottla.cli.toolkit.options import check_json_needs_no_prompt, confirm, json_option, yes_option
 from ottla.operations.apply.change import ApplyRefused
+
+
+class _ConfirmedOffset(TypedDict):
+    topic: str
+    partition: int
+    offset: int
+    previous: int
 
 
 @click.command("confirm-offsets")
 @click.argument("connectors", nargs=-1)
 @worker_options
 @yes_option
-def command(endpoint: Endpoint, connectors: tuple[str, ...], yes: bool) -> int:
+@json_option
+def command(endpoint: Endpoint, connectors: tuple[str, ...], *, yes: bool, as_json: bool) -> int:
     """Let JDBC and S3 sinks continue after a restore.
 
     It lowers the offsets in their targets to the restored ends, so that they skip no new record.
     Default: all connectors. It is harmless to repeat the command.
     """
+    check_json_needs_no_prompt(as_json=as_json, yes=yes)
     if not yes:
         confirm("The targets keep the records that the cluster has lost, and may get them again. Continue?")
 
     async def confirm_all(worker: RestClient) -> int:
-        exit_code = 0
+        confirmed: dict[str, list[_ConfirmedOffset]] = {}
+        errors: dict[str, str] = {}
         for name in connectors or sorted(await worker.call("GET", "/connectors")):
+            path = f"/ottla/connectors/{quote(name, safe='')}/confirm-offsets"
             try:
-                await _confirm(worker, name)
+                confirmed[name] = (await worker.call("POST", path))["offsets"]
             except ApplyRefused as error:
+                errors[name] = str(error)
                 sys.stderr.write(f"{name}: {error}\n")
-                exit_code = 1
-        return exit_code
+                continue
+            if not as_json:
+                _show(name, confirmed[name])
+        if as_json:
+            print(json.dumps({"confirmed": confirmed, "errors": errors}, indent=2))
+        return 1 if errors else 0
 
     return run_with_client(endpoint, confirm_all)
 
 
-async def _confirm(worker: RestClient, name: str) -> None:
-    response = await worker.call("POST", f"/ottla/connectors/{quote(name, safe='')}/confirm-offsets")
-    for found in response["offsets"]:
+def _show(name: str, offsets: list[_ConfirmedOffset]) -> None:
+    for found in offsets:
         change = f" instead of {found['previous']}" if found["offset"] < found["previous"] else ""
         print(f"{name}: {found['topic']}-{found['partition']} continues at {found['offset']}{change}.")
-    if not response["offsets"]:
+    if not offsets:
         print(f"{name}: nothing to confirm.")
