@@ -1,5 +1,6 @@
 """A standby process follows a backup, and one command promotes it."""
 
+import json
 import shutil
 from pathlib import Path
 
@@ -33,6 +34,29 @@ def test_a_promotion_stops_a_standby_that_was_killed_before_and_needs_no_store(t
         assert committed(node.bootstrap, "vitals") == [b"a", b"b"]
     finally:
         node.kill()
+
+
+def test_a_promotion_takes_the_newer_point_of_the_standby_and_the_store(tmp_path: Path) -> None:
+    url = tmp_path / "backup"
+    target = ("--dir", tmp_path / "second")
+
+    def ends_with(store: Path) -> object:
+        return json.loads(ottla("standby", "promote", store, *target, "--json"))["restored_ends"]["vitals"]
+
+    with broker() as kafka:
+
+        def back_up(value: bytes) -> None:
+            kafka.produce("vitals", value)
+            ottla("backup", "run", url, kafka.bootstrap)
+
+        back_up(b"a")
+        shutil.copytree(url, tmp_path / "snapshot")
+        back_up(b"b")
+        with standby(url, *target) as (_, address):
+            wait_until(lambda: is_ready(address))
+        back_up(b"c")
+    assert ends_with(tmp_path / "snapshot") == [2]
+    assert ends_with(url) == [3]
 
 
 def test_a_standby_of_three_nodes_does_not_start_before_its_promotion(tmp_path: Path) -> None:

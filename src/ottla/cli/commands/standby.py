@@ -10,7 +10,9 @@ from itertools import islice
 import click
 
 from ottla.backup.errors import BackupError
+from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import find_point, time_text
+from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.drill import copy_standby
 from ottla.backup.restoring.held_points import HeldPoints
 from ottla.backup.restoring.new_cluster import NewCluster
@@ -119,14 +121,8 @@ def promote(
 
     async def restore(nodes: list[NodeToRestore]) -> NewCluster:
         repository = None
-        if url and not (at_ms and any(_intact(nodes, [at_ms]))):
-            try:
-                repository = await open_backup(url, key_file)
-                point = await find_point(repository, at_ms)
-            except KafkaError as error:
-                raise BackupError(
-                    f"{error} For the points that the standby holds, leave out the URL."
-                ) from None
+        if url and (stored := await _stored_point(url, key_file, nodes, at_ms)):
+            repository, point = stored
             cluster = cluster_at(new, point, await repository.history(point), keeps_expired=keeps_expired)
         else:
             cluster = _held_cluster(new, nodes, at_ms, keeps_expired=keeps_expired)
@@ -169,6 +165,25 @@ def drill(new: NewNodes, source: str, at_ms: int | None, keeps_expired: bool, as
     standby = replace(new, config=source, overrides=[]) if new.config else replace(new, directory=source)
     with standby.on_disk() as originals, new.on_disk() as nodes:
         conclude(new, run_reporting(restore(originals, nodes)), as_json=as_json)
+
+
+async def _stored_point(
+    url: str, key_file: str | None, nodes: Sequence[NodeToRestore], at_ms: int | None
+) -> tuple[Repository, Manifest] | None:
+    """Return the backup with its latest point up to `at_ms`.
+
+    Return None if the standby holds exactly `at_ms`, or has a later point because the store was rolled back.
+    """
+    times = [time_ms for time_ms in HeldPoints(nodes[0]).times() if at_ms is None or time_ms <= at_ms]
+    held_ms = next(_intact(nodes, times[::-1]), -1)
+    if held_ms == at_ms:
+        return None
+    try:
+        repository = await open_backup(url, key_file)
+        point = await find_point(repository, at_ms)
+    except KafkaError as error:
+        raise BackupError(f"{error} For the points that the standby holds, leave out the URL.") from None
+    return (repository, point) if point.point_ms >= held_ms else None
 
 
 def _held_times(nodes: Sequence[NodeToRestore], at_ms: int | None) -> list[int]:
