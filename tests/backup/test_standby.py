@@ -1,8 +1,8 @@
 """A promoted standby has what a fresh restore has, and reads only what it lacks."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from functools import partial
 
 import pytest
@@ -15,6 +15,7 @@ from ottla.backup.restoring.node import NodeToRestore
 from ottla.backup.restoring.nodes import restore_nodes
 from ottla.backup.restoring.standby import WINDOW_MS, Standby
 from ottla.client import Producer, TopicPartition
+from ottla.client.runtime.ports import PORTS, current_ports
 from ottla.host.ports import StoreUnavailable
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import StorageError
@@ -46,15 +47,16 @@ class SecondSite:
         await self.process().catch_up()
         self.machine.disk.cut_power()
 
-    async def format_at(self, time_ms: int) -> None:
+    async def format_at(self, time_ms: int, brokers: Sequence[int] = (1,)) -> None:
         """Promote the directories without the backup's store."""
         held = HeldPoints(self.node)
         point = held.point(time_ms).manifest
-        await restore_nodes(None, NewCluster(point, [1], label="", history=held.history(point)), [self.node])
+        cluster = NewCluster(point, brokers, label="", history=held.history(point))
+        await restore_nodes(None, cluster, [self.node])
 
-    async def promote_alone(self, time_ms: int) -> None:
+    async def promote_alone(self, time_ms: int, brokers: Sequence[int] = (1,)) -> None:
         self._site.lose_disk()
-        await self.format_at(time_ms)
+        await self.format_at(time_ms, brokers)
         self._site.machine.disk = self.machine.disk
         await self._site.machine.start()
 
@@ -65,6 +67,16 @@ class SecondSite:
 
     def has(self, content: bytes) -> bool:
         return any(content in inode.content for inode in self.machine.disk._files.values())
+
+
+@contextmanager
+def clock_off_by(seconds: float) -> Iterator[None]:
+    ports = current_ports()
+    token = PORTS.set(ports._replace(wall_s=lambda: ports.wall_s() + seconds))
+    try:
+        yield
+    finally:
+        PORTS.reset(token)
 
 
 async def follow_after(site: Site, *steps: Callable[[], Awaitable[object]]) -> SecondSite:
@@ -297,6 +309,44 @@ async def test_a_store_that_goes_back_to_a_snapshot_leaves_no_hole(site: Site) -
     await standby.follow()
     await standby.promote_alone(site.point_times[-1])
     assert await site.values() == dict(enumerate("abcd"))
+
+
+@on_site()
+async def test_a_standby_whose_clock_is_behind_does_not_follow_a_store_back(site: Site) -> None:
+    standby = await follow_after(site, lambda: site.write("a"))
+    snapshot = dict(site.store.objects)
+    await site.write("b")
+    await site.back_up()
+    await standby.follow()
+    site.store.objects = snapshot
+    with clock_off_by(-3_600), suppress(StoreUnavailable):
+        await standby.follow()
+    assert HeldPoints(standby.node).times() == site.point_times
+
+
+@on_site()
+async def test_a_point_from_the_future_does_not_stop_a_standby(site: Site) -> None:
+    site.machine.clock_error_s = 3_600
+    with clock_off_by(3_600):
+        standby = await follow_after(site, lambda: site.write("a"))
+    site.machine.clock_error_s = 0
+    await site.write("b")
+    await site.back_up()
+    await standby.follow()
+    assert HeldPoints(standby.node).times() == site.point_times[-1:]
+
+
+@on_site()
+async def test_a_standby_whose_directory_was_emptied_stops_and_fills_it_at_the_next_start(site: Site) -> None:
+    second = await follow_after(site, lambda: site.write("a"))
+    standby = second.process()
+    await standby.catch_up()
+    second.node.disk.remove_tree(second.node.log_dir(0))
+    with pytest.raises(StorageError, match="emptied"):
+        await standby.catch_up()
+    await second.follow()
+    await second.promote_alone(site.point_times[0])
+    assert await site.values() == {0: "a"}
 
 
 @on_site()

@@ -33,7 +33,7 @@ from ottla.server.core.metadata.snapshot import records_of
 from ottla.server.node.first_start.formatting import format_node, node_to_format
 from ottla.server.node.storage.directory_locks import LOCK_FILE
 from ottla.server.node.storage.formatter import RESTORING_FILE, check_format_options
-from ottla.server.node.storage.log_directories import METADATA_PARTITION_DIRECTORY
+from ottla.server.node.storage.log_directories import METADATA_PARTITION_DIRECTORY, StorageError
 from ottla.server.node.storage.meta_properties import META_PROPERTIES_FILE
 from ottla.server.runtime.partitions.closing import close_logs
 
@@ -119,6 +119,13 @@ def claim(stage: StagedLogs) -> None:
     for directory in stage.node.directories:
         for name in sorted(set(disk.list(directory)) - {RESTORING_FILE, STAGING, *_HARMLESS_NAMES}):
             remove(disk, f"{directory}/{name}")
+
+
+def require_claim(node: NodeToRestore) -> None:
+    """Raise StorageError if a directory has lost the mark of `claim`, which a promotion needs."""
+    for directory in node.directories:
+        if not node.disk.exists(f"{directory}/{RESTORING_FILE}"):
+            raise StorageError(f"{directory} was emptied or unmounted. Check its disk, and start again.")
 
 
 def _required(repository: Repository | None, lack: str) -> Repository:

@@ -17,7 +17,7 @@ from ottla.backup.restoring.checkpoint import Target
 from ottla.backup.restoring.filling import fill, is_stored
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.node import NodeToRestore
-from ottla.backup.restoring.nodes import check_backup, check_nodes, claim
+from ottla.backup.restoring.nodes import check_backup, check_nodes, claim, require_claim
 from ottla.backup.restoring.space import check_space
 from ottla.backup.restoring.staged_logs import StagedLogs
 from ottla.backup.restoring.tier_check import TierCheck
@@ -90,8 +90,10 @@ class Standby:
             await asyncio.sleep(interval_s)
 
     async def catch_up(self, progress: ProgressCallback = no_progress) -> None:
-        """Copy all new restore points, and build damaged logs again. Raises KafkaError."""
+        """Copy all new restore points, and build damaged logs again. Raises KafkaError and StorageError."""
         await self._resume()
+        for stage in self._stages if self._is_open else ():
+            require_claim(stage.node)
         repository = self._repository = self._repository or await self._open_backup()
         check_backup(repository, self._stages)
         repository.remembers_lengths = bool(self.point and await is_stored(repository, Target.of(self.point)))
@@ -155,8 +157,8 @@ class Standby:
         """
         async with aclosing(last_manifests(repository)) as lasts:
             last = await anext((last async for last in lasts if last.point_count), None)
-        if self._newest is None or self._newest.manifest.point_ms > wall_ms() + TOLERANCE_MS:
-            return [(last.series, last.point_number)] if last else []  # a wrong clock has made such a point
+        if self._newest is None or (last and _is_misdated(self._newest.manifest, last)):
+            return [(last.series, last.point_number)] if last else []
         held_ms = self._newest.manifest.point_ms
         if last is None or last.point_ms < held_ms:
             raise StoreUnavailable(f"The backup has no restore point since {time_text(held_ms)}.")
@@ -174,3 +176,9 @@ class Standby:
 
     def _lack(self, cluster: NewCluster) -> str:
         return max(stage.lack(cluster) for stage in self._stages)
+
+
+def _is_misdated(held: Manifest, stored: Manifest) -> bool:
+    """Return whether a held point is in the future. Our clock counts only if the store's point fits it."""
+    now_ms = wall_ms()
+    return now_ms - AGE_MAX_MS <= stored.point_ms <= now_ms + TOLERANCE_MS < held.point_ms
