@@ -384,3 +384,17 @@ def test_a_standby_is_not_ready_until_it_has_built_a_damaged_log_again(is_missin
         assert await site.values() == {0: "Luis"}
 
     check()
+
+
+@on_site()
+async def test_a_broker_that_misses_the_promotion_joins_with_an_empty_disk(site: Site) -> None:
+    broker = await site.add_broker()
+    await site.admin.create_topic("vitals", replication_factor=2)
+    standby = await follow_after(site, lambda: site.write("Luis"))
+    broker.kill()
+    await standby.promote_alone(site.point_times[0], brokers=(1, 2))
+    await site.write("b")
+    broker = await site.add_broker()
+    await asyncio.sleep(30)
+    assert await site.values() == {0: "Luis", 1: "b"}
+    assert any(b"Luis" in content for content in broker.disk.contents("/").values())

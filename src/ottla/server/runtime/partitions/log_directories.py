@@ -203,7 +203,8 @@ class LogDirectories:
     def previous_broker_epoch(self) -> int:
         """Return the broker epoch of the last clean shutdown, or -1 if a directory was not closed cleanly."""
         epochs = {directory.previous_broker_epoch for directory in self._directories}
-        return epochs.pop() or -1 if len(epochs) == 1 else -1
+        epoch = epochs.pop() if len(epochs) == 1 else None
+        return -1 if epoch is None else epoch
 
     async def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int]) -> None:
         """Close all directories. A directory that fails to close is recovered at the next startup."""
