@@ -69,6 +69,18 @@ def test_lines_without_a_schema_are_written_unchanged(ottla: Ottla, kafka: Kafka
     ]
 
 
+def test_an_oversized_line_is_reported_with_its_number(ottla: Ottla, kafka: Kafka) -> None:
+    topic = kafka.topic()
+    code, output = ottla(f"produce {topic}", b"a\n" + b"x" * 2**20 + b"\nb")
+    assert (code, "Line 2: " in output) == (1, True)
+    assert [record.value for record in kafka.read(topic)] == [b"a"]
+
+
+def test_nobody_is_advised_to_create_an_internal_topic(ottla: Ottla) -> None:
+    code, output = ottla("topics describe __share_group_state")
+    assert (code, "topics create" in output) == (1, False)
+
+
 def test_json_is_encoded_with_the_schema_of_the_topic(ottla: Ottla, kafka: Kafka, avro_topic: str) -> None:
     assert ottla(f"produce {avro_topic} --registry {REGISTRY}", b'{"bpm": 1}')[0] == 0
     assert [record.value for record in kafka.read(avro_topic)] == [b"\0\0\0\0\1\2"]

@@ -15,7 +15,7 @@ from ottla.overview.findings import NotFound, Suggestion
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.tiering.tiers import Tier, fetch_tiers
 from ottla.protocol.ids import TopicPartition
-from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
+from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC, is_internal
 
 
 class PartitionState(NamedTuple):
@@ -109,6 +109,8 @@ def create_command(bootstrap: str, name: str) -> tuple[str, ...]:
 
 
 def _not_found(name: str, names: list[str], bootstrap: str) -> NotFound:
+    if is_internal(name):
+        return NotFound(f"There is no topic {name}.", Suggestion("The brokers create it on first use."))
     near = difflib.get_close_matches(name, names, n=1)
     return NotFound(
         f"There is no topic {name}.",

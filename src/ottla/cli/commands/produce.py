@@ -25,7 +25,7 @@ from ottla.overview.records.export import ExportedPart, ExportedRecord, parse_js
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.schema_use import parts_with_schema
 from ottla.overview.topics import fetch_topics
-from ottla.protocol.errors import AuthorizationFailed
+from ottla.protocol.errors import AuthorizationFailed, RecordTooLarge
 from ottla.schemas.errors import Code
 
 _LINE_BYTES_MAX: Final = 64 * 2**20
@@ -87,7 +87,7 @@ def command(
                     headers=[*record.headers, *encoded_headers],
                     timestamp_ms=record.timestamp_ms,
                 )
-            except (ReadRefused, ValueError) as error:
+            except (ReadRefused, RecordTooLarge, ValueError) as error:
                 raise click.ClickException(
                     f"Line {number}: {error}\nRecords written before it: {count}"
                 ) from None
