@@ -6,7 +6,7 @@ from typing import Final, Generic, NamedTuple, Protocol, TypeVar
 
 from ottla.client.connecting.attempt import Attempt
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.call import Call, error_code
+from ottla.client.core.call import Call, error_code, raise_error
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -39,9 +39,11 @@ class PartitionResults(NamedTuple, Generic[Found]):
     errors: dict[TopicPartition, Exception]
 
     def complete(self) -> dict[TopicPartition, Found]:
-        """Return the results of all partitions. Raises the first error."""
+        """Return the results of all partitions. Raises the first error, also that of a result."""
         for reason in self.errors.values():
             raise reason
+        for result in self.results.values():
+            raise_error(result.error)
         return self.results
 
 

@@ -11,7 +11,6 @@ from typing import Final
 from ottla.client.administering.offsets import delete_before
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
-from ottla.client.core.call import raise_error
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.tasks.task import StreamTask
@@ -60,6 +59,4 @@ async def _delete_processed(cluster: Cluster, group_id: str, inputs: list[TopicP
         if decode_metadata([commit.metadata]).topic_ids.get(partition.topic)
         in (None, short_id(view.topic_id(partition.topic)))
     }
-    deleted = await delete_before(cluster, offsets)
-    for result in deleted.complete().values():
-        raise_error(result.error)
+    (await delete_before(cluster, offsets)).complete()

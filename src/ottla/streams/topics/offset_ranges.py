@@ -12,7 +12,6 @@ from typing import Final, NamedTuple
 from ottla.client.administering.offsets import find_offsets
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.call import raise_error
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.consumer.fetcher import NoOffsetForPartition, OffsetOutOfRange
 from ottla.client.core.consumer.settings import EARLIEST, LATEST
@@ -63,8 +62,6 @@ async def wait_for_offsets(
                 "Can't find the offsets of %s. Trying again: %s", ", ".join(map(str, timestamps)), error
             )
             continue
-        for result in found.values():
-            raise_error(result.error)
         return {partition: result.offset for partition, result in found.items()}
 
 

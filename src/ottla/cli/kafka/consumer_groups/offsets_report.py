@@ -99,9 +99,6 @@ async def _log_ends(
         topic_partition: LATEST for topic_partition in partitions if view.leader(topic_partition) != NO_LEADER
     }
     found = (await find_offsets(cluster, led, timeout_ms=timeout_ms)).complete()
-    for result in found.values():
-        if result.error is not ErrorCode.NONE:
-            raise ApiError(result.error)
     return {topic_partition: result.offset for topic_partition, result in found.items()}
 
 

@@ -129,9 +129,6 @@ def _planned(path: str, partitions: Sequence[TopicPartition]) -> Offsets:
 async def _at(cluster: Cluster, partitions: Sequence[TopicPartition], timestamp: int) -> Offsets:
     """Return the first offset at or after a timestamp, -1 if there is none. Raises ApiError, CallTimedOut."""
     found = (await find_offsets(cluster, dict.fromkeys(partitions, timestamp))).complete()
-    for result in found.values():
-        if result.error is not ErrorCode.NONE:
-            raise ApiError(result.error)
     return {name: result.offset for name, result in found.items()}
 
 

@@ -15,7 +15,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.java.hash_order import hash_order, partition_hash
-from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
 from ottla.server.runtime.loop.clock import Clock
 
@@ -138,9 +138,6 @@ class Scenarios:
     async def _find(self, timestamps: dict[TopicPartition, int]) -> Offsets:
         try:
             found = (await find_offsets(self._cluster, timestamps, timeout_ms=self._timeout_ms)).complete()
-            for result in found.values():
-                if result.error is not ErrorCode.NONE:
-                    raise ApiError(result.error)
         except (ApiError, CallTimedOut) as error:
             raise runtime_failure(execution_failure(error)) from error
         return {name: result.offset for name, result in found.items()}
