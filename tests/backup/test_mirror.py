@@ -14,6 +14,7 @@ from ottla.backup.mirror.stores import open_tier
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import find_point
 from ottla.backup.repository.repository import Repository
+from ottla.backup.repository.verification import verify
 from ottla.backup.restoring.topic import TopicRestore
 from ottla.client import Producer
 from ottla.client.connecting.cluster import cluster_of
@@ -198,6 +199,37 @@ def test_a_segment_that_the_cluster_has_lost_is_named_and_holds_up_no_base(lost:
 
 
 @with_history
+async def test_aborted_records_stay_hidden_if_their_segment_is_mirrored_late(site: TieredSite) -> None:
+    async with Producer(transactional_id="admissions", **ADDRESS) as producer:
+        with suppress(LookupError):
+            async with producer.transaction():
+                for name in ("Rosa", "Juan"):
+                    await producer.send(VITALS.topic, name.ljust(2_000))
+                raise LookupError
+    await asyncio.sleep(10)
+    await site.back_up(mirror=MirrorStores(site.settings, SimStore(), site.mirror))
+    await (standby := SecondSite(site)).follow()
+    assert not (await site.back_up()).restore_point.omissions
+    await standby.follow()
+    await standby.promote_alone(site.point_times[-1])
+    assert await site.names() == _NAMES
+
+
+@with_history
+async def test_a_run_that_leaves_out_the_mirror_is_in_doubt_until_a_new_base(site: TieredSite) -> None:
+    await site.back_up()
+    assert "--mirror" in "".join((await site.back_up(mirror=None)).restore_point.omissions)
+    assert not (await site.back_up(mirror=None, needs_new_base=True)).restore_point.omissions
+
+
+@with_history
+async def test_a_verification_says_that_the_series_also_needs_its_mirror(site: TieredSite) -> None:
+    await site.back_up()
+    [series] = await verify(await site.repository())
+    assert series.needs_mirror
+
+
+@with_history
 async def test_a_missing_and_a_damaged_object_of_the_mirror_are_copied_again(site: TieredSite) -> None:
     await site.back_up()
     intact = dict(site.mirror.objects)
@@ -250,6 +282,27 @@ async def test_the_store_of_the_first_site_is_not_handed_over(site: TieredSite) 
     await site.lose_and_restore()
     with pytest.raises(BackupError, match="neither empty nor the mirror"):
         await site.hand_over(site.tier)
+
+
+@pytest.mark.parametrize("has_backup", [True, False])
+def test_a_second_restore_is_told_how_to_take_the_stores_from_the_first(has_backup: bool) -> None:
+    @with_history
+    async def check(site: TieredSite) -> None:
+        earlier = await site.back_up()
+        await site.admit("Rosa")
+        await site.back_up()
+        await site.lose_and_restore()
+        await site.hand_over(site.mirror)
+        await site.lose_and_restore(earlier.point_ms)
+        with pytest.raises(BackupError, match="empty the object `owner`"):
+            await site.hand_over(site.mirror, has_backup=has_backup)
+        del site.store.objects["owner"]
+        site.mirror.objects["owner"] = b""
+        await site.hand_over(site.mirror, has_backup=has_backup)
+        await site.admit("Juan", "Pilar")
+        assert keys_with("Juan", site.mirror.objects)
+
+    check()
 
 
 @with_history

@@ -1,6 +1,7 @@
 """Adds restore points to one series: catch up, read a cut, copy up to the cut, and find its recovery line."""
 
 import asyncio
+from collections.abc import Iterator
 from math import inf
 from typing import Final
 
@@ -154,8 +155,16 @@ class Series:
             for topic, indexes in by_topic(offline).items()
         ]
         doubts = filter(None, [self._clocks.problem, self.manifest.damage])
-        of_history = self._history.omissions() if self._history else ()
-        return [*self._metadata.omissions, *of_leaders, *of_history, *doubts]
+        return [*self._metadata.omissions, *of_leaders, *self._omissions_of_history(), *doubts]
+
+    def _omissions_of_history(self) -> Iterator[str]:
+        if self._history:
+            yield from self._history.omissions()
+        elif any(copy.has_history for _, copy in self.manifest.copies()):
+            yield (
+                "The history is in a mirror that this run can't check. Add --tier and --mirror, or copy all "
+                "history into the backup with --new-base."
+            )
 
     async def _catch_up(self, progress: ProgressCallback) -> None:
         """Copy in rounds, until a round is short, or no longer much shorter than the round before."""

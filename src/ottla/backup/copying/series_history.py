@@ -119,7 +119,9 @@ class SeriesHistory:
         copy = self._manifest.copy_of(partition)
         partition_id = self._manifest.id_of(partition)
         is_behind = copy.end_offset < local_start
-        prefix = await self._find_prefix(partition, local_start) if copy.start_offset < local_start else None
+        prefix = None
+        if copy.start_offset < local_start or (copy.has_history and copy.lacks_producers):
+            prefix = await self._find_prefix(partition, max(local_start, copy.start_offset))
         mirrored = [
             remote
             for remote in self._mirror.copies[partition_id].values()
@@ -129,9 +131,11 @@ class SeriesHistory:
         is_first_base = self._is_only_series and not self._manifest.point_count
         if prefix and ((is_behind and is_first_base) or not _holes(mirrored, prefix, copy.start_offset)):
             self._start_after(copy, prefix, last_epoch=prefix.epochs[-1].epoch if prefix.epochs else -1)
+            copy.lacks_producers = False
         elif is_behind and self._mirror.is_available and partition_id not in self._mirror.pending:
             # The cluster has lost the missing segments, so there is nothing to wait for.
             self._start_after(copy, prefix or _prefix_without_producers(mirrored, local_start), last_epoch=-1)
+            copy.lacks_producers = prefix is None
         if copy.has_history:
             self._holes[copy.id] = _holes(mirrored, self._prefixes[copy.id], copy.log_start_offset)
 
@@ -151,8 +155,8 @@ class SeriesHistory:
     def _start_after(self, copy: PartitionCopy, prefix: RemotePrefix, last_epoch: int) -> None:
         self._prefixes[copy.id] = prefix
         copy.start_offset = prefix.end
+        producers = producer_snapshots.decode(prefix.producer_snapshot)
         if copy.end_offset < prefix.end:
-            producers = producer_snapshots.decode(prefix.producer_snapshot)
             copy.end_offset = prefix.end
             copy.last_batch_epoch = last_epoch
             copy.open_transactions = {
@@ -160,8 +164,8 @@ class SeriesHistory:
                 for producer in producers
                 if producer.transaction_start != NO_OFFSET
             }
-            ids = (producer.producer_id for producer in producers)
-            self._manifest.producer_id_max = max([self._manifest.producer_id_max, *ids])
+        ids = (producer.producer_id for producer in producers)
+        self._manifest.producer_id_max = max([self._manifest.producer_id_max, *ids])
 
 
 def _holes(copies: Iterable[SegmentCopy], prefix: RemotePrefix, start: int) -> list[Span]:

@@ -67,7 +67,7 @@ class HandOver:
 
     async def _check_backup(self, backup: Repository, topic_ids: set[bytes]) -> None:
         if successor := await backup.successor():
-            raise BackupError(f"The backup was handed over to the cluster {successor} already.")
+            raise _taken("backup", successor)
         copied = {topic.id async for last in last_manifests(backup) for topic in last.topics.values()}
         if backup.cluster_id == self.cluster_id or (copied and not copied & topic_ids):
             raise BackupError(
@@ -76,6 +76,8 @@ class HandOver:
 
     async def _check_mirror(self, mirror: ObjectStore, topic_directories: set[str]) -> None:
         owner = await read_owner(mirror)
+        if owner and is_restored(owner):
+            raise _taken("mirror", owner)
         names = set(await top_names(mirror)) - {OWNER}
         if not owner:
             is_accepted = not names or owner == ""  # an interrupted hand-over has emptied the object
@@ -89,3 +91,11 @@ class HandOver:
                 "The store is neither empty nor the mirror that this cluster was restored with: its owner is "
                 f"{owner or 'not named'}. Nothing was changed."
             )
+
+
+def _taken(store: str, successor: str) -> BackupError:
+    return BackupError(
+        f"The {store} was handed over to the cluster {successor} already, which may have deleted history "
+        "since. To replace that cluster, stop it for good, empty the object `owner` in the mirror, delete "
+        "the one in the backup, and repeat this command."
+    )

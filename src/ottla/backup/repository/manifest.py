@@ -56,6 +56,8 @@ class PartitionCopy(Struct, array_like=True):
     """The bytes of all its chunks."""
     has_gaps: bool = False
     """Whether compaction had removed records before they were copied."""
+    lacks_producers: bool = False
+    """Whether the producers at `start_offset` are unknown, because the segment before it is not mirrored."""
 
     @property
     def has_history(self) -> bool:

@@ -21,6 +21,8 @@ class VerifiedSeries:
     last_point_ms: int = 0
     bytes: int = 0
     gaps: list[str] = field(default_factory=list)
+    needs_mirror: bool = False
+    """Whether the series leaves history to a mirror, which is not verified here."""
     damage: str | None = None
     """Describes the first damaged object. Later restore points of the series may need that object."""
 
@@ -37,6 +39,7 @@ async def verify(repository: Repository, progress: ProgressCallback = no_progres
                 if manifest.history_object != history_object:
                     history_object = manifest.history_object
                     await repository.content(history_object)
+                    result.needs_mirror = True
                 result.restore_points = manifest.point_count
                 result.last_point_ms = manifest.point_ms
                 result.bytes += len(data)

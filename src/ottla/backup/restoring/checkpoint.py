@@ -50,7 +50,8 @@ class StagedLog(Struct, array_like=True):
         """Return the state with which this log goes on as `copy`, or None if that needs a new log."""
         old = self.copy
         skips_history = self.log_dir is not None and copy.has_history and copy.start_offset > self.end_offset
-        if self.damage or skips_history:
+        has_wrong_start = old.lacks_producers and not copy.lacks_producers
+        if self.damage or skips_history or has_wrong_start:
             return None
         if is_same_series and copy.id == old.id:
             return replace(self, copy=copy)

@@ -285,6 +285,8 @@ def verify_objects(url: str, key_file: str | None, as_json: bool) -> int:
             screen.append(
                 styled(f"  {result.damage} Later restore points of this series may need it.", "red")
             )
+    if any(result.needs_mirror for result in results):
+        screen.append("The history in the mirror was not read. The backup checks it while it runs.")
     if results and results[0].damage:
         declined = () if read_key(key_file) else ("--no-encryption",)
         repair = backup_command("run", url, key_file, *declined, "--new-base")
