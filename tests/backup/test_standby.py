@@ -120,7 +120,7 @@ async def test_a_standby_follows_a_topic_that_was_created_again(site: Site) -> N
         lambda: site.write("new"),
     )
     await site.back_up()
-    await standby.process(window_ms=1).catch_up()
+    await standby.process(window_ms=0).catch_up()
     assert not standby.has(b"Zacarias")
     await standby.promote()
     assert await site.values() == {0: "new"}
@@ -132,7 +132,7 @@ async def test_two_new_bases_remove_deleted_records_that_share_a_segment(site: S
     await site.admin.delete_records({VITALS: 1})
     for _ in range(2):
         await site.back_up(needs_new_base=True)
-        await standby.process(window_ms=1).catch_up()
+        await standby.process(window_ms=0).catch_up()
     assert (standby.has(b"Zacarias"), standby.has(b"Luis")) == (False, True)
 
 
@@ -189,7 +189,7 @@ async def test_records_that_are_deleted_or_present_need_no_space(site: Site) -> 
     await site.write("new")
     await site.back_up()
     standby.machine.disk.free_bytes = 90_000
-    await standby.process(window_ms=1).catch_up()
+    await standby.process(window_ms=0).catch_up()
     assert standby.has(b"new")
 
 
@@ -234,11 +234,34 @@ async def test_a_standby_holds_the_points_that_it_has_missed(site: Site) -> None
 
 
 @on_site()
+async def test_the_last_point_before_a_long_outage_of_the_backup_undoes_a_mistake_in_it(site: Site) -> None:
+    standby = await follow_after(site, lambda: site.write("a"), lambda: site.write("b"))
+    await asyncio.sleep(20)
+    await site.admin.delete_topics(["vitals"])
+    await site.back_up()
+    await standby.process(window_ms=10_000).catch_up()
+    assert HeldPoints(standby.node).times() == site.point_times[1:]
+    await standby.promote_alone(site.point_times[1])
+    assert await site.values() == {0: "a", 1: "b"}
+
+
+@on_site()
+async def test_a_standby_that_was_stopped_fetches_the_state_at_the_start_of_its_window(site: Site) -> None:
+    standby = await follow_after(site, lambda: site.write("a"))
+    for value in "bcd":
+        await asyncio.sleep(20)
+        await site.write(value)
+        await site.back_up()
+    await standby.process(window_ms=10_000).catch_up()
+    assert HeldPoints(standby.node).times() == site.point_times[2:]
+
+
+@on_site()
 async def test_a_point_before_the_window_comes_from_the_store(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"))
     await site.write("b")
     await site.back_up()
-    await standby.process(window_ms=1).catch_up()
+    await standby.process(window_ms=0).catch_up()
     assert HeldPoints(standby.node).times() == site.point_times[1:]
     await standby.promote(site.point_times[0])
     assert await site.values() == {0: "a"}

@@ -151,8 +151,12 @@ class StagedLogs:
         self.held.add(HeldPoint(point, log_ids), cluster.history)
 
     async def keep_window(self, first_ms: int, last_ms: int) -> None:
-        """Remove the points outside of these times, and the logs and segments that only they have needed."""
-        times = [time_ms for time_ms in self.held.times() if first_ms <= time_ms <= last_ms]
+        """Keep the points that a time in this range selects, and the logs and segments that they need.
+
+        A time selects the latest point up to it, so the oldest point may be long before `first_ms`.
+        """
+        oldest_ms = max((time_ms for time_ms in self.held.times() if time_ms <= first_ms), default=first_ms)
+        times = [time_ms for time_ms in self.held.times() if oldest_ms <= time_ms <= last_ms]
         self.held.keep_only(times)
         self._remove_logs(unused_since_ms=times[0], kept=self.checkpoint.current)
         oldest = self.held.point(times[0])

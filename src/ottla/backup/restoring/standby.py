@@ -165,9 +165,11 @@ class Standby:
         if self._lack(self._newest):
             return [(last.series, last.point_number)]
         points = []
-        first_ms = max(held_ms + 1, last.point_ms - self._window_ms)
-        while last.point_ms >= first_ms:
+        first_ms = last.point_ms - self._window_ms
+        while last.point_ms > held_ms:
             points.append((last.series, last.point_number))
+            if last.point_ms <= first_ms:  # the state at the start of the window
+                break
             last = await repository.manifest(last.series, last.point_number - 1)
         return points[::-1]
 
