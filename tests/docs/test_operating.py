@@ -43,7 +43,7 @@ class Machine:
         for name, target in {"old": ROOT, "new": ROOT, "current": Path("old")}.items():
             (self.root / "opt/ottla" / name).symlink_to(target)
         self.runner = PageRunner(checkout(directory), self._adapt, timeout_s=240)
-        self.page = Sections(ROOT / "docs/operations/procedures.md", self.runner)
+        self.page = Sections(ROOT / "docs/operations/systemd.md", self.runner)
         for node_id, node in enumerate(NODES, 1):
             text = self.page.blocks["Configure"][node in BROKERS].text
             text = re.sub(r"(?<=/)(broker|controller)-1", node, re.sub(r"id=\d", f"id={node_id}", text))

@@ -1,4 +1,4 @@
-"""The recipes in docs/clients/recipes.md and services.md run with the real servers."""
+"""The recipes in docs/clients/recipes.md and error-handling.md run with the real servers."""
 
 import os
 import signal
@@ -29,7 +29,7 @@ GEVENT, UWSGI, CELERY = (
     block.text for block in blocks(ROOT / "docs/clients/recipes.md") if block.language == "shell"
 )
 RETRIES, BATCHES, STORED_OFFSETS, SUPERVISOR = (
-    block.text for block in blocks(ROOT / "docs/clients/services.md")
+    block.text for block in blocks(ROOT / "docs/clients/error-handling.md")
 )
 AROUND_RETRIES = """
 import asyncio, sys

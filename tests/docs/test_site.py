@@ -63,7 +63,7 @@ def pages_of(entry: Any) -> list[str]:
 
 
 def test_the_site_builds_without_warnings(site: Path) -> None:
-    assert (site / "tutorial/index.html").exists()
+    assert (site / "quickstart/index.html").exists()
 
 
 def test_a_checklist_has_boxes(site: Path) -> None:
@@ -110,7 +110,7 @@ def test_the_language_switch_leads_to_the_same_page_or_else_to_the_home_page(
     page.get_by_role("link", name="Español").click()
     expect(page).to_have_url(f"{address}es/guide/")
     expect(page.locator("html")).to_have_attribute("lang", "es")
-    expect(page.get_by_role("link", name="Primeros pasos")).to_be_visible()
+    expect(page.get_by_role("link", name="Inicio rápido")).to_be_visible()
     page.get_by_role("link", name="English").click()
     expect(page).to_have_url(f"{address}guide/")
     page.goto(f"{address}server/apis/")

@@ -72,7 +72,7 @@ def operator(addresses: list[str], tmp_path: Path, capsys: pytest.CaptureFixture
 def example(monkeypatch: pytest.MonkeyPatch) -> str:
     """The example of the page, for one broker without Connect."""
     monkeypatch.setenv("BILLING_PASSWORD", "swordfish")
-    (text,) = (block.text for block in blocks(ROOT / "docs/operations/apply.md") if block.language == "yaml")
+    (text,) = (block.text for block in blocks(ROOT / "docs/operations/gitops.md") if block.language == "yaml")
     return re.sub(r"connectors:\n( .*\n)+", "", text).replace(
         "replication_factor: 3", "replication_factor: 1"
     )

@@ -50,7 +50,7 @@ def test_the_examples_of_the_page_work(deployment: Deployment, database: Databas
     """)
     base, *additions = (
         dict(line.split("=", 1) for line in block.text.splitlines())
-        for block in blocks(ROOT / "docs/connectors/postgres.md")
+        for block in blocks(ROOT / "docs/connectors/cdc.md")
     )
     for number, more in enumerate(additions):
         keys = base | more | database.capture_keys() | JSON

@@ -66,7 +66,7 @@ def java_worker(directory: Path, bootstrap: str) -> WorkerProcess:
 
 
 def without_differences(node: Any) -> Any:
-    """Remove times and versions, and the differences that docs/connectors/postgres.md lists."""
+    """Remove times and versions, and the differences that docs/connectors/cdc.md lists."""
     if isinstance(node, list | tuple):
         return [
             without_differences(each) for each in node if "__debezium.context.runId" not in str(each)[:30]

@@ -1,4 +1,4 @@
-"""The procedures of docs/operations/growing.md move a cluster between Ottla and Apache Kafka."""
+"""The procedures of docs/operations/scaling.md move a cluster between Ottla and Apache Kafka."""
 
 from contextlib import closing
 from pathlib import Path
@@ -71,7 +71,7 @@ def test_a_cluster_moves_to_new_brokers_of_kafka_without_loss(tmp_path: Path, re
         Replicated(new, "orders", PARTITIONS - 1).create(replicas=[1, 2])
         traffic = Traffic(new, [Partition("orders", index) for index in range(PARTITIONS)])
         with closing(PageRunner(ROOT, timeout_s=200)) as runner:
-            Sections(ROOT / "docs/operations/growing.md", runner).run("With new brokers", old="1,2", new=new)
+            Sections(ROOT / "docs/operations/scaling.md", runner).run("With new brokers", old="1,2", new=new)
         for old in (1, 2):
             cluster.nodes.pop(old).stop()
         traffic.finish()

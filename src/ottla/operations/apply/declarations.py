@@ -1,4 +1,4 @@
-"""What the files can declare. docs/operations/apply.md shows each field."""
+"""What the files can declare. docs/operations/gitops.md shows each field."""
 
 from fnmatch import fnmatchcase
 from typing import Annotated, Literal
