@@ -38,14 +38,14 @@ def commit(directory: Path, message: str) -> None:
 
 @pytest.fixture(scope="module")
 def directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A checkout after a run, a mend and a second run."""
+    """A checkout after a run, a fix and a second run."""
     directory = tmp_path_factory.mktemp("journal")
     (directory / "tests").mkdir()
     (directory / "tests/test_it.py").write_text(_TESTS)
     subprocess.run(["git", "init"], cwd=directory, check=True)
     command = [sys.executable, "-m", "pytest", "-n1", "-p", "tests.support.journal", "--journal=journal"]
     command.append("--again=tests/test_it.py::test_is_affected")
-    for message in ("start", "a file was missing\n\nMends: tests/test_it.py::test_is_fixed"):
+    for message in ("start", "a file was missing\n\nFixes: tests/test_it.py::test_is_fixed"):
         commit(directory, message)
         subprocess.run(command, cwd=directory, env={"PYTHONPATH": str(ROOT), "PATH": os.environ["PATH"]})
         (directory / "fix").touch()
@@ -77,9 +77,8 @@ def test_a_test_that_has_passed_is_repeated_only_on_request(
         "3 passed, 3 failed, 1 skipped",
         "Start: 3 s",
         "test_is_skipped`: no engine",
-        "their mends\n\n- `tests/test_it.py::test_is_fixed`: a file was missing",
+        "after a fix\n\n- `tests/test_it.py::test_is_fixed`: a file was missing",
         "Failed tests\n\n- `tests/test_it.py::test_crashes`\n- `tests/test_it.py::test_fails_by_chance`",
-        "after a change\n\n- 2 in `tests`, on",
     ],
 )
 def test_the_page_has_the_result_of_each_test(
@@ -88,17 +87,17 @@ def test_the_page_has_the_result_of_each_test(
     assert expected in page(attempts, changes)
 
 
-def test_the_page_names_a_failed_test_that_its_mend_has_renamed(attempts: list[Result]) -> None:
-    mend = Change("1234567", "a better name", ["tests/test_it.py::test_old_name"])
-    assert "test_old_name`: a better name" in page(attempts, [mend])
+def test_the_page_names_a_failed_test_that_its_fix_has_renamed(attempts: list[Result]) -> None:
+    fix = Change("1234567", "a better name", ["tests/test_it.py::test_old_name"])
+    assert "test_old_name`: a better name" in page(attempts, [fix])
 
 
-@pytest.mark.parametrize(("mends", "count"), [([], 1), (["removed"], 0)])
-def test_the_failure_of_a_removed_test_counts_until_a_change_mends_it(
-    attempts: list[Result], mends: list[str], count: int
+@pytest.mark.parametrize(("fixes", "count"), [([], 1), (["removed"], 0)])
+def test_the_failure_of_a_removed_test_counts_until_a_change_fixes_it(
+    attempts: list[Result], fixes: list[str], count: int
 ) -> None:
     failure = attempts[0]._replace(test="removed", outcome="failed")
-    change = Change("1234567", "remove it", mends)
+    change = Change("1234567", "remove it", fixes)
     assert len(without_removed([failure], [change], start_s=failure.ended_s + 1)) == count
 
 

@@ -1,7 +1,7 @@
 """`python -m tools.docs.results JOURNAL START`: write the page of test results.
 
-The page is about the commit on which the run began. It names each later commit, and the tests that ran again.
-Fails if a test has failed, unless a later commit has mended it. START is a file that was touched when the run
+The page is about the commit on which the run began. It names each failed test, and its fix.
+Fails if a test has failed, unless a later commit has fixed it. START is a file that was touched when the run
 last started or continued.
 """
 
@@ -18,7 +18,7 @@ from typing import NamedTuple
 from tools.journal import Result, read_results
 
 _PAGE = Path(__file__).parents[2] / "docs/test-results.md"
-_MENDS = "Mends: "
+_FIXES = "Fixes: "
 _SUBJECTS = {
     "tests/cli": "Ottla's commands, and Kafka's tools beside the originals",
     "tests/client": "The Python client, with Ottla and with Apache Kafka",
@@ -56,8 +56,8 @@ class Change(NamedTuple):
 
     commit: str
     subject: str
-    mends: Sequence[str]
-    """The ids of tests, from the lines `Mends: ID` of its message."""
+    fixes: Sequence[str]
+    """The ids of tests, from the lines `Fixes: ID` of its message."""
 
 
 def page(attempts: Sequence[Result], changes: Sequence[Change]) -> str:
@@ -67,10 +67,10 @@ def page(attempts: Sequence[Result], changes: Sequence[Change]) -> str:
     figures = [f"{name}: {value}" for result in final for name, value in result.figures.items()]
     failed = [f"`{result.test}`" for result in final if result.outcome == "failed"]
     skipped = [f"`{result.test}`: {result.skip_reason}" for result in final if result.outcome == "skipped"]
-    mended = [
+    fixed = [
         f"`{test}`: {change.subject} (`{change.commit}`)"
         for change in changes
-        for test in change.mends
+        for test in change.fixes
         if test not in not_passed
     ]
     lines = [
@@ -78,21 +78,19 @@ def page(attempts: Sequence[Result], changes: Sequence[Change]) -> str:
         *_table(final),
         *_section("Measurements", sorted(figures)),
         *_section("Failed tests", sorted(failed)),
-        *_section("Tests that failed first, and their mends", sorted(mended)),
-        *_section("Changes after that commit", [f"`{each.commit}` {each.subject}" for each in changes]),
-        *_section("Tests that ran after a change", _later_runs(final, attempts[0].commit)),
+        *_section("Tests that failed, and passed after a fix", sorted(fixed)),
         *_section("Skipped tests", sorted(skipped)),
     ]
     return "\n".join(lines) + "\n"
 
 
 def counted(attempts: Iterable[Result], changes: Iterable[Change]) -> list[Result]:
-    """Return the last result of each test. A failure stays, unless a change says that it mends the test."""
-    mended = {test for change in changes for test in change.mends}
+    """Return the last result of each test. A failure stays, unless a change says that it fixes the test."""
+    fixed = {test for change in changes for test in change.fixes}
     final: dict[str, Result] = {}
     for attempt in attempts:
         known = final.get(attempt.test)
-        if known is None or known.outcome != "failed" or attempt.test in mended:
+        if known is None or known.outcome != "failed" or attempt.test in fixed:
             final[attempt.test] = attempt
     return list(final.values())
 
@@ -100,11 +98,11 @@ def counted(attempts: Iterable[Result], changes: Iterable[Change]) -> list[Resul
 def without_removed(attempts: Sequence[Result], changes: Iterable[Change], start_s: float) -> list[Result]:
     """Leave out renamed and removed tests: they have neither passed, nor run since the Unix time `start_s`.
 
-    A failure stays until a change mends it, so that removing a test can't hide it.
+    A failure stays until a change fixes it, so that removing a test can't hide it.
     """
-    mended = {test for change in changes for test in change.mends}
+    fixed = {test for change in changes for test in change.fixes}
     kept = {attempt.test for attempt in attempts if attempt.outcome == "passed" or attempt.ended_s > start_s}
-    kept |= {attempt.test for attempt in attempts if attempt.outcome == "failed"} - mended
+    kept |= {attempt.test for attempt in attempts if attempt.outcome == "failed"} - fixed
     return [attempt for attempt in attempts if attempt.test in kept]
 
 
@@ -148,15 +146,6 @@ def _table(results: Iterable[Result]) -> Iterator[str]:
             yield f"| {subject} | `{path}` | {passed:,} | {failed} | {skipped} |"
 
 
-def _later_runs(results: Iterable[Result], first_commit: str) -> list[str]:
-    later = Counter(
-        (_path_of(result), result.commit)
-        for result in results
-        if result.commit != first_commit and result.outcome != "skipped"
-    )
-    return [f"{count:,} in `{path}`, on `{commit}`" for (path, commit), count in sorted(later.items())]
-
-
 def _section(title: str, items: Sequence[str]) -> Iterator[str]:
     if items:
         yield f"\n## {title}\n"
@@ -168,7 +157,7 @@ def changes_since(commit: str, checkout: Path) -> list[Change]:
     command = ["git", "log", "-z", "--reverse", "--format=%h%n%B", f"{commit}..HEAD"]
     log = subprocess.run(command, cwd=checkout, capture_output=True, text=True, check=True).stdout
     return [
-        Change(name, subject, [line.removeprefix(_MENDS) for line in body if line.startswith(_MENDS)])
+        Change(name, subject, [line.removeprefix(_FIXES) for line in body if line.startswith(_FIXES)])
         for name, subject, *body in map(str.splitlines, log.split("\0")[:-1])
     ]
 
@@ -182,7 +171,7 @@ def main() -> None:
     print("The results are in docs/test-results.md.")
     if failed := sum(result.outcome == "failed" for result in counted(attempts, changes)):
         sys.exit(
-            f"Failed tests: {failed}. Commit each mend with a line `{_MENDS}TEST_ID`. "
+            f"Failed tests: {failed}. Commit each fix with a line `{_FIXES}TEST_ID`. "
             "The next `make nightly` repeats only those tests."
         )
 
