@@ -9,7 +9,6 @@ from textwrap import fill
 
 from bench import sizing
 from bench.before import without_before
-from bench.budgets import above_limits, short_of_kafka
 from bench.chart import chart
 from bench.figures import BUSIEST_BROKER, CPU_OF_NODES, MACHINE_IDLE, P50, P99, RESIDENT, shown
 from bench.highlights import ENGLISH, MEMORY, SPANISH, START, Language, found
@@ -80,7 +79,7 @@ def _hospital(results: Results) -> str:
 
 
 def _sizing(results: Results) -> str:
-    return _head("Work, with syncs", "One core serves", "Three brokers should serve at most") + "".join(
+    return _head("Work, with fsync", "One core serves", "Three brokers should serve at most") + "".join(
         _line(text, rates) for text, *rates in sizing.capacities(results.rows)
     )
 
@@ -102,8 +101,15 @@ def _home(results: Results, language: Language) -> str:
 def _readme(results: Results, language: Language) -> str:
     """Return the sentence on start and memory, with the command and the date of its run."""
     rows = dict(found(results))
-    figures = [_cells(rows[each], title)[0] for title in (OURS, KAFKA) for each in (START, MEMORY)]
+    figures = [_range(rows[each], title) for title in (OURS, KAFKA) for each in (START, MEMORY)]
     return language.readme.format(*_localized(figures, language), command=results.command, date=results.date)
+
+
+def _range(row: Row, title: str) -> str:
+    """Return the lowest and the highest measurement, or one figure if they are equal."""
+    values = row.by[title].values
+    limits = dict.fromkeys([shown(min(values)), shown(max(values))])
+    return "\N{EN DASH}".join(limits) + f" {row.figure.unit}"
 
 
 def _localized(cells: list[str], language: Language) -> list[str]:
@@ -142,8 +148,7 @@ def _section(title: str, rows: Sequence[Row]) -> str:
         )
         for row in main_figures(rows)
     ]
-    missed = _list("Over the budget", short_of_kafka(rows) + above_limits(rows))
-    return "".join([f"### {title}\n\n", _head("What", *columns), *lines, missed and f"\n{missed}"])
+    return "".join([f"### {title}\n\n", _head("What", *columns), *lines])
 
 
 def _origin(results: Results) -> str:

@@ -54,8 +54,8 @@ class Highlight(NamedTuple):
     spanish: str
 
 
-_SYNCED = "a hospital of 200 beds, with syncs"
-_UNSYNCED = "a hospital of 200 beds, without syncs"
+_SYNCED = "a hospital of 200 beds, with fsync"
+_UNSYNCED = "a hospital of 200 beds, without fsync"
 START = Highlight(
     "start of a formatted node",
     TIME,
@@ -67,31 +67,34 @@ HIGHLIGHTS = [
     Highlight(
         _SYNCED,
         CPU_OF_NODES,
-        "a hospital of 200 beds on six nodes, with TLS, ACLs and syncs: CPU",
-        "un hospital de 200 camas en seis nodos, con TLS, ACL y sincronización a disco: CPU",
+        "a hospital of 200 beds on six nodes, with TLS, ACLs and fsync: CPU",
+        "un hospital de 200 camas en seis nodos, con TLS, ACL y fsync: CPU",
     ),
     Highlight(
-        _SYNCED, P99, "… latency from gateway to reader, p99", "… latencia de la pasarela al lector, p99"
+        _SYNCED,
+        P99,
+        "… latency from gateway to consumer, p99",
+        "… latencia de la pasarela al consumidor, p99",
     ),
     Highlight(_SYNCED, RESIDENT, "… memory", "… memoria"),
     Highlight(_SYNCED, MACHINE_IDLE, "… idle time of the machine", "… tiempo libre de la máquina"),
-    Highlight(_UNSYNCED, CPU_OF_NODES, "the same without syncs: CPU", "lo mismo sin sincronización: CPU"),
+    Highlight(_UNSYNCED, CPU_OF_NODES, "the same without fsync: CPU", "lo mismo sin fsync: CPU"),
     Highlight(_UNSYNCED, P99, "… latency, p99", "… latencia, p99"),
     Highlight(_UNSYNCED, MACHINE_IDLE, "… idle time of the machine", "… tiempo libre de la máquina"),
     START,
     MEMORY,
     Highlight("kafka-topics --list", TIME, "`kafka-topics --list`", "`kafka-topics --list`"),
     Highlight(
-        "produce 100 B, 64 connections, with syncs",
+        "produce 100 B, 64 connections, with fsync",
         CPU_PER_REQUEST,
-        "CPU time per small write with syncs, 64 connections",
-        "tiempo de CPU por escritura pequeña con sincronización, 64 conexiones",
+        "CPU time per small write with fsync, 64 connections",
+        "tiempo de CPU por escritura pequeña con fsync, 64 conexiones",
     ),
     Highlight(
-        "librdkafka produces 1 kB, with syncs",
+        "librdkafka produces 1 kB, with fsync",
         THROUGHPUT,
-        "librdkafka produces 1 kB records, with syncs",
-        "librdkafka escribe registros de 1 kB, con sincronización",
+        "librdkafka produces 1 kB records, with fsync",
+        "librdkafka escribe registros de 1 kB, con fsync",
     ),
     Highlight("librdkafka consumes 1 kB", THROUGHPUT, "librdkafka consumes them", "librdkafka los lee"),
     Highlight(

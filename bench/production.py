@@ -138,4 +138,4 @@ def with_syncs(case: Case, nodes_of: Callable[[Contender], Nodes] = Contender.sh
         finally:
             asyncio.run(set_syncs(administrator, syncs=False))
 
-    return replace(case, title=f"{case.title}, with syncs", measure=measure, on=BOTH)
+    return replace(case, title=f"{case.title}, with fsync", measure=measure, on=BOTH)

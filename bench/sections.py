@@ -56,18 +56,18 @@ WORKS = (
     ("kafka-topics --list",),
     (
         "produce 100 B, 64 connections",
-        "produce 100 B, 64 connections, with syncs",
+        "produce 100 B, 64 connections, with fsync",
     ),
     ("fetch 100 B, 64 connections",),
     (
         "offset commit, 8 connections",
-        "offset commit, 8 connections, with syncs",
+        "offset commit, 8 connections, with fsync",
     ),
     (
         "librdkafka produces 1 kB",
-        "librdkafka produces 1 kB, with syncs",
+        "librdkafka produces 1 kB, with fsync",
         "librdkafka produces 1 kB over TLS",
-        "librdkafka produces 1 kB over TLS, with syncs",
+        "librdkafka produces 1 kB over TLS, with fsync",
         "three nodes, librdkafka produces 1 kB, acks=all",
     ),
     ("librdkafka consumes 1 kB",),
@@ -79,7 +79,7 @@ WORKS = (
     ("librdkafka produces one after the other", "three nodes, produce 100 B, acks=all, 1 connection"),
     (
         "50 producers commit transactions",
-        "50 producers commit transactions, with syncs",
+        "50 producers commit transactions, with fsync",
     ),
     ("1,000 topics in one call",),
     ("back up 2 GB",),

@@ -26,14 +26,14 @@ class _Work(NamedTuple):
 _WORK = (
     _Work(
         "small writes, one record in each request",
-        "produce 100 B, 64 connections, with syncs",
+        "produce 100 B, 64 connections, with fsync",
         CPU_PER_REQUEST,
     ),
-    _Work("writes in batches", "librdkafka produces 1 kB, with syncs", CPU_PER_MB),
-    _Work("the same over TLS", "librdkafka produces 1 kB over TLS, with syncs", CPU_PER_MB),
+    _Work("writes in batches", "librdkafka produces 1 kB, with fsync", CPU_PER_MB),
+    _Work("the same over TLS", "librdkafka produces 1 kB over TLS, with fsync", CPU_PER_MB),
     _Work("reads in batches", "librdkafka consumes 1 kB", CPU_PER_MB, is_replicated=False),
-    _Work("commits of offsets", "offset commit, 8 connections, with syncs", CPU_PER_REQUEST),
-    _Work("transactions", "50 producers commit transactions, with syncs", CPU_PER_COMMIT),
+    _Work("commits of offsets", "offset commit, 8 connections, with fsync", CPU_PER_REQUEST),
+    _Work("transactions", "50 producers commit transactions, with fsync", CPU_PER_COMMIT),
 )
 
 

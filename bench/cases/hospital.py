@@ -1,4 +1,4 @@
-"""The load of a hospital on a cluster with the settings for production, with and without syncs.
+"""The load of a hospital on a cluster with the settings for production, with and without fsync.
 
 The CPU time follows the number of requests more than that of records. So the small hospital has fewer
 gateways and transactions, and leaves two cores some idle time. All cases share one cluster and its warm-up.
@@ -243,12 +243,12 @@ def _read(
 
 
 def _case(load: _Load, on: tuple[type[Contender], ...], *, syncs: bool) -> Case:
-    title = f"a hospital of {load.beds:,} beds, {'with' if syncs else 'without'} syncs"
+    title = f"a hospital of {load.beds:,} beds, {'with' if syncs else 'without'} fsync"
     return Case(title, partial(_measure, load=load, syncs=syncs), on, alone=True)
 
 
 def _quiet_case(flow: Flow) -> Case:
-    title = f"{flow.per_second} records a second over {flow.partitions} partitions, with syncs"
+    title = f"{flow.per_second} records a second over {flow.partitions} partitions, with fsync"
     return Case(title, partial(_measure, load=_QUIET._replace(flows=(flow,)), syncs=True), alone=True)
 
 

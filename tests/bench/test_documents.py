@@ -11,7 +11,7 @@ from bench import documents
 from tests.support.paths import ROOT
 
 PAGES = ("README.md", "README.es.md", "docs/index.md", "docs/es/index.md", "docs/performance.md")
-SMALL = "a hospital of 200 beds, with syncs"
+SMALL = "a hospital of 200 beds, with fsync"
 
 
 def row(section: str, case: str, figure: Figure, ours: float, theirs: float, flaw: str = "") -> Row:
@@ -52,7 +52,7 @@ def test_a_peer_that_fell_behind_gets_no_ratio_and_the_pages_say_why(tmp_path: P
 
 
 def test_the_variants_of_a_work_count_once_with_the_worst_for_ottla() -> None:
-    rows = [*hospital(SMALL, 10, 20), *hospital("a hospital of 200 beds, without syncs", 30, 20)]
+    rows = [*hospital(SMALL, 10, 20), *hospital("a hospital of 200 beds, without fsync", 30, 20)]
     assert "better in 2 of 3 kinds of work, and its peer in 1." in documents.summary(results_of(rows))
 
 
