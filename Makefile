@@ -130,7 +130,7 @@ lock: $(VENV)/bin/uv
 	$(PIN) pyproject.toml --all-extras --group=run --group=integration -o constraints.txt
 	$(PIN) pyproject.toml --extra=all --constraints=constraints.txt --generate-hashes -o requirements/image.txt
 	$(PIN) --group=compile --constraints=constraints.txt --generate-hashes -o requirements/image-build.txt
-	$(PIN) pyproject.toml --extra=server --extra=streams --extra=connect --group=frameworks -o requirements/frameworks.txt
+	$(PIN) pyproject.toml --extra=server --extra=streams --extra=parquet --group=frameworks -o requirements/frameworks.txt
 
 $(VENV)/bin/uv:
 	@$(INSTALL) run

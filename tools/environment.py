@@ -31,7 +31,7 @@ _EXTRAS = {
     "hospital": [*_PRODUCTS, "mqtt", "postgres"],
     "test": ["all", "rocksdb"],
     "integration": ["all", "rocksdb"],
-    "frameworks": _PRODUCTS,
+    "frameworks": [*_PRODUCTS, "parquet"],
 }
 """The extras whose packages a dependency group needs. Ottla itself is not installed, but runs from src/."""
 _DEBIAN_PACKAGE = f"python3.{sys.version_info.minor}"
