@@ -97,7 +97,7 @@ def test_no_procedure_loses_or_doubles_a_record(production: Production) -> None:
     load = Load(f"127.0.0.1:{ports[19091]},127.0.0.1:{ports[19092]}", authority)
     with load.running():
         production.run("echo OTTLA_IMAGE=ottla:7.6.0 >> .env")
-        production.follow("Upgrade")
+        production.follow("Rolling upgrade")
         expect_nodes_were_replaced_one_at_a_time(production)
         load.expect_progress()
         production.follow("Add a broker")
@@ -133,7 +133,7 @@ def test_a_broker_with_a_new_disk_serves_the_history_from_s3(production: Product
     load = Load(f"127.0.0.1:{production.ports[19091]}", production.directory / "ca.crt")
     with history.s3_store(page, tmp_path, gateway.strip()) as store, load.running():
         (production.directory / "tiering.env").write_text(store.settings + store.variables)
-        production.follow("Upgrade")
+        production.follow("Rolling upgrade")
         controllers = production.run("docker compose ps -q controller-{1,2,3}")
         history.move_history_to_the_store(admin, list_logs)
         production.run(
@@ -189,7 +189,7 @@ def test_each_secret_changes_under_load_and_the_old_one_never_works_again(produc
     production.run(
         "mkdir -m 777 old; docker compose run --rm -T admin tar -cC /etc/kafka/secrets . | tar -xC old"
     )
-    production.follow("Prepare a new authority")
+    production.follow("Prepare a new CA")
     broker = ("127.0.0.1", production.ports[19091])
     authority = production.directory / "ca.crt"
     load = Load(f"127.0.0.1:{broker[1]}", authority)
@@ -198,14 +198,14 @@ def test_each_secret_changes_under_load_and_the_old_one_never_works_again(produc
         production.follow("Renew the certificates")
         assert ssl.get_server_certificate(broker) != certificate
         load.expect_progress()
-        production.follow("Change the authority")
-        password = production.follow("Change a password").splitlines()[-1]
+        production.follow("Rotate the CA")
+        password = production.follow("Rotate a password").splitlines()[-1]
         for user in ("lab", "prometheus"):  # the second is not the documented way
             production.run(
                 f"./ottla configs --alter --entity-type users --entity-name {user} "
                 "--add-config 'SCRAM-SHA-512=[password=by-hand]'"
             )
-        production.follow("Change the key of the backup")
+        production.follow("Rotate the backup key")
         load.expect_no_outage()
         log = production.run("docker compose logs broker-{1,2,3}")
         assert set(re.findall(r"prometheus is Denied operation = (\w+) .* = (\S+) for request", log)) <= {

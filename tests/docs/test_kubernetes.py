@@ -87,7 +87,9 @@ def test_no_procedure_loses_or_doubles_a_record(release: Release) -> None:
         pods = release.node_pods()
         release.follow("Add a broker")
         assert load.brokers_with_replicas() == {0, 1, 2, 3}
-        assert "not decommissioned: 3" in release.follow("Upgrade", succeeds=False)  # to three brokers
+        assert "not decommissioned: 3" in release.follow(
+            "Rolling upgrade", succeeds=False
+        )  # to three brokers
         assert len(release.node_pods()) == 7
         release.follow("Remove a broker")
         assert load.brokers_with_replicas() == {0, 1, 2}
@@ -118,7 +120,7 @@ def test_a_broker_with_a_new_disk_serves_the_history_from_s3(release: Release) -
         (release.directory / "tiering.env").write_text(store.variables)
         for key, values in yaml.safe_load(store.settings).items():
             release.values[key] |= values
-        release.follow("Keep history in S3")
+        release.follow("Tiered storage in S3")
         history.move_history_to_the_store(admin, list_logs)
         release.follow("Enlarge or replace a disk")
         history.expect_leader_without_history(admin, 0, list_logs)
@@ -140,7 +142,7 @@ def test_a_promoted_standby_has_all_records(release: Release) -> None:
     listed = release.run("kubectl exec kafka-broker-0 -- ottla standby list --dir /var/lib/kafka/data/logs")
     point = listed.split()[-1]
     release.values["restore"] = _STORE | {"at": point, "brokers": 3}
-    release.follow("Upgrade")
+    release.follow("Rolling upgrade")
     release.run("kubectl rollout status deploy/kafka-backup --timeout=10m")
     load.expect_all_records()
 
@@ -157,14 +159,14 @@ def test_every_secret_changes_under_load_and_stays_changed(release: Release) -> 
     # librdkafka reads its authorities only once, so the application restarts when it gets the next one.
     load = Load(f"{release.host}:30090,{release.host}:30091", release.directory / "ca.crt")
     with load.running():
-        release.follow("Change a password")
+        release.follow("Rotate a password")
         renew_certificates(release)
         change_backup_key(release)
         skipped = release.run(f"{_UPGRADE} --set 'secrets.authorities={{second}}'", succeeds=False)
         assert "First upgrade with secrets.authorities: [first, second]" in skipped
-        release.follow("Prepare a new authority")
+        release.follow("Prepare a new CA")
     with load.running():
-        release.follow("Change the authority")
+        release.follow("Rotate the CA")
         load.expect_no_outage()
         expect_only_new_secrets(release, old_passwords)
         release.run("kubectl delete pods --all")
@@ -245,7 +247,7 @@ def renew_certificates(release: Release) -> None:
 def change_backup_key(release: Release) -> None:
     (release.directory / "backup.env").write_text("OTTLA_BACKUP_KEY=the-second-key-of-the-test\n")
     release.values["backup"] = _STORE | {"url": "/backups/second", "secret": "kafka-backup-2"}
-    release.follow("Change the key of the backup")
+    release.follow("Rotate the backup key")
 
 
 def expect_only_new_secrets(release: Release, old_passwords: dict[str, str]) -> None:
@@ -327,14 +329,14 @@ def upgrade_with_obstacles(release: Release) -> None:
     """A bad setting costs one node, and no broker restarts while a topic needs all its replicas."""
     pods = release.node_pods()
     release.values["config"]["num.partitions"] = "many"
-    assert "kafka-controller-0 can't start" in release.follow("Upgrade", succeeds=False)
+    assert "kafka-controller-0 can't start" in release.follow("Rolling upgrade", succeeds=False)
     assert len(release.node_pods() & pods) == 5
 
     release.values["config"]["num.partitions"] = 3
     release.run(f"{_ADMIN} topics create fragile --config min.insync.replicas=3")
-    assert "fragile" in release.follow("Upgrade", succeeds=False)
+    assert "fragile" in release.follow("Rolling upgrade", succeeds=False)
     assert len(release.node_pods() & pods) == 3
 
     release.run(f"{_ADMIN} topics delete fragile --yes")
-    release.follow("Upgrade")
+    release.follow("Rolling upgrade")
     assert not release.node_pods() & pods

@@ -119,7 +119,7 @@ def start(machine: Machine) -> None:
 
 
 def restart_and_upgrade(machine: Machine) -> None:
-    for heading in ("Restart without a pause", "Upgrade"):
+    for heading in ("Rolling restart", "Rolling upgrade"):
         for node_id, node in enumerate(NODES, 1):
             machine.page.run(heading, 0, node=node, id=node_id, version="new")
         machine.wait_until_whole()

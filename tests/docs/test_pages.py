@@ -50,6 +50,7 @@ RUN_BY_OTHER_TESTS = {
     "docs/operations/privacy.md",
     "docs/operations/security.md",
     "docs/clients/recipes.md",
+    "docs/clients/data-frames.md",
 }
 """Other files of this folder, and test_securing.py, run them."""
 WITH_FRAGMENTS = {

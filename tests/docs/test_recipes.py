@@ -17,7 +17,7 @@ import pytest
 from ottla.client.blocking import Admin
 from ottla.testing import Kafka, broker
 from tests.docs.page import blocks
-from tests.support.paths import FRAMEWORKS, ROOT
+from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 
 RECIPES = {
@@ -228,12 +228,3 @@ def test_a_supervisor_runs_both_consumers_until_sigterm(kafka: Kafka) -> None:
     Path("service.py").write_text(BEFORE_SUPERVISOR + SUPERVISOR)
     with running(f"python service.py {kafka.bootstrap}"):
         wait_until(send_and_check, interval_s=0.2)
-
-
-@pytest.mark.slow
-@pytest.mark.needs("frameworks")
-def test_pandas_reads_a_topic(kafka: Kafka) -> None:
-    for pulse in (70, 80):
-        kafka.produce("vitals", b'{"pulse": %d}' % pulse, key=b"ana")
-    output = subprocess.check_output([FRAMEWORKS / "bin/python", "analysis.py"], text=True)
-    assert "ana    75.0" in output

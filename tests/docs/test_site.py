@@ -20,6 +20,37 @@ from tests.support.paths import ROOT
 from tests.system.console.browser import WIDTHS, chromium, new_page
 
 PROJECT = tomllib.loads((ROOT / "zensical.toml").read_text(encoding="utf-8"))["project"]
+TERMS_BY_PAGE = {
+    "quickstart": ["quickstart"],
+    "troubleshooting": ["troubleshooting", "under-replicated partitions"],
+    "clients/data-frames": ["data frame"],
+    "clients/error-handling": [
+        *("error handling", "retry", "backpressure", "graceful shutdown"),
+        *("health check", "liveness", "readiness"),
+    ],
+    "clients/integrations": ["Spark", "Flink"],
+    "clients/recipes": ["outbox"],
+    "connect/transformations": ["single message transform", "SMT"],
+    "connectors/cdc": ["change data capture", "CDC", "snapshot", "Debezium"],
+    "connectors/sql": ["upsert"],
+    "operations/backup": ["point-in-time recovery"],
+    "operations/dead-letter-queues": ["dead-letter queue", "DLQ"],
+    "operations/disaster-recovery": ["disaster recovery", "runbook", "RPO", "RTO", "failover", "failback"],
+    "operations/everyday-tasks": ["consumer lag"],
+    "operations/gitops": ["GitOps"],
+    "operations/load-tests": ["soak test"],
+    "operations/poison-pills": ["poison pill", "reprocessing"],
+    "operations/production": ["high availability", "capacity planning", "rack awareness"],
+    "operations/security": ["mTLS", "credential rotation"],
+    "operations/systemd": ["rolling upgrade", "rolling restart"],
+    "operations/tiered-storage": ["tiered storage", "encryption at rest"],
+    "schemas/tutorial": ["schema evolution"],
+    "server/guarantees": ["fsync", "durability", "idempotence", "exactly-once"],
+    "server/log": ["log compaction", "retention", "tombstone"],
+    "streams/applications": ["state store"],
+    "streams/event-time": ["watermark", "late records"],
+    "streams/interactive-queries": ["interactive queries"],
+}
 
 
 @pytest.fixture(scope="module")
@@ -116,3 +147,24 @@ def test_the_language_switch_leads_to_the_same_page_or_else_to_the_home_page(
     page.goto(f"{address}server/apis/")
     page.get_by_role("link", name="Español").click()
     expect(page).to_have_url(f"{address}es/")
+
+
+@pytest.mark.slow
+@pytest.mark.needs("chromium")
+def test_a_search_for_a_standard_term_shows_its_page_among_the_first_three_results(
+    address: str, page: Page
+) -> None:
+    page.goto(address, wait_until="networkidle")
+    page.locator(".md-search__button").click()
+    field, results = page.get_by_role("combobox"), page.locator("ol a[href*='?h=']")
+    missed = {}
+    for name, terms in TERMS_BY_PAGE.items():
+        for term in terms:
+            field.fill("")
+            expect(results).to_have_count(0)
+            field.fill(term)
+            expect(results.first).to_be_visible()
+            found = [link.evaluate("link => link.pathname").strip("/") for link in results.all()[:3]]
+            if name not in found:
+                missed[term] = found
+    assert not missed, str(missed)

@@ -29,7 +29,7 @@ Import the names on this page from `ottla.connect`, and those for tests from `ot
 _SETTINGS: Final = """\
 # Settings of Connect
 
-The keys of workers, connectors, converters and transformations. [Run Connect](workers.md) explains them.
+The settings of workers, connectors, converters and transformations. [Run Connect](workers.md) explains them.
 """
 _WITH_BASES: Final[dict[type, list[type]]] = {
     connect.Source: [Plugin, Connector],

@@ -25,7 +25,7 @@ from tools.docs.descriptions import (
 _HEAD: Final = """\
 # Reference of the Python client
 
-Import the names on this page from `ottla.client`. [Clients for Python](python.md) shows how to use
+Import the names on this page from `ottla.client`. [Python client](python.md) shows how to use
 them.
 """
 _CLIENTS: Final = ("Producer", "Consumer", "ShareConsumer", "Admin")

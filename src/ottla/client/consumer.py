@@ -216,7 +216,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     def stored_offsets(self) -> OffsetLoader | None:
         """Your function that reads offsets from your own database, or None. Set it before `start`.
 
-        The function gets newly assigned partitions, and returns the offset of the next record to read for
+        The function takes newly assigned partitions, and returns the offset of the next record to read for
         each partition that it knows. The other partitions start at `auto_offset_reset`. A plain function runs
         in a thread. `process` then handles the records of each partition strictly in order.
 
@@ -302,8 +302,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         Args:
             handler: A coroutine function, or a plain function, which runs in a thread.
             concurrency: How many calls run at once. Records with the same key keep their order.
-            batch_size: With this, `handler` gets lists of up to so many records. After an error, it gets each
-                record of that list again, in a list of its own. Only these calls count as attempts.
+            batch_size: Pass `handler` lists of up to this many records. After an error, retry each
+                record of that list in a list of its own. Only these calls count as attempts.
             batch_wait_ms: How long the first record of a batch waits for a full batch.
             retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
             outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
@@ -311,8 +311,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             permanent_errors: Error classes that need no retry.
             handler_timeout_ms: A longer call is cancelled, and is a failed attempt. Default:
                 `max_poll_interval_ms`.
-            dead_letter_topic: Gets the records that still fail after all retries. If an operator replays
-                such a record, `handler` gets it again, with `is_replay`.
+            dead_letter_topic: Receives the records that fail after all retries. If an operator replays
+                such a record, `handler` receives it again, with `is_replay`.
             accepts_replays: Only needed with `stored_offsets`. Confirms that `handler` does not store the
                 offset of a record with `is_replay`, which would move the stored offset back.
 
@@ -380,7 +380,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             permanent_errors: Error classes that need no retry.
             handler_timeout_ms: A longer call is cancelled, and is a failed attempt. Default:
                 `max_poll_interval_ms`.
-            dead_letter_topic: Gets the records that still fail after all retries, in a transaction too.
+            dead_letter_topic: Receives, in a transaction, the records that fail after all retries.
 
         Raises:
             ValueError: The producer has no `transactional_id`, or the consumer no `group_id`.

@@ -257,7 +257,7 @@ class Producer(TransactionMethods):
         In a handler of `process`, the handler's record is handled only when this record is written.
 
         Args:
-            on_delivery: A plain function that gets the RecordMetadata or the ApiError of the record. Its own
+            on_delivery: A plain function that takes the RecordMetadata or the ApiError of the record. Its own
                 errors are logged. The other arguments are those of `send`.
 
         Raises:

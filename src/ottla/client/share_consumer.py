@@ -52,7 +52,7 @@ AcknowledgementCallback = Callable[[Sequence[AcknowledgedOffsets]], None]
 
 
 class ShareConsumer(Generic[Key, Value]):
-    """Reads records that no other consumer of the group gets at the same time.
+    """A share group's consumer: each record is locked for one member at a time.
 
     Use it with `async with` and `async for`. A record counts as accepted when your code asks for the next
     one, unless you call `acknowledge` before. A record that is not accepted is delivered again.
@@ -263,7 +263,7 @@ class ShareConsumer(Generic[Key, Value]):
             permanent_errors: Error classes that need no retry.
             handler_timeout_ms: A longer call is cancelled, and is a failed attempt. Default:
                 five minutes.
-            dead_letter_topic: Gets the records that still fail after all retries. They are then rejected.
+            dead_letter_topic: Receives the records that fail after all retries. They are then rejected.
 
         Raises:
             Exception: The last error of a record, if there is no `dead_letter_topic`. The record is released.

@@ -22,7 +22,7 @@ _log = logging.getLogger("ottla.client")
 
 
 class Supervisor:
-    """Runs the consumers of one service. If one of them fails or ends, all stop.
+    """Runs the consumers of one service. If one consumer fails or returns, all stop.
 
     Call `run` if the consumers are the main work of the process. In a web server, use `async with`: the
     consumers run during the block, and the end of the block raises the error of a failed consumer.

@@ -29,7 +29,7 @@ else:
 class Topic(Generic[Key, Value]):
     """A topic with the types of its keys and values.
 
-    `key` and `value` are types or serdes. Without them, the records have bytes or None.
+    `key` and `value` are types or serdes. The default for both is bytes or None.
 
     Example:
         ```python

@@ -77,7 +77,7 @@ def setting(
         syntax: The syntax of a value that can contain a secret. Responses hide a `URL` with user info or a
             query, a `JDBC` URL with a password, and a value that does not have the syntax. Logs hide these
             parts, and the credentials in `JAAS` and in HTTP `HEADERS`.
-        check: Gets each value except None. Raises ValueError with the reason to refuse it.
+        check: Takes each value except None. Raises ValueError with the reason to refuse it.
 
     Example:
         ```python

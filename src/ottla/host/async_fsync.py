@@ -35,7 +35,7 @@ _IOCB_FLAG_RESFD: Final = 1
 
 
 class AsyncFsync:
-    """A context in which the kernel runs up to `capacity` syncs in parallel."""
+    """A context in which the kernel runs up to `capacity` fsyncs in parallel."""
 
     def __init__(self, capacity: int) -> None:
         """Raises OSError if the system lacks or refuses asynchronous I/O."""
@@ -53,7 +53,7 @@ class AsyncFsync:
         self._pointers = (ctypes.c_void_p * capacity)(*addresses)
         self._context = ctypes.c_long()
         self.eventfd = os.eventfd(0, os.EFD_CLOEXEC | os.EFD_NONBLOCK)
-        """A descriptor that becomes readable when a sync has ended."""
+        """A descriptor that becomes readable when an fsync has ended."""
         try:
             self._call(numbers.io_setup, capacity, ctypes.addressof(self._context))
         except OSError:
@@ -61,7 +61,7 @@ class AsyncFsync:
             raise
 
     def submit(self, syncs: Sequence[tuple[int, int]]) -> int:
-        """Start a sync for each pair of a token and a descriptor, which the caller may close afterwards.
+        """Start an fsync for each pair of a token and a descriptor, which the caller may close afterwards.
 
         Return how many have started, because the kernel stops at the first sync that it refuses. Raises
         OSError if none has started.
@@ -74,7 +74,7 @@ class AsyncFsync:
         )
 
     def collect(self, *, at_least: int = 0) -> list[tuple[int, OSError | None]]:
-        """Return the token and the error of each sync that has ended. Blocks only for `at_least` syncs."""
+        """Return the token and the error of each fsync that has ended. Blocks only for `at_least` fsyncs."""
         with suppress(BlockingIOError):
             os.eventfd_read(self.eventfd)
         events = ctypes.addressof(self._events)
@@ -85,7 +85,7 @@ class AsyncFsync:
         ]
 
     def close(self) -> None:
-        """Wait for all syncs, and free the context."""
+        """Wait for all fsyncs, and free the context."""
         self._call(self._numbers.io_destroy, self._context.value)
         os.close(self.eventfd)
 

@@ -127,7 +127,7 @@ class Disk(Protocol):
         """
 
     def rename(self, old: str, new: str, *, durable: bool = True) -> None:
-        """Rename a file or directory, and sync its new parent unless `durable` is False.
+        """Rename a file or directory, and fsync its new parent unless `durable` is False.
 
         A sync can take tens of milliseconds. It is not needed for a file that is about to be deleted.
         """
@@ -143,7 +143,7 @@ class Disk(Protocol):
         """Return the total and usable bytes of the volume with `path`."""
 
     def sync_later(self, files: Sequence[File], done: Done, directories: Sequence[str] = ()) -> None:
-        """Sync `files`, then `directories`, in the background. Then call `done` on the event loop."""
+        """Fsync `files`, then `directories`, in the background. Then call `done` on the event loop."""
 
     def change_later(self, directory: str, work: "Callable[[Disk], None]", done: Done) -> None:
         """Call `work` in a worker of `directory`, then `done` on the event loop.

@@ -80,7 +80,7 @@ class App:
         *topics: Topic[Key, Value],
         timestamp: Callable[[ConsumerRecord[Key, Value]], int | datetime] | None = None,
     ) -> Stream[Key, Value]:
-        """Read topics as a stream. All of them must have the same types.
+        """Read topics as a stream. The topics must have the same types.
 
         Args:
             timestamp: Returns the time of a record, as a datetime with a zone or in milliseconds since 1970.
@@ -111,7 +111,7 @@ class App:
             ttl: A key without a record for this duration is deleted from the table. The topic keeps it.
             history: Keeps earlier values for this duration. A join then combines each record of a stream with
                 the value at its timestamp, even if one of them arrives late (KIP-914).
-            timestamp: As in `stream`. It also gets deletions, whose value is None.
+            timestamp: As in `stream`. It is also called for tombstones, whose value is None.
             late: What happens to records that are older than the history, as in `GroupedStream.windowed_by`.
 
         Raises:
@@ -143,7 +143,7 @@ class App:
         run_command(self, arguments)
 
     def run(self, *, processes: int = 1) -> None:
-        """Process records until the program gets SIGINT or SIGTERM.
+        """Process records until the program receives SIGINT or SIGTERM.
 
         Several `processes` share the work. A process that is killed is restarted, with a growing delay.
         A failure is raised to the caller. `main` prints it as a message instead.
@@ -263,7 +263,7 @@ class App:
     def pause(self) -> None:
         """Process no further records in this process until `resume` (KIP-834). Any thread may call this.
 
-        The process keeps its tasks, updates standby replicas and global tables, and answers queries.
+        The process keeps its tasks, updates standby replicas and global tables, and serves queries.
         """
         self.is_paused = True
 

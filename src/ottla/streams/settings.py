@@ -72,7 +72,7 @@ class StreamsSettings(ClientSettings):
     During an outage, a task waits without limit, and skips no record.
     """
     permanent_errors: ErrorClasses = ()
-    """Error classes after which a record gets no retry."""
+    """Error classes that are never retried."""
     handler_timeout_ms: int | None = None
     """The time limit for one call of a step. Default: `max_poll_interval_ms`.
 
@@ -110,7 +110,7 @@ class StreamsSettings(ClientSettings):
     group_instance_id: str | None = None
     """A stable name for this process, so that it gets its partitions back after a restart (KIP-345)."""
     application_server: str | None = None
-    """Address at which this process answers queries, such as `localhost:8080`."""
+    """Address at which this process serves interactive queries, such as `localhost:8080`."""
     application_server_keystore_location: str | None = None
     """File with the key and certificate for queries over HTTPS. Default: `ssl_keystore_location`."""
     application_server_keystore_password: str | None = None

@@ -195,8 +195,10 @@ CONNECT = [
     Step("connect start $S --port $PORT &", "is ready"),
     Step("connect apply connectors --connect $URL --yes", "lines"),
     Step("connect apply connectors --connect $URL --yes --json", '"status": "done"'),
-    Step("connect snapshot lines public.beds --connect $URL --yes [--json]", "Only change capture", code=1),
-    Step("connect dismiss lines --connect $URL [--json]", "Only change capture", code=1),
+    Step(
+        "connect snapshot lines public.beds --connect $URL --yes [--json]", "Only change data capture", code=1
+    ),
+    Step("connect dismiss lines --connect $URL [--json]", "Only change data capture", code=1),
     Step("connect confirm-offsets --yes --connect $URL [--json]", "was not restored", code=1),
     Step("connect show --connect $URL [--json]", "lines.*RUNNING", waits=True),
     Step("tail lines $B --no-follow", "one", waits=True),

@@ -1,4 +1,4 @@
-"""Each process answers queries for all keys."""
+"""Each process serves interactive queries for all keys."""
 
 import asyncio
 import re

@@ -15,13 +15,14 @@ from urllib.request import urlopen
 
 import psycopg
 import pytest
+from sqlalchemy.exc import IntegrityError
 
 from ottla.testing import broker
 from ottla.testing.registries import schema_registry
 from tests.docs.page import blocks
 from tests.support.console import console
 from tests.support.paths import ROOT
-from tests.support.postgres import Database, Postgres
+from tests.support.postgres import PASSWORD, USER, Database, Postgres
 from tests.system.connect.worker_process import WorkerProcess
 from tests.system.connectors.debezium_cases import CONNECTOR
 from tests.system.connectors.deployment import OUTAGES, Deployment, deployed
@@ -29,6 +30,10 @@ from tests.system.connectors.deployment import OUTAGES, Deployment, deployed
 pytestmark = pytest.mark.needs("postgres")
 JSON = {"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"}
 ROWS = 5_000
+EXAMPLE, *ADDITIONS = (
+    dict(line.split("=", 1) for line in block.text.splitlines())
+    for block in blocks(ROOT / "docs/connectors/cdc.md")
+)
 
 
 @pytest.fixture(scope="module")
@@ -48,18 +53,34 @@ def test_the_examples_of_the_page_work(deployment: Deployment, database: Databas
         create table beds as select 7 id;
         create table outbox as select 1 id, 'stay' aggregatetype, 7 aggregateid, '{"bed": 7}'::jsonb payload
     """)
-    base, *additions = (
-        dict(line.split("=", 1) for line in block.text.splitlines())
-        for block in blocks(ROOT / "docs/connectors/cdc.md")
-    )
-    for number, more in enumerate(additions):
-        keys = base | more | database.capture_keys() | JSON
+    for number, more in enumerate(ADDITIONS):
+        keys = EXAMPLE | more | database.capture_keys() | JSON
         keys |= dict.fromkeys(("name", "slot.name", "publication.name"), f"example_{number}")
         deployment.worker.put(keys.pop("name"), keys.pop("connector.class"), **keys)
     assert values(deployment, "hospital.public.beds", 1) == [{"id": 7, "__op": "r"}]
     assert values(deployment, "outbox.event.stay", 1) == [{"bed": 7}]
-    for number in range(len(additions)):
+    for number in range(len(ADDITIONS)):
         deployment.worker.request("DELETE", f"/connectors/example_{number}")
+
+
+def test_the_outbox_recipe_publishes_only_the_events_of_committed_transactions(
+    deployment: Deployment, database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    url = f"postgresql+psycopg://{USER}:{PASSWORD}@127.0.0.1:{database.port}/{database.name}"
+    monkeypatch.setenv("DATABASE_URL", url)
+    recipe: dict[str, Any] = {}
+    *_, outbox = blocks(ROOT / "docs/clients/recipes.md")
+    exec(outbox.text, recipe)
+    keys = EXAMPLE | ADDITIONS[-1] | database.capture_keys() | JSON
+    deployment.worker.put(keys.pop("name"), keys.pop("connector.class"), **keys)
+    recipe["admit"]("ana", 7)
+    assert deployment.kafka.read("outbox.event.admission", 1, timeout_ms=120_000)[0].header("id")
+    with pytest.raises(IntegrityError):
+        recipe["admit"]("luis", 7)
+    recipe["admit"]("luis", 8)
+    recipe["engine"].dispose()
+    assert values(deployment, "outbox.event.admission", 2) == [{"bed": 7}, {"bed": 8}]
+    deployment.worker.request("DELETE", "/connectors/hospital")
 
 
 def test_the_status_of_a_running_task_has_its_warning(deployment: Deployment, database: Database) -> None:

@@ -1,4 +1,4 @@
-"""`ottla apply`: make topics, users, ACLs, schemas and connectors equal to files."""
+"""`ottla apply`: configure topics, users, ACLs and more from files (GitOps)."""
 
 import asyncio
 import json

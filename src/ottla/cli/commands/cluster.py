@@ -120,7 +120,7 @@ def _power_cut(state: ClusterState) -> list[str]:
     if state.durability.survives_power_cut:
         return ["A power cut of all nodes loses no acknowledged records."]
     if state.durability.unsynced_brokers:
-        advice = "To sync each write before it is acknowledged:"
+        advice = "To fsync each write before it is acknowledged:"
         change = f"--entity-type brokers --entity-default --add-config {BROKER_SETTING}=1"
     else:
         topic, *others = state.durability.unsynced_topics

@@ -1,4 +1,4 @@
-"""`ottla dead-letters`: list the records that have failed, and replay or discard them."""
+"""`ottla dead-letters`: list, replay or discard records in dead-letter queues (DLQ)."""
 
 import json
 import sys

@@ -1,4 +1,4 @@
-"""`ottla export`: write the files from which `apply` makes an equal cluster."""
+"""`ottla export`: write a cluster's configuration as files for `apply`."""
 
 from collections.abc import Iterator, Sized
 from contextlib import contextmanager

@@ -1,4 +1,4 @@
-"""`ottla readers`: show where readers wait, skip a record, or send it again."""
+"""`ottla readers`: find and skip a poison pill, or reprocess records."""
 
 import json
 import re

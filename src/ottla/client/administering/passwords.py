@@ -20,7 +20,7 @@ async def set_password(
 ) -> None:
     """Set the password of a user for SCRAM, and create the user if necessary.
 
-    The brokers only get a salted hash of the password, with this number of iterations.
+    The brokers receive only a salted hash of the password, with this number of iterations.
 
     Example:
         ```

@@ -108,7 +108,7 @@ def _settle(outcome: Future[Result], function: Callable[[], Result]) -> None:
 
 
 class RebalanceListener:
-    """Callbacks for changes of a blocking consumer's partitions. Override the ones that you need.
+    """Callbacks for changes of a blocking consumer's partitions. Override the methods that you need.
 
     A method runs in the thread that reads, while that thread is in `poll`, `next`, `process` or `close`.
     Otherwise it works like a method of `ottla.client.RebalanceListener`.
@@ -128,7 +128,7 @@ class RebalanceListener:
         """Called with new partitions before their first record."""
 
     def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
-        """Called before other consumers get these partitions, and by `close`. You can still commit."""
+        """Called before the group revokes these partitions, and by `close`. You can still commit."""
 
     def on_partitions_lost(self, partitions: Sequence[TopicPartition]) -> None:
         """Called when these partitions were lost. Other consumers may already own them."""

@@ -48,7 +48,7 @@ def read_topic(
         since: Leave out the records before this time, which has a time zone, or that are older than this.
         offset: Leave out the records before this offset, in each partition.
         registry: The schema registry, or its URL.
-        settings: Those that all clients have, such as `bootstrap_servers` or `properties`.
+        settings: Client settings, such as `bootstrap_servers` or `properties`.
 
     Raises:
         UnknownTopicOrPartition: The topic does not exist.

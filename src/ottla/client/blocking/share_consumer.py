@@ -26,7 +26,7 @@ from ottla.protocol.ids import TopicPartition
 
 
 class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Generic[Key, Value]):
-    """Reads records that no other consumer of the group gets at the same time.
+    """A share group's consumer: each record is locked for one member at a time.
 
     Use it with `with` and `for`. `ottla.client.ShareConsumer` explains when a record counts as accepted.
 

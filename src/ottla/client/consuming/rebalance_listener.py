@@ -6,7 +6,7 @@ from ottla.protocol.ids import TopicPartition
 
 
 class RebalanceListener:
-    """Callbacks for changes of a consumer's partitions. Override the ones that you need.
+    """Callbacks for changes of a consumer's partitions. Override the methods that you need.
 
     A method runs between two records, and may call `seek`, `position`, `pause` and `commit`. The consumer
     sends heartbeats meanwhile, for up to `max_poll_interval_ms`. If the method raises an error, the rebalance
@@ -28,7 +28,7 @@ class RebalanceListener:
         """Called with new partitions before their first record."""
 
     async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
-        """Called before other consumers get these partitions, and by `close`. You can still commit."""
+        """Called before the group revokes these partitions, and by `close`. You can still commit."""
 
     async def on_partitions_lost(self, partitions: Sequence[TopicPartition]) -> None:
         """Called when these partitions were lost. Other consumers may already own them."""

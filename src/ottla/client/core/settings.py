@@ -87,7 +87,7 @@ class ClientSettings:
     ssl_keystore_key: str | None = None
     """The client's private key as PEM text, instead of a file."""
     ssl_keystore_certificate_chain: str | None = None
-    """The client's certificate and those of its authorities as PEM text, for `ssl_keystore_key`."""
+    """The client's certificate chain as PEM text, for `ssl_keystore_key`."""
     ssl_key_password: str | None = None
     """Password of the private key, if it is encrypted."""
     ssl_endpoint_identification_algorithm: Literal["https", ""] = "https"

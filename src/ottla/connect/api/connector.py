@@ -233,7 +233,7 @@ class Sink(SinkExtras):
     ) -> MaybeAsync[Mapping[TopicPartition, int | tuple[int, str]]]:
         """Return the next offset to consume for each newly assigned partition, if the target stores offsets.
 
-        A sink that writes records and offsets in one transaction of its target gets each record exactly once.
+        A sink that writes records and offsets in one transaction stores each record exactly once.
         Store `task.cluster_id` with each offset, and return the pair. An offset with another id fails the
         task. So does one without an id, if the cluster was restored from a backup.
         """

@@ -43,7 +43,7 @@ EXTRAS: Final[list[Extra]] = [
     # SQL
     Extra("io.confluent.connect.jdbc.JdbcSourceConnector", "connectors.sql.source.SqlSource", "sql"),
     Extra("io.confluent.connect.jdbc.JdbcSinkConnector", "connectors.sql.sink.SqlSink", "sql"),
-    # Change capture
+    # Change data capture
     Extra(
         "io.debezium.connector.postgresql.PostgresConnector",
         "connectors.postgres.source.PostgresSource",

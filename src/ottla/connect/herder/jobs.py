@@ -92,7 +92,7 @@ async def why_refused(worker: WorkerConfig, properties: Mapping[str, str], reque
     """Return why a connector can't fulfil a request, or an empty string."""
     connector = configure_connector(properties, worker).connector
     if not isinstance(connector, SnapshotSource):
-        return "Only change capture has snapshots and their warnings."
+        return "Only change data capture has snapshots and their warnings."
     try:
         await connector.check_request(request)
     except ConnectError as error:

@@ -75,7 +75,7 @@ class FileLog:
                 f"{self._path} was not written with the cluster {cluster_id}, which may lack records that "
                 "the file counts as sent, as after a restore from a backup. Delete the file to read all "
                 f"sources again, or write that id into {note} to keep the offsets. "
-                "Change capture can't repeat old deletes. So first let its sinks catch up without it, and "
+                "CDC can't repeat old deletes. So first let its sinks catch up without it, and "
                 "empty their copies of the tables."
             )
         note.write_text(cluster_id)

@@ -74,7 +74,7 @@ class FailedRecords:
         self._progress.last_error = text
 
     def tell_source(self, topic: str) -> None:
-        """Let change capture warn of the table whose record was tolerated."""
+        """Let change data capture warn of the table whose record was tolerated."""
         if self._capture is not None:
             self._capture.on_left_out(topic)
 

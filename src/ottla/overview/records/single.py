@@ -62,7 +62,7 @@ async def read_record(leaders: Leaders, partition: int, offset: int) -> Found:
         raise NotFound(Text("This offset holds the marker that ends a transaction, and no message."))
     record = await asyncio.to_thread(_record_at, name, data, offset, is_committed_only=False)
     if record is None:
-        raise NotFound(Text("Compaction has removed the message."))
+        raise NotFound(Text("Log compaction has removed the message."))
     if not header.is_transactional:
         return Found(record, None)
     data = await _fetch(leaders, partition, offset, is_committed_only=True)

@@ -37,7 +37,7 @@ class _FixedGroups(Groups[K, V, *Key]):
         """Combine the values of each group into an object of another type. See `count`.
 
         Args:
-            initial: Returns the initial aggregate. It gets no arguments, even after `with_key()`.
+            initial: Returns the initial aggregate. It takes no arguments, even after `with_key()`.
             function: Returns the aggregate with a value added. If it returns None, the key is deleted.
             value: The type or serde of the objects. Default: the annotated return type of `initial`.
 

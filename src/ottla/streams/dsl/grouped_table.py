@@ -86,7 +86,7 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
         """Combine the values of each group into an object of another type, in the store `name`.
 
         Args:
-            initial: Returns the initial aggregate. It gets no arguments, even after `with_key()`.
+            initial: Returns the initial aggregate. It takes no arguments, even after `with_key()`.
             add: Returns the object with a value added.
             remove: Subtracts a changed or deleted value, and returns the new aggregate.
             value: The type or serde of the objects. Default: the annotated return type of `initial`.

@@ -131,7 +131,7 @@ class Step:
 def read_stream(
     topology: Topology, topics: Sequence[Topic[Any, Any]], timestamp: TimestampExtractor | None
 ) -> Step:
-    """Read topics as a stream. All of them must have the same types."""
+    """Read topics as a stream. The topics must have the same types."""
     if not topics:
         raise TypeError("A stream reads at least one topic.")
     check_is_function_or_none(timestamp)

@@ -131,7 +131,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         """Process the records with a class of your own, which can have state and timers.
 
         Args:
-            create: The class. It gets a `Context`, and has a method `process(key, value)`.
+            create: The class. It takes a `Context`, and has a method `process(key, value)`.
             stores: The stores that the processor uses, and the tables that it reads.
             key: The type or serde of the keys that it passes on.
             value: The type or serde of the values that it passes on.
@@ -199,8 +199,8 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         """Write the records to a topic.
 
         Args:
-            topic: A `Topic`, or a function that gets the key and value of a record and returns its `Topic`.
-            partitioner: Gets the key and value, and returns a number. The partition of the record is this
+            topic: A `Topic`, or a function that takes a record's key and value and returns its `Topic`.
+            partitioner: Takes the key and value, and returns a number. The partition of the record is this
                 number modulo the number of partitions. By default, the number is the hash of the key.
 
         Example:

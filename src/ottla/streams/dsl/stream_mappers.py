@@ -62,7 +62,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         """Replace each value by the result of a coroutine function, such as a request to a service.
 
         Later steps get the same records in the same order as with `map_values`. Calls for the same key run
-        one after the other. Those for different keys, or without a key, run at the same time.
+        one after the other. Calls for different keys, or without a key, run at the same time.
 
         Args:
             function: Returns the new value.

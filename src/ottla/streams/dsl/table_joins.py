@@ -50,7 +50,7 @@ class TableJoins(KeyAccess, Generic[K, V, *Key]):
         A change of either table updates the result.
 
         Args:
-            on: Gets a value of this table, and returns its foreign key into the other table (KIP-213).
+            on: Takes a value of this table, and returns its foreign key into the other table (KIP-213).
             name: The name of a store for the results. A join with `on` requires a name.
             value: The type or serde of the results. Default: the annotated return type of `function`.
 

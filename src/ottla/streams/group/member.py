@@ -64,7 +64,7 @@ class MemberDescription(NamedTuple):
     rebalance_timeout_ms: int
     """How long the member may take to stop tasks."""
     endpoint: Endpoint | None = None
-    """Where the member answers queries."""
+    """Where the member serves interactive queries."""
     instance_id: str | None = None
     """Set for static members: the name by which the coordinator recognizes the member after a restart."""
 

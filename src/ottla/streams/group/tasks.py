@@ -35,7 +35,7 @@ class Tasks(NamedTuple):
 
 
 class Endpoint(NamedTuple):
-    """Where a process answers queries."""
+    """Where a process serves interactive queries."""
 
     host: str
     port: int

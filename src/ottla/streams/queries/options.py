@@ -21,7 +21,7 @@ class QueryOptions(TypedDict, total=False):
     partition: int | None
     """Read only this partition. By default, the query reads all partitions until it finds the key."""
     allow_stale: bool
-    """Let a standby replica answer, which lags behind its task (KIP-535)."""
+    """Allow a standby replica to respond, although it lags behind its task (KIP-535)."""
 
 
 def key_query(

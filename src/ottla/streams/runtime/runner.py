@@ -137,7 +137,7 @@ class Runner:
         self._process_id = directory.process_id
         self._worker = worker
         self.endpoint: Endpoint | None = None
-        """Where this process answers queries."""
+        """Where this process serves interactive queries."""
         if settings.endpoint is not None:
             host, port = settings.endpoint
             self.endpoint = Endpoint(host, port + worker - 1)

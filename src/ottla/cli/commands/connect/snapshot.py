@@ -1,4 +1,4 @@
-"""`ottla connect snapshot` and `dismiss`: the two answers to a warning of change capture."""
+"""`ottla connect snapshot` and `dismiss`: the two answers to a warning of change data capture."""
 
 import json
 from urllib.parse import quote
@@ -18,7 +18,7 @@ from ottla.ottla_command import ottla_command
 @yes_option
 @json_option
 def snapshot(endpoint: Endpoint, connector: str, tables: tuple[str, ...], *, yes: bool, as_json: bool) -> int:
-    """Let change capture send all rows of tables again.
+    """Let change data capture send all rows of tables again.
 
     Give each table as SCHEMA.TABLE. The snapshot ends their warnings, and deletes no row of a copy.
     """
@@ -36,7 +36,7 @@ def snapshot(endpoint: Endpoint, connector: str, tables: tuple[str, ...], *, yes
 @worker_options
 @json_option
 def dismiss(endpoint: Endpoint, connector: str, tables: tuple[str, ...], *, as_json: bool) -> int:
-    """Dismiss warnings of change capture, without a snapshot.
+    """Dismiss warnings of change data capture, without a snapshot.
 
     Give each table as SCHEMA.TABLE. Default: all tables.
     """

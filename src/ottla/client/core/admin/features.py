@@ -33,7 +33,7 @@ class Features(NamedTuple):
 
 
 def describe_features(node: int | None = None) -> Call[Features]:
-    """Get the features of `node`, or of any node."""
+    """Return the features of `node`, or of any node."""
     request = ApiVersionsRequest(client_software_name=_SOFTWARE[0], client_software_version=_SOFTWARE[1])
     return Call("describeFeatures", ANYONE if node is None else Node(node), request, _described)
 

@@ -29,7 +29,7 @@ class Component(NamedTuple):
 def describe_quotas(
     components: Sequence[Component], *, strict: bool = True
 ) -> Call[dict[Entity, dict[str, float]]]:
-    """Describe the quotas of entities with exactly these types, or without `strict` with at least these."""
+    """Describe the quotas of matching entities. With `strict`, an entity may have no further types."""
     request = describe_client_quotas_request.DescribeClientQuotasRequest(
         components=[
             describe_client_quotas_request.ComponentData(

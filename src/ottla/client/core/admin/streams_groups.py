@@ -40,7 +40,7 @@ class StreamsMember(NamedTuple):
     host: str
     is_classic: bool
     endpoint: tuple[str, int] | None
-    """Host and port at which the member answers queries."""
+    """Host and port at which the member serves interactive queries."""
     tasks: MemberTasks
     target: MemberTasks
     lags: Mapping[tuple[str, int], int]

@@ -79,7 +79,7 @@ class ConsumerSettings(ClientSettings):
     max_poll_records: int = 500
     """How many records `poll` returns at most, unless it is called with `max_records`."""
     isolation_level: Literal["read_uncommitted", "read_committed"] = "read_committed"
-    """`read_committed` skips aborted transactions, and waits until open ones end. Java's default does not."""
+    """`read_committed` skips aborted records, and waits for open transactions, unlike Java's default."""
     fetch_min_bytes: int = 1
     """The minimum size of a fetch response. The broker waits up to `fetch_max_wait_ms` for this much data."""
     fetch_max_wait_ms: int = 500

@@ -1,1 +1,1 @@
-"""Change capture from PostgreSQL by logical replication, with the events of Debezium."""
+"""Change data capture from PostgreSQL by logical replication, with the events of Debezium."""

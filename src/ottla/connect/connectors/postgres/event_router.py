@@ -39,7 +39,7 @@ def _placements(entries: list[str]) -> list[tuple[str, str, str]]:
 class EventRouter(Transformation):
     """Turns each new row of an outbox table into the event that it describes. Deletes are dropped.
 
-    The rows can come from change capture, or from the SQL source, which polls any database.
+    The rows can come from change data capture, or from the SQL source, which polls any database.
     """
 
     class_name = "io.debezium.transforms.outbox.EventRouter"

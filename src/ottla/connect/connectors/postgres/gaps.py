@@ -1,4 +1,4 @@
-"""The warnings of change capture: why the copy of a table may differ from it, until an operator acts."""
+"""The warnings of change data capture: why the copy of a table may differ from it, until an operator acts."""
 
 from collections.abc import Sequence
 from typing import Final, NamedTuple

@@ -1,4 +1,4 @@
-"""The offset of change capture."""
+"""The offset of change data capture."""
 
 from functools import lru_cache
 from typing import Any, Final, NamedTuple, Self

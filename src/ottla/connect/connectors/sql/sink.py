@@ -40,7 +40,7 @@ Result = TypeVar("Result")
 class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     """Inserts, updates and deletes the rows of tables, in the order of the records.
 
-    A value is a struct, a JSON object without a schema, or a change capture event.
+    A value is a struct, a JSON object without a schema, or a change data capture event.
     """
 
     class_name = "io.confluent.connect.jdbc.JdbcSinkConnector"
@@ -94,7 +94,7 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     unavailable_value_placeholder: str = setting(
         default=debezium.PLACEHOLDER, check=not_empty, importance="LOW"
     )
-    """The placeholder that change capture sends for an unchanged large value. The column is not updated."""
+    """The placeholder that CDC sends for an unchanged large value. The column is not updated."""
 
     has_one_topic: bool = field(init=False, default=False)
 

@@ -48,22 +48,22 @@ class Flusher:
         self.on_failure: Callable[[OSError], None] | None = None
         self.last_flush_ms = 0
         self.is_behind = False
-        """Whether so many segments wait for a sync that producers must wait too."""
+        """Whether so many segments wait for an fsync that producers must wait too."""
         self._waiting: list[tuple[int, FlushCallback]] = []
         self._under_way_to = -1
         self._limit = _NO_LIMIT
-        """The recovery point can't pass this offset before the next sync."""
+        """The recovery point can't pass this offset before the next fsync."""
         self._names = [partition_dir.path, partition_dir.path.rpartition("/")[0]]
-        """Directories that need a sync, because they have new files."""
+        """Directories that need an fsync, because they have new files."""
         topic_id = f"{partition_dir.path}/{PARTITION_METADATA}"
         self._inherited = [self._disk.file(topic_id)] if changed and self._disk.exists(topic_id) else []
-        """Other files for the first sync, which a killed process may have left only in the page cache."""
+        """Other files for the first fsync, which a killed process may have left only in the page cache."""
         self._generation = 0
         self._indexes_synced_at = -1 if changed else end_offset
-        """The end of the log when the indexes of the active segment were last complete and synced."""
+        """The end of the log when the indexes of the active segment were last complete and fsynced."""
 
     def flush(self, end_offset: int, done: FlushCallback | None = None) -> None:
-        """Sync all records below `end_offset`, then call `done`. Call it immediately if they are on disk."""
+        """Fsync all records below `end_offset`, then call `done`. Call it immediately if they are on disk."""
         if done is None:
             done = _ignore
         if self.failure is not None or end_offset <= self.recovery_point:
@@ -89,7 +89,7 @@ class Flusher:
         return max(end_offset - 1, self._segments.active.base_offset)
 
     def flush_now(self, end_offset: int) -> None:
-        """Sync everything before returning, while the node starts or stops. Raises OSError."""
+        """Fsync everything before returning, while the node starts or stops. Raises OSError."""
         if self.failure is not None:
             raise self.failure
         self._epochs.save()
@@ -142,12 +142,12 @@ class Flusher:
         self.recovery_point = self._indexes_synced_at = end_offset
 
     def _sync_names_next(self) -> None:
-        """Include the directory in the next sync, so that newly created files survive a crash."""
+        """Include the directory in the next fsync, so that newly created files survive a crash."""
         if self._partition_dir.path not in self._names:
             self._names.append(self._partition_dir.path)
 
     def rolled(self, base_offset: int) -> None:
-        """Called after a new segment at `base_offset` became active. The next sync includes the directory.
+        """Called after a new segment at `base_offset` became active. The next fsync includes the directory.
 
         Recovery trusts the indexes of all segments before the recovery point. So the recovery point must stay
         in the old segment until the final indexes of that segment are synced.
@@ -167,7 +167,7 @@ class Flusher:
         self._names = [self._partition_dir.path]
 
     def truncated(self, end_offset: int) -> None:
-        """Called after a truncation. A running sync does not cover the records that replace the old ones."""
+        """Called after a truncation. A running fsync does not cover the records that replace the old ones."""
         assert self._segments.active.base_offset <= end_offset, "the next sync includes the active segment"
         self.recovery_point = min(self.recovery_point, end_offset)
         self._waiting = [(min(flush_end, end_offset), done) for flush_end, done in self._waiting]
@@ -175,14 +175,14 @@ class Flusher:
         self._indexes_synced_at = -1
 
     def abandon(self) -> None:
-        """The log is deleted: fail all waiting calls, and ignore the result of a running sync."""
+        """The log is deleted: fail all waiting calls, and ignore the result of a running fsync."""
         # This also breaks reference cycles, so that the partition is freed immediately.
         self.on_failure = self._partition_dir.changes.on_failure = None
         self.fail(FileNotFoundError("the log is deleted"))
         assert self.failure is not None, "a deleted log accepts no appends"
 
     def _start_sync(self) -> None:
-        """Start a sync.
+        """Start an fsync.
 
         Leader epochs are written first: after a crash, recovery finds only the epochs of later records.
         """

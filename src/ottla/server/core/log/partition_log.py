@@ -537,7 +537,7 @@ class PartitionLog(ReadableLog):
         return self._partition_dir.new_segment(base_offset, self.config, now, suffix=CLEANED)
 
     def replace_segments(self, old: Sequence[Segment], cleaned: Segment, now: Now) -> None:
-        """Replace the adjacent inactive segments `old` by `cleaned`, whose files are synced."""
+        """Replace the adjacent inactive segments `old` by `cleaned`, whose files are fsynced."""
         assert cleaned.base_offset == old[0].base_offset, "a cleaned segment begins where the old ones do"
         assert self.segments.active not in old, "the active segment is never cleaned"
         self._partition_dir.swap(old, cleaned, self.config, now)

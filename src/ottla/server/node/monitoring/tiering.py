@@ -51,7 +51,7 @@ async def families(manager: "RemoteLogManager", wall_ms: int, slices: Slices) ->
                 continue
             log = partition.log
             topic = tiered.id.topic
-            # Without the list of copies, no segment can leave the disk, so all count as waiting.
+            # Without remote log metadata, no segment can leave the disk, so all count as waiting.
             history = tiered.history or History(log, CopyList())
             waiting = policy.uncopied(log, history)
             amounts["remotecopylagbytes"][topic] += sum(segment.size for segment, _ in waiting)

@@ -8,12 +8,12 @@ from ottla.server.runtime.disk.open_files import OpenFiles
 from ottla.server.runtime.disk.replacements import Replacements
 
 _SYNC_THREADS = 32
-"""A disk completes many syncs at a time almost as fast as one."""
+"""A disk completes many fsyncs at a time almost as fast as one."""
 _THREADS = 8
 
 
 class DirectoryWorkers:
-    """Separate threads for each kind of work, so that a producer's sync never waits behind a long removal.
+    """Separate threads for each kind of work, so that a producer's fsync never waits behind a long removal.
 
     A thread starts when it is first needed. Work that waits for a thread holds no file descriptor.
     """

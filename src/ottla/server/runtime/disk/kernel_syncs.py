@@ -1,4 +1,4 @@
-"""Hands the syncs of one event-loop iteration to the kernel, which costs less than a thread for each."""
+"""Hands the fsyncs of one event-loop iteration to the kernel, which costs less than a thread for each."""
 
 import asyncio
 import logging
@@ -20,7 +20,7 @@ _RUNNING_MAX: Final = 64
 
 
 class KernelSyncs:
-    """The syncs of one log directory. Those that the kernel can't take go to `sync_in_thread`."""
+    """The fsyncs of one log directory. Those that the kernel can't take go to `sync_in_thread`."""
 
     def __init__(self, descriptors: Descriptors, sync_in_thread: Callable[[str, Done], None]) -> None:
         self._descriptors = descriptors
@@ -32,7 +32,7 @@ class KernelSyncs:
         self._running: dict[int, Done] = {}
 
     def add(self, path: str, done: Done) -> None:
-        """Sync the data and the size of a file, and then call `done` on the event loop."""
+        """Fsync the data and the size of a file, and then call `done` on the event loop."""
         loop = asyncio.get_running_loop()
         if self._loop is None:
             self._open(loop)
@@ -45,7 +45,7 @@ class KernelSyncs:
         self._queued[next(self._tokens)] = path, done
 
     def close(self) -> None:
-        """Wait for all syncs that have started."""
+        """Wait for all fsyncs that have started."""
         kernel = self._kernel
         if kernel is None or self._loop is None:
             return
@@ -70,7 +70,7 @@ class KernelSyncs:
             loop.add_reader(self._kernel.eventfd, self._collect, self._kernel, loop)
 
     def _submit(self, kernel: "AsyncFsync") -> None:
-        """Start the queued syncs. Their descriptors are looked up now, because the cache may close them."""
+        """Start the queued fsyncs. Their descriptors are looked up now, because the cache may close them."""
         queued = self._queued
         self._queued = {}
         syncs = [(token, fd) for token, (path, _) in queued.items() if (fd := self._find(path)) is not None]

@@ -57,7 +57,7 @@ class Replacements:
 
 
 def replace_all(contents: Mapping[str, bytes]) -> dict[str, OSError]:
-    """Replace files by their new `contents` and sync them. Return the errors by path."""
+    """Replace files by their new `contents` and fsync them. Return the errors by path."""
     failures: dict[str, OSError] = {}
     descriptors: dict[str, int] = {}
 
@@ -88,7 +88,7 @@ def replace_all(contents: Mapping[str, bytes]) -> dict[str, OSError]:
 
 
 def sync_dir(path: str) -> None:
-    """Sync a directory, so that created and renamed files survive a crash."""
+    """Fsync a directory, so that created and renamed files survive a crash."""
     fd = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
     try:
         full_sync(fd)

@@ -12,7 +12,7 @@ from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.runtime.loop.disk_steps import complete
 
 CLOSING_LOGS_MAX: Final = 32
-"""Maximum number of logs that are flushed at a time, because metadata log syncs queue behind them."""
+"""Maximum number of logs that are flushed at a time, because metadata log fsyncs queue behind them."""
 
 
 async def close_logs(logs: Iterable[PartitionLog]) -> None:

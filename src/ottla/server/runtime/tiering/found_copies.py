@@ -1,6 +1,6 @@
 """Checks that a broker can read a copy from its own store, before it deletes the local records.
 
-The list of copies can't show this. Its leader may have other keys, another bucket, or an unmounted share.
+Remote log metadata can't show this. The leader may have other keys, another bucket, or an unmounted share.
 """
 
 from typing import Final

@@ -1,0 +1,42 @@
+"""The examples in docs/clients/data-frames.md keep a column that only later records have."""
+
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from ottla.connect import Schema, Type
+from ottla.connect.connectors.object_storage.sink import S3SinkConnector
+from ottla.testing import SinkDriver, broker
+from tests.connect.connectors.object_storage.test_sink import PARQUET
+from tests.docs.page import blocks
+from tests.support.paths import FRAMEWORKS, ROOT
+
+pytestmark = [pytest.mark.slow, pytest.mark.needs("frameworks")]
+TOPIC, ARCHIVE = (block.text for block in blocks(ROOT / "docs/clients/data-frames.md"))
+PRINT_OXYGEN = """
+for frame in (in_pandas, in_polars, in_duckdb.df()):
+    print(int(frame["oxygen"].sum()))
+"""
+
+
+def oxygen_by_library(example: str, directory: Path, servers: str = "") -> list[str]:
+    environment = {"PYTHONPATH": str(ROOT / "src"), "KAFKA_BOOTSTRAP_SERVERS": servers}
+    command = [str(FRAMEWORKS / "bin/python"), "-c", example + PRINT_OXYGEN]
+    return subprocess.check_output(command, cwd=directory, env=environment, text=True).split()
+
+
+def test_each_library_reads_a_late_field_of_a_topic(tmp_path: Path) -> None:
+    with broker() as kafka:
+        kafka.produce("vitals", *[b'{"pulse": 70}'] * 200, b'{"pulse": 80, "oxygen": 97}', key=b"ana")
+        assert oxygen_by_library(TOPIC, tmp_path, kafka.bootstrap) == ["97"] * 3
+
+
+def test_each_library_reads_a_late_column_of_the_archive(tmp_path: Path) -> None:
+    archive = tmp_path / "archive"
+    archive.mkdir()
+    with SinkDriver(S3SinkConnector, {"store.folder": str(archive), "topics": "vitals"} | PARQUET) as sink:
+        for value in ({"pulse": 70}, {"pulse": 80, "oxygen": 97}):
+            sink.write(value, schema=Schema(Type.STRUCT, fields=dict.fromkeys(value, Schema(Type.INT32))))
+        sink.commit()
+    assert oxygen_by_library(ARCHIVE, tmp_path) == ["97"] * 3
