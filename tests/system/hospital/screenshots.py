@@ -57,8 +57,9 @@ def take_all(page: Page, hospital: Hospital) -> None:
         visit(page, name, url)
         check_page(page, f"hospital-{name}")
     for name in ("overview", "topic"):
+        # Only the dead letters of the pharmacy remain.
         wait_until(
-            lambda: "No problems" in Visitor(hospital.console).get("/").text, timeout_s=180, interval_s=1
+            lambda: "1 problem" in Visitor(hospital.console).get("/").text, timeout_s=180, interval_s=1
         )
         hospital.run("kill-broker")
         wait_until(lambda: "is down" in Visitor(hospital.console).get("/").text, interval_s=1)
