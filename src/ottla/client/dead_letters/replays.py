@@ -140,7 +140,7 @@ class _Loops:
             await states.read_to_end()
             self._skips.update()
             if not (self._first_read.is_set() or self._follower.is_known):
-                await self._follower.register()  # or else nobody could skip a first record that crashes
+                await self._follower.register()  # lets an operator skip a first record that crashes
         finally:
             self._first_read.set()
         self._follower.has_news.set()

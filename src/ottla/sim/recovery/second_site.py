@@ -32,7 +32,7 @@ _SCRUB_S: Final = 10.0
 
 
 class Remains(NamedTuple):
-    """What is left if the first site and the backup's store are lost at one moment."""
+    """The state that survives the simultaneous loss of the first site and the backup's store."""
 
     time_s: float
     disks: list[dict[str, bytes]]

@@ -110,7 +110,7 @@ class Events:
                     value_schema=table.envelope_for(before, after),
                     headers=headers + self._headers,
                     source_partition=self.partition,
-                    is_topic_from_sender=True,  # whoever creates a table chooses a topic
+                    is_topic_from_sender=True,  # database users choose the topic by naming a table
                 )
                 records.append(record)
                 if op == "d" and self._has_tombstones and (key or not table.key):
