@@ -21,7 +21,17 @@ from ottla.streams import App, Topic, TopologyTestDriver
 from ottla.streams.tasks import lanes
 from ottla.streams.tasks.lanes import Lanes
 from ottla.streams.topics.offset_ranges import find_offset_ranges
-from tests.streams.event_time.topologies import BEDS, DOSES, ORDERS, TOPOLOGIES, WARDS, ward_of
+from tests.streams.event_time.topologies import (
+    BEDS,
+    DOSES,
+    IDLE,
+    IDLE_TOPOLOGIES,
+    ORDERS,
+    TOPOLOGIES,
+    WARDS,
+    Build,
+    ward_of,
+)
 from tests.streams.simulated_ward import RESULTS, SimulatedWard, simulate
 from tests.support.seeded import must
 
@@ -43,10 +53,10 @@ class Input(NamedTuple):
 class History:
     """The choices of one seed."""
 
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, topologies: Sequence[Build] = TOPOLOGIES) -> None:
         self.seed = seed
         self.random = random = Random(seed)
-        self.topology = TOPOLOGIES[seed % len(TOPOLOGIES)]
+        self.topology = topologies[seed % len(topologies)]
         self.partitions = random.randint(2, 6)
         self.lane_records = random.choice([1, 5, 100_000])
         self.poll_records = random.choice([3, 20, 1_000])
@@ -85,6 +95,8 @@ class History:
         driver = TopologyTestDriver(app)
         for topic, _, number, timestamp_ms in self.inputs:
             driver.send(topic, number, key=ward_of(number), timestamp_ms=timestamp_ms)
+        driver.advance(IDLE)
+        driver.advance(IDLE)
         return dict(driver.read(RESULTS))
 
     async def check(self, ward: SimulatedWard) -> None:
@@ -99,6 +111,8 @@ class History:
             await asyncio.gather(writing, *(self._inject_faults(process, writing) for process in processes))
         with suppress(TimeoutError):
             await asyncio.wait_for(unless_failed(processes, _wait_until_committed(ward, app)), _TIMEOUT_S)
+        if self.topology in IDLE_TOPOLOGIES:
+            await asyncio.sleep(3 * IDLE.total_seconds())
         must(await _is_committed(ward, app), CATCHES_UP)
         found = await _read_results(ward)
         must(found == self.expected(), SAME_RESULTS, self.topology.__name__)

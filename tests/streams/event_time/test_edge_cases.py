@@ -139,6 +139,57 @@ def test_without_idling_no_task_waits_and_the_start_warns(caplog: pytest.LogCapt
     assert "ignores" not in caplog.text
 
 
+def totalling(idle: timedelta | None, output: Any = COUNTS) -> App:
+    """Add up the final counts of the partitions. `SEEN` gets the doses through another ordered topic."""
+    app = App("ward", bootstrap_servers=SERVERS, state_store="memory", stall_timeout_ms=2_000)
+    doses = app.stream(DOSES)
+    counts = doses.group_by_key().windowed_by(TimeWindows(MINUTE / 6), emit="close", idle=idle).count("own")
+    everywhere = counts.to_stream().group_by(lambda _: "all", key=str)
+    everywhere.windowed_by(TimeWindows(MINUTE)).sum("totals").to_stream().to(output)
+    merged = doses.repartition("wards", partitions=1)
+    merged.group_by_key().windowed_by(TimeWindows(MINUTE)).count("counts")
+    merged.to(SEEN)
+    return app
+
+
+async def start_with_a_quiet_task(node: SimulatedNode, app: App) -> SimProcess:
+    await node.create(DOSES.name, COUNTS.name, partitions=2)
+    await write(node, (0, 1), (1, 2), (1, 3))
+    return await node.start(app)
+
+
+@pytest.mark.integration
+def test_only_the_steps_behind_a_held_back_result_wait_and_they_name_its_task() -> None:
+    async def check(node: SimulatedNode) -> None:
+        process = await start_with_a_quiet_task(node, totalling(idle=MINUTE))
+        assert (await seen(node), await counted(node)) == ([1, 2, 3], 0)
+        assert "the task of doses-0 holds back" in process.runner.health.reason
+
+    with_a_node(check, KEPT)
+
+
+@pytest.mark.integration
+def test_a_quiet_task_becomes_idle_although_the_task_that_waits_for_it_may_write_its_input() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await start_with_a_quiet_task(
+            node, totalling(idle=MINUTE / 30, output=lambda _window, _total: COUNTS)
+        )
+        await asyncio.sleep(12)
+        assert await counted(node) == 3
+
+    with_a_node(check, KEPT)
+
+
+@pytest.mark.integration
+def test_no_task_waits_for_a_result_after_a_new_version_has_removed_its_idle() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await (await start_with_a_quiet_task(node, totalling(idle=MINUTE))).stop()
+        await node.start(totalling(idle=None))
+        assert await counted(node) == 1
+
+    with_a_node(check, KEPT)
+
+
 def test_a_positive_idle_time_is_refused() -> None:
     with pytest.raises(ValueError, match="must be 0 or -1"):
         App("ward", max_task_idle_ms=100)

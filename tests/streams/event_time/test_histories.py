@@ -14,7 +14,7 @@ from ottla.streams.tasks.lanes import Hold, Lanes
 from ottla.streams.topics import start_offsets
 from ottla.streams.topology import ordering
 from tests.streams.event_time.histories import SAME_RESULTS, History, run
-from tests.streams.event_time.topologies import TOPOLOGIES
+from tests.streams.event_time.topologies import IDLE_TOPOLOGIES, TOPOLOGIES
 from tests.support.seeded import Violation, blocks
 
 pytestmark = pytest.mark.integration
@@ -23,6 +23,11 @@ pytestmark = pytest.mark.integration
 @pytest.mark.parametrize("seed", blocks(12 * len(TOPOLOGIES), quick=len(TOPOLOGIES)))
 def test_the_results_are_those_of_the_records_in_the_order_of_their_timestamps(seed: int) -> None:
     run(History(seed))
+
+
+@pytest.mark.parametrize("seed", blocks(8 * len(IDLE_TOPOLOGIES), quick=len(IDLE_TOPOLOGIES)))
+def test_a_result_that_waits_for_idle_is_not_late_for_the_next_window(seed: int) -> None:
+    run(History(seed, IDLE_TOPOLOGIES))
 
 
 def an_empty_lane_holds_nothing(patch: pytest.MonkeyPatch) -> None:

@@ -19,6 +19,7 @@ from tests.streams.simulated_ward import RESULTS
 
 DOSES, ORDERS, BEDS = (Topic(name, key=str, value=int) for name in ("doses", "orders", "beds"))
 WARDS = 4
+IDLE = timedelta(seconds=10)
 _SECOND = timedelta(seconds=1)
 _WINDOWS = TimeWindows(_SECOND)
 _HASHES = StateStore("hashes", key=str, value=int)
@@ -94,7 +95,29 @@ def stream_time_timer(_: App, doses: Doses) -> None:
     doses.select_key(ward_of).repartition("wards", partitions=1).process(_Reporter, _HASHES).to(RESULTS)
 
 
-TOPOLOGIES: list[Callable[[App, Doses], None]] = [
+def _wards_that_go_quiet(doses: Doses) -> Doses:
+    return doses.filter(lambda number: number < 300 * (1 + number % WARDS))
+
+
+def _write_totals(seconds: Table[Any, int]) -> None:
+    everywhere = seconds.to_stream().group_by(lambda _: "all", key=str)
+    _write(everywhere.windowed_by(TimeWindows(3 * _SECOND)).sum("totals"))
+
+
+def totals_of_closed_windows(_: App, doses: Doses) -> None:
+    seconds = _wards_that_go_quiet(doses).group_by(ward_of).windowed_by(_WINDOWS, emit="close", idle=IDLE)
+    _write_totals(seconds.reduce("hashes", _hash))
+
+
+def totals_of_suppressed_windows(_: App, doses: Doses) -> None:
+    seconds = _wards_that_go_quiet(doses).group_by(ward_of).windowed_by(_WINDOWS)
+    _write_totals(seconds.reduce("hashes", _hash).suppress("final", idle=IDLE))
+
+
+Build = Callable[[App, Doses], None]
+IDLE_TOPOLOGIES: list[Build] = [totals_of_closed_windows, totals_of_suppressed_windows]
+"""Their last results appear only after a time without records."""
+TOPOLOGIES: list[Build] = [
     tumbling_windows,
     session_windows,
     sliding_windows,

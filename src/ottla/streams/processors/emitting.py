@@ -74,7 +74,7 @@ class FinalEmitter(Emitter):
         self._release = release_changes(context, key, self._store.formats[1])
         self._extra_ms = 1 if isinstance(windows, TimeWindows) else 0
         """`TimeWindows` do not include their end, so they close one millisecond earlier than the others."""
-        self._idle = IdleTimer(context, idle_ms, self._on_idle)
+        self._idle = IdleTimer(context, idle_ms, self._on_idle, lambda: self._store.index.first_end_ms)
         self._latest = context.saved_time(f"{name}/latest")
         """The latest timestamp of all records. Idle time is added to this timestamp."""
         context.saved_time(closing_delay_name(name)).ms = self._delay_ms

@@ -13,11 +13,16 @@ class IdleTimer:
 
     If `idle_ms` is None, the timer is disabled.
 
-    `on_idle` gets the milliseconds since the last record, rounded down to whole intervals.
+    `on_idle` gets the milliseconds since the last record, rounded down to whole intervals. For `held_ms`, see
+    `ProcessorContext.call_when_caught_up`.
     """
 
     def __init__(
-        self, context: ProcessorContext, idle_ms: int | None, on_idle: Callable[[int], None]
+        self,
+        context: ProcessorContext,
+        idle_ms: int | None,
+        on_idle: Callable[[int], None],
+        held_ms: Callable[[], int],
     ) -> None:
         self._intervals = -1
         """The number of whole intervals without records, or -1 if a record arrived in this interval."""
@@ -28,7 +33,7 @@ class IdleTimer:
                 on_idle(self._intervals * idle_ms)
 
         if idle_ms is not None:
-            context.call_when_caught_up(idle_ms, on_interval)
+            context.call_when_caught_up(idle_ms, on_interval, held_ms)
 
     def reset(self) -> None:
         """Start counting the intervals again. Called for each record."""
@@ -51,6 +56,12 @@ class IdleTimers:
 
     def __init__(self) -> None:
         self._timers: list[_Timer] = []
+        self.holders: dict[str, list[Callable[[], int]]] = {}
+        """By ordered topic, the `held_ms` of each step that holds back results for it."""
+
+    def held_ms(self) -> dict[str, int]:
+        """Return the current value for `OffsetMetadata.held_ms`."""
+        return {topic: min(held_ms() for held_ms in steps) for topic, steps in self.holders.items()}
 
     @property
     def next_ms(self) -> int:

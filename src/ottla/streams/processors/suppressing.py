@@ -6,6 +6,7 @@ from typing import Any, Literal, NamedTuple
 from ottla.streams.processors.idling import IdleTimer
 from ottla.streams.processors.tables import release_changes
 from ottla.streams.state.pending import PendingChange, PendingStore
+from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.topology.failures import BufferFull
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
 
@@ -66,7 +67,7 @@ class _Suppression:
             self._pending.start_counting()
         self._latest = context.saved_time(store_name)
         """The latest timestamp of all records."""
-        self._idle = IdleTimer(context, idle_ms, self._on_idle)
+        self._idle = IdleTimer(context, idle_ms, self._on_idle, self._held_ms)
         self._release = release_changes(context, *self._pending.serdes)
 
     def process(self, key: Any, change: tuple[Any, Any], timestamp: int) -> None:
@@ -106,6 +107,12 @@ class _Suppression:
                 self._release(key, change.new, change.old, change.timestamp)
             self._pending.remove(key, now_ms)
         self._context.set_headers(headers)
+
+    def _held_ms(self) -> int:
+        """Return the end of the oldest pending window, or of the oldest change's time limit."""
+        for _, oldest in self._pending.until(TIME_MAX - 1):
+            return oldest.start_ms if self._is_final else oldest.start_ms + self._wait_ms
+        return TIME_MAX
 
     def _on_idle(self, elapsed_ms: int) -> None:
         now_ms = self._latest.ms + elapsed_ms

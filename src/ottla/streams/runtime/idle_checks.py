@@ -14,6 +14,7 @@ from ottla.client.runtime.background import Background
 from ottla.streams.runtime.upstream import Upstream, repeat_until_checked
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import ChoosingSink, Sink, Subtopology, Topology
+from ottla.streams.topology.ordering import ordered_writers
 
 
 class IdleChecks:
@@ -59,8 +60,18 @@ class IdleChecks:
 
     async def _check(self, task: StreamTask) -> None:
         upstream = Upstream(self._topology, self._cluster)
-        await upstream.wait_for(list(self._writers_of(task.subtopology, {task.subtopology.id})))
+        writers = self._writers_of(task.subtopology, {task.subtopology.id})
+        await upstream.wait_for([writer for writer in writers if not self._may_wait_for(writer, task)])
         await upstream.wait_until_committed(task.inputs())
+
+    def _may_wait_for(self, writer: Subtopology, task: StreamTask) -> bool:
+        """Return whether `writer` closes a loop, in which it may wait for a result that `task` holds back."""
+        return bool(
+            task.clock.idle_timers.holders
+            and ordered_writers(self._topology, writer)
+            and writer not in ordered_writers(self._topology, task.subtopology)
+            and task.subtopology in self._writers_of(writer, set())
+        )
 
     def _writers_of(self, reader: Subtopology, visited: set[int]) -> Iterator[Subtopology]:
         """Yield the sub-topologies whose results can reach `reader`, the most upstream first."""

@@ -8,12 +8,16 @@ A check has three steps, whose order matters:
 
 A record that is older than a covered one was in the inputs before step 1, so it lies before the ends of
 step 3. A lane that is read up to there and is empty has no such record.
+
+A step with `idle` can still hold back an older result. Its task commits the time at which that result is due,
+and a check covers no record from that time on. Step 2 lasts until the check covers the oldest waiting record.
 """
 
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Collection, Sequence
 from functools import partial
+from typing import Final
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.background import Background
@@ -24,6 +28,15 @@ from ottla.streams.topics.offset_ranges import find_offset_ranges
 from ottla.streams.topics.partition_counts import count_tasks
 from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.ordering import ordered_topics, ordered_writers
+
+_UNPROCESSED: Final = (
+    "The steps after a repartition wait until offset {offset} of {partition} is processed, because it may be "
+    "older than their records."
+)
+_HELD_BACK: Final = (
+    "The steps after a repartition wait for an older result, which the task of {partition} holds back until "
+    "its next records or `idle` have moved its time on."
+)
 
 
 class OrderChecks:
@@ -57,7 +70,7 @@ class OrderChecks:
             if check.done() or id_ not in needing:
                 self._checks.pop(id_)[1].cancel()
         for id_ in needing.keys() - self._checks.keys():
-            upstream = Upstream(self._topology, self._cluster)
+            upstream = self._upstream_of(needing[id_])
             ends = {
                 partition: self._known_end(partition)
                 for feeder in needing[id_]
@@ -65,6 +78,13 @@ class OrderChecks:
             }
             work = repeat_until_checked(partial(self._check, upstream, needing[id_], ends))
             self._checks[id_] = upstream, self._background.start(work)
+
+    def _upstream_of(self, feeders: Sequence[TaskFeeder]) -> Upstream:
+        reader = feeders[0].task.subtopology
+        path = [*self._earlier[reader.id], reader]
+        topics = {self._topology.topic(topic) for subtopology in path for topic in subtopology.topics}
+        oldest_ms = min(feeder.waiting.uncovered_ms or 0 for feeder in feeders)
+        return Upstream(self._topology, self._cluster, topics, oldest_ms)
 
     async def _check(
         self, upstream: Upstream, feeders: Sequence[TaskFeeder], covered: dict[TopicPartition, int]
@@ -77,14 +97,12 @@ class OrderChecks:
             for partition in inputs.keys() & ranges.keys():
                 writers = count_tasks(self._cluster.view, self._topology, self._writers[partition.topic])
                 inputs[partition].expect(writers, ranges[partition].end)
-            feeder.waiting.cover({partition: covered[partition] for partition in inputs})
+            feeder.waiting.cover({partition: covered[partition] for partition in inputs}, upstream.held_ms)
 
     def obstacle(self, stall_timeout_ms: int) -> str:
         """Name the record that has held up a check for this time. Empty if there is none. For any thread."""
         for upstream, _ in self._checks.copy().values():
             if (found := upstream.standstill) and self._now_s() - found.since_s >= stall_timeout_ms / 1000:
-                return (
-                    f"The steps after a repartition wait until offset {found.offset} of {found.partition} is "
-                    "processed, because it may be older than their records."
-                )
+                reason = _HELD_BACK if found.offset is None else _UNPROCESSED
+                return reason.format(offset=found.offset, partition=found.partition)
         return ""

@@ -199,7 +199,7 @@ class TaskManager:
             for partition in task.lanes
             if partition in start.lanes
         }
-        task.must_commit = start.must_commit
+        task.must_commit = start.must_commit or metadata.held_ms != task.offset_metadata().held_ms
         return task
 
     def _read_inputs(self) -> None:

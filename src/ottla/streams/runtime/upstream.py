@@ -6,15 +6,17 @@ looks idle.
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from typing import Final, NamedTuple, TypeVar
 
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.topics.offset_ranges import find_offset_ranges
 from ottla.streams.topology.graph import Subtopology, Topology
+from ottla.streams.topology.offset_metadata import decode_metadata
 
 _FIRST_DELAY_S: Final = 0.02
 _DELAY_S_MAX: Final = 1.0
@@ -29,13 +31,21 @@ class Standstill(NamedTuple):
 
     since_s: float
     partition: TopicPartition
-    offset: int
+    offset: int | None
+    """None if all records are processed, but the task holds back a result."""
 
 
 class Upstream:
     """The waits of one check. No fetch may wait on the connections of `cluster`."""
 
-    def __init__(self, topology: Topology, cluster: Cluster) -> None:
+    def __init__(
+        self, topology: Topology, cluster: Cluster, topics: Collection[str] = (), due_ms: int = -1
+    ) -> None:
+        """The waits include the results for `topics` that are due at `due_ms`, but held back until `idle`."""
+        self._topics = topics
+        self._due_ms = min(due_ms, TIME_MAX - 1)
+        self.held_ms = TIME_MAX
+        """The event time at which the first of the other results that are held back for `topics` is due."""
         self._topology = topology
         self._cluster = cluster
         self.standstill: Standstill | None = None
@@ -60,8 +70,11 @@ class Upstream:
             committed = await self._cluster.call(fetch_offsets(self._topology.application_id, list(ends)))
             for partition, end in list(ends.items()):
                 start, present_end = ranges[partition][1:]  # records can expire, and topics can be replaced
-                offset = max(start, committed[partition].offset if partition in committed else 0)
-                if offset >= min(end, present_end):
+                commit = committed.get(partition, CommittedOffset(0))
+                position = max(start, commit.offset)
+                offset = position if position < min(end, present_end) else None
+                if offset is None and (held_ms := self._held_ms_of(commit)) > self._due_ms:
+                    self.held_ms = min(self.held_ms, held_ms)
                     del ends[partition]
                 elif partition not in behind or behind[partition].offset != offset:
                     behind[partition] = Standstill(asyncio.get_running_loop().time(), partition, offset)
@@ -70,6 +83,10 @@ class Upstream:
                 await asyncio.sleep(delay_s)
                 if (delay_s := min(1.5 * delay_s, _DELAY_S_MAX)) == _DELAY_S_MAX:
                     ranges = await find_offset_ranges(self._cluster, ends)
+
+    def _held_ms_of(self, commit: CommittedOffset) -> int:
+        held_ms = decode_metadata([commit.metadata]).held_ms
+        return min((ms for topic, ms in held_ms.items() if topic in self._topics), default=TIME_MAX)
 
 
 async def repeat_until_checked(check: Callable[[], Awaitable[Result]]) -> Result:

@@ -163,7 +163,7 @@ class StreamTask:
 
     def offset_metadata(self) -> OffsetMetadata:
         """Return the metadata to commit with the current `offsets`."""
-        return self._metadata._replace(times=self.clock.saved_ms())
+        return self._metadata._replace(times=self.clock.saved_ms(), held_ms=self.clock.idle_timers.held_ms())
 
     def timestamp_function(self) -> Callable[[RawRecord], int] | None:
         """Return the function for the timestamps by which inputs are merged. None without an extractor."""

@@ -18,6 +18,7 @@ from ottla.streams.topology.graph import (
     Source,
     Topology,
 )
+from ottla.streams.topology.ordering import ordered_topics_after
 from ottla.streams.topology.timers import Timer, TimerCallback
 from ottla.streams.topology.user_function import discard
 from ottla.streams.topology.work import HeldResult, StepWork, TimerCall, position_of
@@ -180,12 +181,16 @@ class TaskContext:
             task.clock.now_ms + (0 if repeated_ms else interval_ms), interval_ms, call
         )
 
-    def call_when_caught_up(self, interval_ms: int, function: TimerCallback) -> None:
+    def call_when_caught_up(
+        self, interval_ms: int, function: TimerCallback, held_ms: Callable[[], int]
+    ) -> None:
         def call(now_ms: int) -> None:  # the step's position is only passed when it releases its results
             self._task.runner.run(TimerCall(self._name, self.partition), partial(function, now_ms))
 
         clock = self._task.clock
         clock.idle_timers.add(clock.now_ms, interval_ms, call)
+        for topic in sorted(ordered_topics_after(self._task.topology, self._node.name)):
+            clock.idle_timers.holders.setdefault(topic, []).append(held_ms)
 
     def _connect(self, children: Sequence[Node]) -> RecordHandler:
         """Return a function that passes a record to `children`. Branches that could change it get copies."""

@@ -8,6 +8,7 @@ from typing import Final
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.tasks.lanes import Hold, Lanes
 
 partition_of: Final = itemgetter(0, 1)
@@ -24,10 +25,16 @@ class WaitingRecords:
         self._timestamp_of = timestamp_of or attrgetter("timestamp")
         self._covered = {partition.topic: 0 for partition in lanes}
         """By topic, the offset before which the last check covers the records."""
+        self._held_ms = TIME_MAX
+        """The timestamp before which the last check covers the records."""
         self.first: RawRecord | None = None
         """The oldest record at the last call of `ready`, whether or not it was ready."""
-        self.needs_check = False
-        """Whether the last result of `ready` has ended before a record that no check covers."""
+        self.uncovered_ms: int | None = None
+        """The timestamp of the record before which `ready` has stopped, if no check covers that record."""
+
+    @property
+    def needs_check(self) -> bool:
+        return self.uncovered_ms is not None
 
     def __bool__(self) -> bool:
         return any(lanes.count for lanes in self.lanes.values())
@@ -40,7 +47,7 @@ class WaitingRecords:
         fetched. In the same way, records wait for the empty lane of a writer.
         """
         self.first = None
-        self.needs_check = False
+        self.uncovered_ms = None
         if not self:
             return []
         hold = Hold.NOTHING
@@ -67,15 +74,21 @@ class WaitingRecords:
         return ready
 
     def _must_wait(self, record: RawRecord, hold: Hold) -> bool:
-        if record.offset >= self._covered[record.topic] and Hold.CHECK in hold:
-            self.needs_check = True
+        if Hold.CHECK in hold and not self._is_covered(record):
+            self.uncovered_ms = self._timestamp_of(record)
             return True
         return hold is not Hold.CHECK
 
-    def cover(self, ends: Mapping[TopicPartition, int]) -> None:
-        """Note the result of a check: the ends that the inputs had when it began."""
+    def _is_covered(self, record: RawRecord) -> bool:
+        return record.offset < self._covered[record.topic] and (
+            self._held_ms == TIME_MAX or self._timestamp_of(record) < self._held_ms
+        )
+
+    def cover(self, ends: Mapping[TopicPartition, int], held_ms: int) -> None:
+        """Note the result of a check: the ends that the inputs had when it began, and `Upstream.held_ms`."""
+        self._held_ms = held_ms
         self._covered |= {partition.topic: end for partition, end in ends.items()}
-        self.needs_check = False
+        self.uncovered_ms = None
 
     def remove(self, processed: Sequence[RawRecord]) -> dict[TopicPartition, int]:
         """Remove `processed`, a prefix of the result of `ready`. Returns the offsets to commit."""

@@ -17,6 +17,7 @@ _METADATA_MAX: Final = 4096
 """The default of `offset.metadata.max.bytes`."""
 _ID_SUFFIX: Final = "@id"
 _COUNT_SUFFIX: Final = "@partitions"
+_HELD_SUFFIX: Final = "@held"
 _LANES: Final = "@lanes:"
 _VERSION: Final = 2
 _COMPRESSED: Final = b"\x7f"
@@ -44,6 +45,8 @@ class OffsetMetadata(NamedTuple):
     """
     lanes: Mapping[str, Sequence[int]] = {}
     """By topic, the first unprocessed offset of each lane, if these differ. See `tasks/lanes.py`."""
+    held_ms: Mapping[str, int] = {}
+    """By ordered topic, the event time at which a result is due that a step with `idle` still holds back."""
 
     @property
     def all_formats(self) -> dict[str, str]:
@@ -75,6 +78,7 @@ class OffsetMetadata(NamedTuple):
         """
         ids = {f"{topic}{_ID_SUFFIX}": id_ for topic, id_ in self.topic_ids.items()}
         counts = {f"{topic}{_COUNT_SUFFIX}": count for topic, count in self.first_counts.items()}
+        held = {f"{topic}{_HELD_SUFFIX}": ms for topic, ms in self.held_ms.items()}
         lanes = {
             f"{topic}{_LANES}{','.join(str(offset - min(offsets)) for offset in offsets)}": min(offsets)
             for topic, offsets in self.lanes.items()
@@ -84,7 +88,7 @@ class OffsetMetadata(NamedTuple):
         for (formats, numbers), is_compressed in product(contents, (False, True)):
             # The values of the map are numbers, so each format is stored as a name, `store=format`.
             names = {f"{store}={format_}": 0 for store, format_ in formats.items()}
-            data = _encode({**self.times, **counts, **lanes, **names, **numbers})
+            data = _encode({**self.times, **counts, **held, **lanes, **names, **numbers})
             text = b64encode(_COMPRESSED + zlib.compress(data) if is_compressed else data).decode()
             if len(text) <= _METADATA_MAX:
                 break
@@ -103,6 +107,7 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
     topic_ids: dict[str, int] = {}
     counts: dict[str, int] = {}
     lanes: dict[str, Sequence[int]] = {}
+    held_ms: dict[str, int] = {}
     for text in texts:
         for name, number in _decode(text).items():
             store, is_format, format_ = name.partition("=")
@@ -111,6 +116,8 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
             elif _LANES in name:
                 topic, _, distances = name.partition(_LANES)
                 lanes[topic] = [number + int(distance) for distance in distances.split(",")]
+            elif name.endswith(_HELD_SUFFIX):
+                held_ms[name.removesuffix(_HELD_SUFFIX)] = number
             elif name.endswith(_ID_SUFFIX):
                 topic_ids[name.removesuffix(_ID_SUFFIX)] = number
             elif name.endswith(_COUNT_SUFFIX):
@@ -118,7 +125,7 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
                 counts[topic] = min(number, counts.get(topic, number))
             else:
                 times[name] = max(number, times.get(name, number))
-    return OffsetMetadata(formats, {}, times, topic_ids, counts, lanes)
+    return OffsetMetadata(formats, {}, times, topic_ids, counts, lanes, held_ms)
 
 
 def _encode(numbers: dict[str, int]) -> bytes:

@@ -52,6 +52,18 @@ def ordered_writers(topology: Topology, reader: Subtopology) -> list[Subtopology
     return list(_with_writers(reader, writers, set()))[:-1]
 
 
+def ordered_topics_after(topology: Topology, step: str) -> set[str]:
+    """Return the full names of the ordered topics to which a step's task writes the step's results."""
+    return ordered_topics(topology).keys() & _topics_after(topology, step)
+
+
+def _topics_after(topology: Topology, step: str) -> Iterator[str]:
+    for child in topology.children(step):
+        if isinstance(child, Sink):
+            yield topology.topic(child.topic)
+        yield from _topics_after(topology, child.name)
+
+
 def _with_writers(
     reader: Subtopology, writers: Mapping[str, Subtopology], visited: set[int]
 ) -> Iterator[Subtopology]:
