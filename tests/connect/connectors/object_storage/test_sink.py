@@ -370,14 +370,34 @@ def test_parquet_has_types_for_a_captured_timestamptz_and_a_plain_numeric(tmp_pa
     fields = {"at": zoned, "mg": numeric, "times": Schema(Type.ARRAY, value_schema=zoned)}
     schema = Schema(Type.STRUCT, fields={"after": Schema(Type.STRUCT, fields=fields, optional=True)})
     row = {"at": "2026-01-02T04:04:05.000006+01:00", "mg": {"scale": 2, "value": b"\x7b"}, "times": [None]}
-    too_fine = row | {"mg": {"scale": 21, "value": b"\x01"}}
+    too_large = row | {"mg": {"scale": 0, "value": (10**18).to_bytes(9)}}
     with new_sink(tmp_path, PARQUET) as sink:
-        sink.write({"after": row}, {"after": None}, {"after": too_fine}, schema=schema)
+        sink.write({"after": row}, {"after": None}, {"after": too_large}, schema=schema)
         sink.commit()
     [path] = tmp_path.rglob("*.parquet")
     expected = {"at": datetime(2026, 1, 2, 3, 4, 5, 6, UTC), "mg": Decimal("1.23"), "times": [None]}
     assert parquet.ParquetFile(path).read().to_pylist() == [{"after": expected}, {"after": None}]
     assert sink.failed_offsets == [2]
+
+
+@pytest.mark.parametrize(
+    ("text", "rounded"),
+    [
+        ("0.000033333333333333333333", "0.00003333333333333333"),  # 1 / 30000.0 in PostgreSQL
+        ("-0.000000000000000000005", "-0.00000000000000000001"),
+        ("123456789012345678.666666666666666666666", "123456789012345678.66666666666666666667"),
+    ],
+)
+def test_parquet_rounds_a_plain_numeric_to_20_decimals(tmp_path: Path, text: str, rounded: str) -> None:
+    parts = {"scale": Schema(Type.INT32), "value": Schema(Type.BYTES)}
+    numeric = Schema(Type.STRUCT, name="io.debezium.data.VariableScaleDecimal", fields=parts)
+    whole, fraction = text.split(".")
+    value = {"scale": len(fraction), "value": int(whole + fraction).to_bytes(20, signed=True)}
+    with new_sink(tmp_path, PARQUET) as sink:
+        sink.write({"mg": value}, schema=Schema(Type.STRUCT, fields={"mg": numeric}))
+        sink.commit()
+    [path] = tmp_path.rglob("*.parquet")
+    assert parquet.ParquetFile(path).read().to_pylist() == [{"mg": Decimal(rounded)}]
 
 
 @pytest.mark.parametrize(

@@ -2,6 +2,7 @@
 
 from collections.abc import Hashable, Sequence
 from datetime import UTC, datetime, timedelta
+from decimal import ROUND_HALF_UP, Context, Decimal, InvalidOperation
 from functools import partial
 from typing import Any, Final
 
@@ -28,6 +29,8 @@ _PLAIN: Final = {
 }
 _FREE_SCALE: Final = 20
 """The scale for decimals whose schema has none. PostgreSQL gives 1/3 as many digits."""
+_LAST_PLACE: Final = Decimal(1).scaleb(-_FREE_SCALE)
+_ROUNDING: Final = Context(prec=_DIGITS_MAX, rounding=ROUND_HALF_UP)
 _INFINITE: Final = {"infinity": 2**63 - 1, "-infinity": -(2**63) + 1}
 _EPOCH: Final = datetime.fromtimestamp(0, UTC)
 _CALENDAR_CYCLE: Final = timedelta(days=146_097)
@@ -143,12 +146,12 @@ def _instant(value: Any) -> Any:
 
 
 def _decimal(value: Any) -> Any:
+    """Round a decimal without a fixed scale, as PostgreSQL does in a cast to `numeric(38, 20)`."""
     number = decoders("decimal")[dict](value) if isinstance(value, dict) else value
     try:
-        return None if number is None else pa.scalar(number, _LOGICAL["decimal"]).as_py()
-    except pa.ArrowInvalid:
+        return None if number is None else _ROUNDING.quantize(number, _LAST_PLACE)
+    except InvalidOperation:
         raise DataError(
             f"A decimal without a fixed scale has more than {_DIGITS_MAX - _FREE_SCALE} digits before the "
-            f"point, or {_FREE_SCALE} after it. Give its column a scale, or set "
-            "decimal.handling.mode=double in the source."
+            "point. Give its column a scale, or set decimal.handling.mode=double in the source."
         ) from None
