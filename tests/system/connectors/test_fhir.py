@@ -14,7 +14,7 @@ from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
 from tests.system.connectors.deployment import Deployment, deployed
 from tests.system.connectors.hapi_fhir import FhirClient, hapi_server, java
-from tests.system.connectors.test_fhir_forwarding import JSON, forwarding, send
+from tests.system.connectors.test_fhir_forwarding import JSON, RETRIES, forwarding, send
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("peer-hapi-fhir")]
 MARKER = "Zzyzx"
@@ -64,7 +64,7 @@ def test_each_patient_gets_their_own_results_through_the_recipe(
     bundle = transaction(2)
     bundle["entry"][2]["resource"] = patient("doe")
     bundle["entry"][2]["request"]["ifNoneExist"] = "identifier=urn:mrn|doe"
-    with forwarding(deployment, server.url) as (port, failed):
+    with forwarding(deployment, server.url, **RETRIES) as (port, failed):
         send(port, "POST", "/Observation", result("early", "Patient?identifier=urn:mrn|doe"))
         for _ in range(2):
             send(port, "POST", "/Patient", patient("doe"), {"If-None-Exist": "identifier=urn:mrn|doe"})

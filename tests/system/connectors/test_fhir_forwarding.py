@@ -18,6 +18,7 @@ from tests.system.connectors.deployment import Deployment, deployed
 JSON = {"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"}
 PATIENT = {"resourceType": "Patient", "id": "7"}
 RESULT = {"resourceType": "Observation", "subject": {"reference": "Patient?identifier=mrn|7"}}
+RETRIES = {"record.retry.status.codes": "404", "errors.retry.timeout": "3600000"}
 
 
 @pytest.fixture(scope="module")
@@ -113,13 +114,43 @@ def test_a_result_waits_for_its_patient_and_an_invalid_one_is_a_dead_letter(depl
 
     with (
         WebServer(respond) as server,
-        forwarding(deployment, server.url, record_invalid_status_codes="500") as (port, failed),
+        forwarding(deployment, server.url, record_invalid_status_codes="500", **RETRIES) as (port, failed),
     ):
         for resource in (RESULT, {"resourceType": "Flag"}, PATIENT):
             send(port, "POST", f"/{resource['resourceType']}", resource)
         deployment.worker.expect(lambda: stored, equals=["/Patient", "/Observation"])
         [letter] = deployment.kafka.read(failed, 1)
     assert b"no flags" in dict(letter.headers).values()
+
+
+@pytest.mark.parametrize(
+    ("settings", "corrected_ids", "expected"),
+    [({}, "12", ["corrected"]), (RETRIES, "1", ["preliminary", "corrected"])],
+)
+def test_a_result_that_precedes_its_patient_does_not_overwrite_its_correction(
+    deployment: Deployment, settings: dict[str, str], corrected_ids: str, expected: list[str]
+) -> None:
+    stored: list[str] = []
+
+    def results(status: str, ids: str) -> dict[str, Any]:
+        requests = [{"method": "PUT", "url": f"Observation/{id_}"} for id_ in ids]
+        entries = [{"request": request, "resource": RESULT} for request in requests]
+        return {"resourceType": "Bundle", "id": status, "type": "transaction", "entry": entries}
+
+    def respond(call: Call) -> Reply:
+        if call.path != "/Patient/7" and not stored:
+            return Reply(404)
+        stored.append(json.loads(call.body)["id"])
+        return Reply()
+
+    with WebServer(respond) as server, forwarding(deployment, server.url, **settings) as (port, failed):
+        send(port, "POST", "/", results("preliminary", "1"))
+        send(port, "PUT", "/Patient/7", PATIENT)
+        send(port, "POST", "/", results("corrected", corrected_ids))
+        deployment.worker.expect(lambda: len(stored) > len(expected))
+        if "preliminary" not in expected:
+            assert b"preliminary" in (deployment.kafka.read(failed, 1)[0].value or b"")
+    assert stored == ["7", *expected]
 
 
 @pytest.mark.parametrize("size", [1_200_000, 9_000_000])

@@ -3,7 +3,7 @@
 from http import HTTPStatus
 from typing import Final
 from urllib.parse import quote, urlencode
-from uuid import uuid4  # noqa: TID251  # connectors do not run in the simulator
+from uuid import NAMESPACE_URL, uuid4, uuid5  # noqa: TID251  # connectors do not run in the simulator
 
 from ottla.config.settings import not_empty, setting
 from ottla.connect.api.errors import DataError
@@ -62,11 +62,15 @@ class FhirWebhookSource(ListeningSource):
         if resource is not None and _is_executed(resource) and "id" not in request.parts:
             forwarded = ForwardedRequest("POST", "")
             response = _response_to_bundle(resource)
-        elif (forwarded := _forwarded(request, resource)).method == "POST":
-            response = response._replace(status=HTTPStatus.ACCEPTED)  # only the server can give the id
+            key = _key_of_bundle(resource)
+        else:
+            forwarded = _forwarded(request, resource)
+            key = _key_of(forwarded)
+            if forwarded.method == "POST":
+                response = response._replace(status=HTTPStatus.ACCEPTED)  # only the server can give the id
         # No key keeps all requests for a resource in order, because a sender can name it by its id, by a
         # condition, or inside a transaction. So there is one partition.
-        record = to_record(self.topic, _key_of(forwarded), forwarded, resource)
+        record = to_record(self.topic, key, forwarded, resource)
         return [record.replace(partition=0)], response
 
 
@@ -108,6 +112,16 @@ def _key_of(request: ForwardedRequest) -> str:
         return request.path if "/" not in (name := request.path.partition("?")[0]) else name
     condition = request.conditions.get("If-None-Exist")
     return f"{request.path}?{condition.rpartition('?')[2]}" if condition else uuid4().urn
+
+
+def _key_of_bundle(bundle: Resource) -> str:
+    """Combine the keys of the entries, so that bundles that write the same resources keep their order."""
+    keys = []
+    for entry in objects(bundle, "entry"):
+        request = child(entry, "request")
+        conditions = {"If-None-Exist": str(request.get("ifNoneExist") or "")}
+        keys.append(_key_of(ForwardedRequest(request["method"], str(request.get("url", "")), conditions)))
+    return uuid5(NAMESPACE_URL, ascii(sorted(keys))).urn
 
 
 def _response_to_bundle(bundle: Resource) -> Response:
