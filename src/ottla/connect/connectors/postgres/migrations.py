@@ -92,7 +92,7 @@ class Migrations:
                 yield from _of_new_column(number, old, table, is_rewritten=is_rewritten)
             elif is_rewritten and column.version != before.version:
                 twice = ", so a copy may have each row twice" * is_key
-                yield f"the column {column.name} was converted{twice}"
+                yield f"the column {column.name} may have been converted{twice}"
             elif not set(before.type_parts) <= set(column.type_parts):
                 yield f"the enum or composite type of the column {column.name} was altered"
             elif (column.is_captured and not was_captured) or (before.is_hidden and not column.is_hidden):
