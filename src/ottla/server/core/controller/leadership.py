@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable
 from itertools import groupby
 from operator import attrgetter
 
+from ottla.protocol.ids import epoch_of_restore
 from ottla.protocol.uuid import UNASSIGNED_DIRECTORY, Uuid
 from ottla.server.core.controller.context import ControllerContext
 from ottla.server.core.controller.partition_change import Election, PartitionChangeBuilder
@@ -67,12 +68,16 @@ def leader_and_isr_updates(
     remove: int = NO_LEADER,
     add: int = NO_LEADER,
     unclean_shutdown: int = NO_LEADER,
+    has_new_disk: bool = False,
     limit: int | None = None,
 ) -> list[MetadataRecord]:
     """Return the changes of the partitions `keys` when a broker leaves, joins, or has stopped uncleanly.
 
     The image still has the broker's old state. So the joining broker (`add`) is treated as active, and a
     broker that leaves or has stopped is treated as inactive. At most `limit` changes are returned.
+
+    Until a restored partition gets its first leader, its replicas are equal and on disk. So a replica stays
+    eligible, unless its broker `has_new_disk`.
     """
     removed = tuple(broker_id for broker_id in (remove, unclean_shutdown) if broker_id != NO_LEADER)
 
@@ -87,6 +92,8 @@ def leader_and_isr_updates(
         min_isr = _min_isr(context, topic)
         for _, partition_id in of_topic:
             partition = topic.partitions[partition_id]
+            if removed and not has_new_disk and _awaits_first_leader(partition):
+                continue
             if unclean_shutdown == NO_LEADER and _stays_offline(
                 partition, election, is_active, has_elr=has_elr
             ):
@@ -102,6 +109,13 @@ def leader_and_isr_updates(
             if len(records) == limit:
                 return records
     return records
+
+
+def _awaits_first_leader(partition: PartitionRegistration) -> bool:
+    """Return whether a partition was restored from a backup, and has had no leader since."""
+    return partition.leader == NO_LEADER and 0 < partition.leader_epoch == epoch_of_restore(
+        partition.leader_epoch
+    )
 
 
 def _stays_offline(

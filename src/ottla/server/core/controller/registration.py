@@ -1,6 +1,7 @@
 """BrokerRegistration (62) and UnregisterBroker (64): brokers join the cluster and leave it."""
 
 from collections.abc import Iterator
+from functools import partial
 from itertools import chain
 from typing import NamedTuple
 
@@ -97,11 +98,19 @@ class RegisterBroker(NamedTuple):
             and existing is not None
             and existing.epoch == self.request.previous_broker_epoch
         )
+        has_known_disks = existing is not None and set(self.request.log_dirs) <= set(existing.directories)
+        updates = partial(
+            leader_and_isr_updates,
+            context,
+            has_new_disk=not (clean or has_known_disks),
+            limit=CHANGES_PER_PASS_MAX,
+        )
         in_sync = partitions_where(context.image, in_isr(broker_id))
         if clean or not context.image.features.elr_enabled:
-            return leader_and_isr_updates(context, in_sync, remove=broker_id, limit=CHANGES_PER_PASS_MAX)
-        keys = chain(in_sync, partitions_where(context.image, in_elr(broker_id)))
-        return leader_and_isr_updates(context, keys, unclean_shutdown=broker_id, limit=CHANGES_PER_PASS_MAX)
+            return updates(in_sync, remove=broker_id)
+        return updates(
+            chain(in_sync, partitions_where(context.image, in_elr(broker_id))), unclean_shutdown=broker_id
+        )
 
 
 class ContinueRegistration(NamedTuple):

@@ -48,6 +48,16 @@ class DivergedHistory(InconsistentQuorum):
     """A peer has another history of the quorum, as after a restore of only some nodes."""
 
 
+class MissedRestore(InconsistentQuorum):
+    """Voters with empty logs would found a new cluster with the id of a restored one."""
+
+    def __init__(self) -> None:
+        super().__init__(
+            "The cluster was restored from a backup, but this controller and most others have no metadata. "
+            "Start the restored controllers first, or restore this controller to the same point."
+        )
+
+
 class Identity(NamedTuple):
     """Values that do not change while the node runs."""
 

@@ -6,6 +6,7 @@ new role can send at once.
 
 from typing import assert_never
 
+from ottla.protocol.uuid import is_restored
 from ottla.protocol.wire.message import Message
 from ottla.server.core.raft.control_records import (
     control_records_batch,
@@ -16,7 +17,7 @@ from ottla.server.core.raft.control_records import (
 from ottla.server.core.raft.effects import DiscardSnapshot, LeaderChanged, LogMessage, LostLeadership
 from ottla.server.core.raft.election import EpochElection
 from ottla.server.core.raft.leader_log import append_as_leader
-from ottla.server.core.raft.replica import DivergedHistory, Replica, State
+from ottla.server.core.raft.replica import DivergedHistory, MissedRestore, Replica, State
 from ottla.server.core.raft.roles.candidate import Candidate
 from ottla.server.core.raft.roles.follower import Follower
 from ottla.server.core.raft.roles.leader import Leader
@@ -71,9 +72,11 @@ def become_prospective(replica: Replica) -> None:
 
 
 def become_candidate(replica: Replica) -> None:
-    """Start a new epoch and vote for this replica."""
+    """Start a new epoch and vote for this replica. Raises MissedRestore."""
     before = replica.state
     assert isinstance(before, Prospective), "a pre-vote precedes each election"
+    if is_restored(replica.identity.cluster_id) and not replica.log.end_offset:
+        raise MissedRestore
     election = EpochElection.started_by(replica.node_id, replica.voter_set)
     enter(replica, Candidate(before.epoch + 1, replica.identity.key, election, replica.election_deadline()))
     if election.is_won:

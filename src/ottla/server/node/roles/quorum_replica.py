@@ -19,7 +19,7 @@ from ottla.server.core.raft.core import RaftCore
 from ottla.server.core.raft.election_state import QUORUM_STATE_FILE, QuorumStateError
 from ottla.server.core.raft.events import RequestFailed, ResponseReceived, ShutdownRequested, Started
 from ottla.server.core.raft.history_check import LostMetadata
-from ottla.server.core.raft.replica import DivergedHistory, Identity
+from ottla.server.core.raft.replica import DivergedHistory, Identity, MissedRestore
 from ottla.server.core.raft.snapshot_recovery import InconsistentSnapshots
 from ottla.server.core.raft.voters import Address, ReplicaKey, VoterSet
 from ottla.server.core.raft.voters import Node as Peer
@@ -142,7 +142,7 @@ def _failure_text(error: Exception) -> str:
             "from a backup, or was a second controller formatted with --standalone? Stop all nodes, and copy "
             "their directories before you repair them."
         )
-    if isinstance(error, StorageError | LostMetadata):
+    if isinstance(error, StorageError | LostMetadata | MissedRestore):
         return str(error)
     if not isinstance(error, OSError):
         _log.error("Unexpected error in the metadata quorum", exc_info=error)
