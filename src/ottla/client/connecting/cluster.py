@@ -83,6 +83,8 @@ class Cluster:
         """Channels that may still be closing."""
         self._opening: dict[tuple[str, int], asyncio.Lock] = {}
         self._failures: dict[int, int] = {}
+        self._reconnect_at_s: dict[int, float] = {}
+        """By node, the time of the event loop at which the back-off after its last failure ends."""
         self.is_closed = False
         self._responsiveness = Responsiveness(lambda: self.request(Anyone(), metadata_request([])))
         self._coordinators: dict[Coordinator, NodeAddress] = {}
@@ -358,21 +360,20 @@ class Cluster:
         settings = self.settings
         failures = self._failures.get(node.id, 0)
         if failures:
-            backoff = Backoff(settings.reconnect_backoff_ms, settings.reconnect_backoff_max_ms)
-            await asyncio.sleep(backoff.delay_s(failures, current_ports().entropy))
+            await asyncio.sleep(self._reconnect_at_s[node.id] - asyncio.get_running_loop().time())
         try:
             await channel.open(settings.socket_connection_setup_timeout_ms / 1000)
             await self._check_after_outage(channel)
         except Disconnected as error:
             if not failures and isinstance(error.__cause__, NoToken):
                 _log.warning("%s. Trying again.", error)
-            self._failures[node.id] = failures + 1
+            self._note_failure(node, failures + 1)
             self.notify(Unreachable(node))
             raise
         except AuthenticationFailed as error:
             if self.on_refused_credentials is None or not self._channels:  # or it never authenticated
                 raise
-            self._failures[node.id] = failures + 1
+            self._note_failure(node, failures + 1)
             self.on_refused_credentials(error)
             raise Disconnected(str(error)) from error
         if self._failures.pop(node.id, None):
@@ -380,6 +381,12 @@ class Cluster:
         if self._is_cut_off:
             self._is_cut_off = False
             _log.warning("The connection to the brokers at %s is restored.", self.address)
+
+    def _note_failure(self, node: NodeAddress, failures: int) -> None:
+        backoff = Backoff(self.settings.reconnect_backoff_ms, self.settings.reconnect_backoff_max_ms)
+        delay_s = backoff.delay_s(failures, current_ports().entropy)
+        self._failures[node.id] = failures
+        self._reconnect_at_s[node.id] = asyncio.get_running_loop().time() + delay_s
 
     def _log_notice(self, notice: Notice) -> None:
         """Log surprises, the first failure of a node, and the loss of the last connection."""
