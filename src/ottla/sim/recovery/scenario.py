@@ -108,8 +108,9 @@ class RecoveryRun:
         """Run a site with faults, then without faults for longer than `--keep`, and then lose it."""
         members = site.members
         second = self._second = SecondSite(site.world, members, site.tier)
-        await second.start()
         await records.write_bills(members)
+        await asyncio.sleep(self._random.choice([0, _SETTLE_S]))  # the first base may find history
+        await second.start()
         await records.write(members, NOTES, [b"a note"])
         for topic in (_ERASED, _DELETED):
             await records.write_secret(members, admin, topic)

@@ -72,9 +72,9 @@ class SecondSite:
 
     async def start(self) -> None:
         self.repository = await Repository.open_or_create(self.store, None, self._members.cluster_id)
-        await self.restart_backup()
         for index in range(len(self.disks)):
             self._start_standby(index)
+        await self._world.random.choice([self.restart_backup, self._name_wrong_tier])()
 
     def problems(self) -> list[str]:
         """Return all reasons why the backup or a standby is not green. Raises the error of a process."""
@@ -91,10 +91,11 @@ class SecondSite:
         )
 
     async def restart_backup(self, keep_s: int = KEEP_S) -> None:
+        await self._run_backup(self._stores, keep_s)
+
+    async def _run_backup(self, stores: MirrorStores | None, keep_s: int = KEEP_S) -> None:
         await _end(self._backup)
-        options = BackupOptions(
-            follows=True, interval_s=_INTERVAL_S, keep_ms=1000 * keep_s, mirror=self._stores
-        )
+        options = BackupOptions(follows=True, interval_s=_INTERVAL_S, keep_ms=1000 * keep_s, mirror=stores)
         self._backup = asyncio.create_task(self._back_up(replace(options, excess_bytes_min=EXCESS_BYTES)))
 
     async def inject_faults(self, seconds: float) -> None:
@@ -103,6 +104,7 @@ class SecondSite:
         clock = self._world.loop.time
         faults = [self.restart_backup, self._restart_standby, self._cut_off_store, self._roll_back]
         faults += random.sample([self._lose_newest_series, self._damage_standby, self._restart_standby], 1)
+        faults += random.sample([self._name_wrong_tier, self._forget_mirror], 1)
         self.store.faults = self.mirror.faults = random
         end_s = clock() + seconds
         while clock() < end_s:
@@ -152,6 +154,17 @@ class SecondSite:
         self._start_standby(index)
         if self._world.loop.time() < self._scrubbed_s + 3:  # its pass begins again
             self._scrubbed_s = self._world.loop.time() + _SCRUB_S
+
+    async def _name_wrong_tier(self) -> None:
+        await self._misconfigure_backup(MirrorStores(self._stores.settings, SimStore(), self.mirror))
+
+    async def _forget_mirror(self) -> None:
+        await self._misconfigure_backup(None)
+
+    async def _misconfigure_backup(self, stores: MirrorStores | None) -> None:
+        await self._run_backup(stores)
+        await asyncio.sleep(self._world.random.uniform(1, 4))
+        await self.restart_backup()
 
     async def _cut_off_store(self) -> None:
         store = self._world.random.choice([self.store, self.mirror])

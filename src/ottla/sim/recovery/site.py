@@ -17,6 +17,7 @@ from ottla.server.core.log.segment_files import SNAPSHOT
 from ottla.sim.backup.standby import compare_with_fresh_restore
 from ottla.sim.chain.member import BROKER_SETTINGS
 from ottla.sim.cluster.members import add_machines
+from ottla.sim.disk import SimDisk
 from ottla.sim.failures import failures_as_violations
 from ottla.sim.faults import within
 from ottla.sim.invariants import Invariant, Violation
@@ -97,6 +98,10 @@ class Site:
                 if compared_with:
                     await compare_with_fresh_restore(self.world, compared_with, cluster, node)
         self._check_no_producers()
+        if random.random() < 0.5:  # one broker has missed the promotion
+            broker = random.choice(self.members.brokers)
+            broker.disk = SimDisk(self.world.loop, random, self.world.trace)
+            broker.format(cluster.id, standalone=False)
         await self._start(cluster.id)
         return point
 
