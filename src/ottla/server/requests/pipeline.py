@@ -2,7 +2,7 @@
 
     frame -> header -> session -> handler (authorizes) or forwarding -> response -> metrics
 
-Repeated produce, fetch and heartbeat requests skip the stages in between (`fast/`). The same metrics count
+Repeated produce and heartbeat requests skip the stages in between (`fast/`). The same metrics count
 these requests. Large requests pass the same stages, but in slices (`large_requests.py`).
 """
 

@@ -1,1 +1,1 @@
-"""Code that the handlers of produce and fetch requests share with the fast paths."""
+"""The parts of produce and fetch requests that several handlers share."""

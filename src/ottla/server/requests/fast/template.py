@@ -14,10 +14,7 @@ MARKED = (0x0102030405060708, 0x1112131415161718, 0x2122232425262728)
 
 
 class ResponseTemplate:
-    """The beginning of a response frame.
-
-    The correlation id and the `MARKED` numbers are filled in each time.
-    """
+    """A response frame in which the correlation id and the `MARKED` numbers are filled in each time."""
 
     __slots__ = ("_after", "_before", "_pack", "_size")
 
@@ -34,6 +31,6 @@ class ResponseTemplate:
         """Overwrite the bytes that come directly before the numbers."""
         self._before = self._before[: -len(data)] + data
 
-    def filled(self, correlation: bytes, first: int, second: int, third: int, *, more: int = 0) -> bytes:
-        """Return the frame with these numbers. `more` bytes will follow it."""
-        return self._pack(self._size + more, correlation, self._before, first, second, third, self._after)
+    def filled(self, correlation: bytes, first: int, second: int, third: int) -> bytes:
+        """Return the frame with these numbers."""
+        return self._pack(self._size, correlation, self._before, first, second, third, self._after)

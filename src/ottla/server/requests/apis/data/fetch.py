@@ -38,10 +38,8 @@ from ottla.server.requests.data.fetch_params import (
 from ottla.server.requests.data.fetch_response_frame import FileBackedResponse, build_fetch_response
 from ottla.server.requests.data.implicit_sessions import ImplicitSession
 from ottla.server.requests.data.useless_sessions import is_useless
-from ottla.server.requests.fast.repeated_fetch import remember
 from ottla.server.runtime.partitions.fetching import PendingFetch, count_sent
 
-__all__ = ["fetch", "remember"]
 _Response = FileBackedResponse | FetchResponse
 
 
