@@ -110,14 +110,19 @@ def test_a_held_task_is_waiting_and_names_the_record_that_only_its_writer_lists(
 
 
 @pytest.mark.integration
-def test_a_task_that_is_held_for_long_polls_as_rarely_as_an_idle_one() -> None:
+@pytest.mark.parametrize("idle", [None, MINUTE / 60])
+def test_a_task_that_is_held_for_long_polls_as_rarely_as_an_idle_one(idle: timedelta | None) -> None:
+    app = App("ward", bootstrap_servers=SERVERS, state_store="memory")
+    doses = app.stream(DOSES).map_values(refuse_minute_2).group_by(ward_of)
+    doses.windowed_by(TimeWindows(MINUTE), emit="close", idle=idle).count("counts")
+
     async def check(node: SimulatedNode) -> None:
         def polls() -> float:
             return sum(n for key, n in process.runner.metrics.values().items() if key.name == "poll-total")
 
         await node.create(DOSES.name, partitions=2)
         await write(node, (0, 2), (1, 3))
-        process = await node.start(counting(refuse_minute_2))
+        process = await node.start(app)
         before = polls()
         await asyncio.sleep(10)
         assert polls() - before < 250
@@ -188,6 +193,42 @@ def test_no_task_waits_for_a_result_after_a_new_version_has_removed_its_idle() -
         assert await counted(node) == 1
 
     with_a_node(check, KEPT)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("suppresses", [False, True])
+def test_idle_closes_no_window_for_which_an_earlier_step_holds_back_a_result(suppresses: bool) -> None:
+    app = App("ward", bootstrap_servers=SERVERS, state_store="memory")
+    windows, idle = TimeWindows(MINUTE / 3), MINUTE / 30
+    counts = app.stream(DOSES).group_by_key().windowed_by(windows, emit="close", idle=idle).count("own")
+    everywhere = counts.to_stream().group_by(lambda _: "all", key=str)
+    if suppresses:
+        everywhere.windowed_by(windows).sum("totals").suppress("final", idle=idle).to(COUNTS)
+    else:
+        everywhere.windowed_by(windows, emit="close", idle=idle).sum("totals").to(COUNTS)
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(DOSES.name, COUNTS.name, partitions=2)
+        for partition, timestamp_ms in (0, 1_000), (1, 19_000):
+            await node.producer.send(DOSES, 1, key="ana", partition=partition, timestamp_ms=timestamp_ms)
+        await node.start(app)
+        await asyncio.sleep(30)
+        assert await counted(node) == 2
+
+    with_a_node(check, KEPT)
+
+
+def test_in_the_test_driver_idle_waits_for_a_held_back_result_too() -> None:
+    app = App("ward")
+    halves = app.stream(DOSES).group_by_key().windowed_by(TimeWindows(MINUTE / 2), emit="close", idle=MINUTE)
+    everywhere = halves.count("halves").to_stream().group_by(lambda _: "all", key=str)
+    everywhere.windowed_by(TimeWindows(MINUTE), emit="close", idle=MINUTE / 6).sum("totals").to(COUNTS)
+    driver = TopologyTestDriver(app)
+    for timestamp_ms in 29_000, 31_000:
+        driver.send(DOSES, 1, key="ana", timestamp_ms=timestamp_ms)
+    for _ in range(20):
+        driver.advance(MINUTE / 6)
+    assert [total for _, total in driver.read(COUNTS)] == [2]
 
 
 def test_a_positive_idle_time_is_refused() -> None:

@@ -74,9 +74,11 @@ class FinalEmitter(Emitter):
         self._release = release_changes(context, key, self._store.formats[1])
         self._extra_ms = 1 if isinstance(windows, TimeWindows) else 0
         """`TimeWindows` do not include their end, so they close one millisecond earlier than the others."""
-        self._idle = IdleTimer(context, idle_ms, self._on_idle, lambda: self._store.index.first_end_ms)
         self._latest = context.saved_time(f"{name}/latest")
         """The latest timestamp of all records. Idle time is added to this timestamp."""
+        self._idle = IdleTimer(
+            context, idle_ms, self._latest, self._on_idle, lambda: self._store.index.first_end_ms
+        )
         context.saved_time(closing_delay_name(name)).ms = self._delay_ms
         # After a restoration, the index also has windows whose results were already passed on.
         self._store.index.remove_before(self._closed.ms + self._extra_ms)
@@ -88,8 +90,8 @@ class FinalEmitter(Emitter):
         self._forward_closed(closed_ms)
         return closed_ms
 
-    def _on_idle(self, elapsed_ms: int) -> None:
-        closed_ms = self._latest.ms + elapsed_ms - self._delay_ms
+    def _on_idle(self, now_ms: int) -> None:
+        closed_ms = now_ms - self._delay_ms
         if self._store.index.first_end_ms < closed_ms + self._extra_ms:
             self._closed.ms = max(self._closed.ms, closed_ms)
             self._forward_closed(closed_ms)

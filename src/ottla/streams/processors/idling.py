@@ -2,10 +2,10 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from ottla.streams.state.segments import TIME_MAX
-from ottla.streams.topology.graph import ProcessorContext
-from ottla.streams.topology.timers import TimerCallback
+from ottla.streams.topology.graph import ProcessorContext, SavedTime
 
 
 class IdleTimer:
@@ -13,24 +13,25 @@ class IdleTimer:
 
     If `idle_ms` is None, the timer is disabled.
 
-    `on_idle` gets the milliseconds since the last record, rounded down to whole intervals. For `held_ms`, see
-    `ProcessorContext.call_when_caught_up`.
+    `on_idle` gets the event time: `latest`, plus the whole intervals since the last record. For its limit and
+    for `held_ms`, see `ProcessorContext.call_when_caught_up`.
     """
 
     def __init__(
         self,
         context: ProcessorContext,
         idle_ms: int | None,
+        latest: SavedTime,
         on_idle: Callable[[int], None],
         held_ms: Callable[[], int],
     ) -> None:
         self._intervals = -1
         """The number of whole intervals without records, or -1 if a record arrived in this interval."""
 
-        def on_interval(_now_ms: int) -> None:
+        def on_interval(limit_ms: int) -> None:
             self._intervals += 1
             if idle_ms and self._intervals:
-                on_idle(self._intervals * idle_ms)
+                on_idle(min(latest.ms + self._intervals * idle_ms, limit_ms))
 
         if idle_ms is not None:
             context.call_when_caught_up(idle_ms, on_interval, held_ms)
@@ -40,11 +41,20 @@ class IdleTimer:
         self._intervals = -1
 
 
+class CaughtUp(NamedTuple):
+    """How far a task is known to have received its records."""
+
+    wall_ms: int
+    """It has processed all records that were written before this time."""
+    held_ms: int
+    """The event time at which the first result is due that an earlier task still holds back, or TIME_MAX."""
+
+
 @dataclass(slots=True)
 class _Timer:
     due_ms: int
     interval_ms: int
-    function: TimerCallback
+    function: Callable[[int], None]
 
 
 class IdleTimers:
@@ -68,15 +78,12 @@ class IdleTimers:
         """When the next timer is due, by the wall clock."""
         return min((timer.due_ms for timer in self._timers), default=TIME_MAX)
 
-    def add(self, now_ms: int, interval_ms: int, function: TimerCallback) -> None:
+    def add(self, now_ms: int, interval_ms: int, function: Callable[[int], None]) -> None:
         self._timers.append(_Timer(now_ms + interval_ms, interval_ms, function))
 
-    def run(self, now_ms: int, caught_up_ms: int) -> None:
-        """Call the timers that were due at `caught_up_ms`.
-
-        The task has processed all records from before that time.
-        """
+    def run(self, now_ms: int, caught_up: CaughtUp) -> None:
+        """Call the timers that were due at `caught_up.wall_ms`, with the limit of their event time."""
         for timer in self._timers:
-            if timer.due_ms <= caught_up_ms:
+            if timer.due_ms <= caught_up.wall_ms:
                 timer.due_ms = now_ms + timer.interval_ms
-                timer.function(now_ms)
+                timer.function(caught_up.held_ms - 1)

@@ -67,7 +67,7 @@ class _Suppression:
             self._pending.start_counting()
         self._latest = context.saved_time(store_name)
         """The latest timestamp of all records."""
-        self._idle = IdleTimer(context, idle_ms, self._on_idle, self._held_ms)
+        self._idle = IdleTimer(context, idle_ms, self._latest, self._on_idle, self._held_ms)
         self._release = release_changes(context, *self._pending.serdes)
 
     def process(self, key: Any, change: tuple[Any, Any], timestamp: int) -> None:
@@ -114,8 +114,7 @@ class _Suppression:
             return oldest.start_ms if self._is_final else oldest.start_ms + self._wait_ms
         return TIME_MAX
 
-    def _on_idle(self, elapsed_ms: int) -> None:
-        now_ms = self._latest.ms + elapsed_ms
+    def _on_idle(self, now_ms: int) -> None:
         until_ms = now_ms - self._wait_ms
         if any(self._pending.until(until_ms)):
             if self._is_final:

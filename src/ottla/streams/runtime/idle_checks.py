@@ -8,13 +8,22 @@ the first topics, waits until the application has committed these offsets, and r
 import asyncio
 from collections.abc import Collection, Iterator
 from functools import partial
+from typing import NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.background import Background
+from ottla.streams.processors.idling import CaughtUp
 from ottla.streams.runtime.upstream import Upstream, repeat_until_checked
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import ChoosingSink, Sink, Subtopology, Topology
-from ottla.streams.topology.ordering import ordered_writers
+from ottla.streams.topology.ordering import ordered_writers, topics_before
+
+
+class _Check(NamedTuple):
+    began_ms: int
+    """By the wall clock."""
+    upstream: Upstream
+    work: asyncio.Task[None]
 
 
 class IdleChecks:
@@ -27,39 +36,35 @@ class IdleChecks:
         self._subtopologies = [
             subtopology for subtopology in topology.subtopologies() if not subtopology.is_global
         ]
-        self._checks: dict[StreamTask, tuple[int, asyncio.Task[None]]] = {}
-        """For each task, the wall-clock start time of its check, and the check."""
+        self._topics = {reader.id: topics_before(topology, reader) for reader in self._subtopologies}
+        self._checks: dict[StreamTask, _Check] = {}
 
-    @property
-    def is_checking(self) -> bool:
-        return bool(self._checks)
+    def has_check_since(self, wall_ms: int) -> bool:
+        return any(check.began_ms >= wall_ms for check in self._checks.values())
 
     @property
     def has_result(self) -> bool:
-        return any(check.done() for _, check in self._checks.values())
+        return any(check.work.done() for check in self._checks.values())
 
     def update(self, tasks: Collection[StreamTask], now_ms: int) -> None:
         """Start the checks that are due, and cancel those of tasks that have stopped."""
         for task in [task for task in self._checks if task not in tasks]:
-            self._checks.pop(task)[1].cancel()
+            self._checks.pop(task).work.cancel()
         for task in tasks:
             if task.clock.idle_timers.next_ms <= now_ms and task not in self._checks:
-                check = repeat_until_checked(partial(self._check, task))
-                self._checks[task] = now_ms, self._background.start(check)
+                upstream = Upstream(self._topology, self._cluster, self._topics[task.subtopology.id])
+                work = repeat_until_checked(partial(self._check, upstream, task))
+                self._checks[task] = _Check(now_ms, upstream, self._background.start(work))
 
-    def pop_result(self, task: StreamTask) -> int | None:
-        """Return the result of a task's idle check, if the check has finished.
-
-        The result is a time: all records written before that time have reached the task.
-        """
-        if task not in self._checks or not self._checks[task][1].done():
+    def pop_result(self, task: StreamTask) -> CaughtUp | None:
+        """Return the result of a task's idle check, if the check has finished."""
+        if task not in self._checks or not self._checks[task].work.done():
             return None
-        began_ms, check = self._checks.pop(task)
-        check.result()
-        return began_ms
+        check = self._checks.pop(task)
+        check.work.result()
+        return CaughtUp(check.began_ms, check.upstream.held_ms)
 
-    async def _check(self, task: StreamTask) -> None:
-        upstream = Upstream(self._topology, self._cluster)
+    async def _check(self, upstream: Upstream, task: StreamTask) -> None:
         writers = self._writers_of(task.subtopology, {task.subtopology.id})
         await upstream.wait_for([writer for writer in writers if not self._may_wait_for(writer, task)])
         await upstream.wait_until_committed(task.inputs())

@@ -27,7 +27,7 @@ from ottla.streams.runtime.upstream import Upstream, repeat_until_checked
 from ottla.streams.topics.offset_ranges import find_offset_ranges
 from ottla.streams.topics.partition_counts import count_tasks
 from ottla.streams.topology.graph import Topology
-from ottla.streams.topology.ordering import ordered_topics, ordered_writers
+from ottla.streams.topology.ordering import ordered_topics, ordered_writers, topics_before
 
 _UNPROCESSED: Final = (
     "The steps after a repartition wait until offset {offset} of {partition} is processed, because it may be "
@@ -57,6 +57,7 @@ class OrderChecks:
         self._now_s = asyncio.get_running_loop().time
         self._writers = ordered_topics(topology)
         self._earlier = {reader.id: ordered_writers(topology, reader) for reader in topology.subtopologies()}
+        self._topics = {reader.id: topics_before(topology, reader) for reader in topology.subtopologies()}
         self._checks: dict[int, tuple[Upstream, asyncio.Task[None]]] = {}
         """By the id of the sub-topology."""
 
@@ -70,7 +71,8 @@ class OrderChecks:
             if check.done() or id_ not in needing:
                 self._checks.pop(id_)[1].cancel()
         for id_ in needing.keys() - self._checks.keys():
-            upstream = self._upstream_of(needing[id_])
+            oldest_ms = min(feeder.waiting.uncovered_ms or 0 for feeder in needing[id_])
+            upstream = Upstream(self._topology, self._cluster, self._topics[id_], oldest_ms)
             ends = {
                 partition: self._known_end(partition)
                 for feeder in needing[id_]
@@ -78,13 +80,6 @@ class OrderChecks:
             }
             work = repeat_until_checked(partial(self._check, upstream, needing[id_], ends))
             self._checks[id_] = upstream, self._background.start(work)
-
-    def _upstream_of(self, feeders: Sequence[TaskFeeder]) -> Upstream:
-        reader = feeders[0].task.subtopology
-        path = [*self._earlier[reader.id], reader]
-        topics = {self._topology.topic(topic) for subtopology in path for topic in subtopology.topics}
-        oldest_ms = min(feeder.waiting.uncovered_ms or 0 for feeder in feeders)
-        return Upstream(self._topology, self._cluster, topics, oldest_ms)
 
     async def _check(
         self, upstream: Upstream, feeders: Sequence[TaskFeeder], covered: dict[TopicPartition, int]

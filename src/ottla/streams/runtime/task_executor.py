@@ -40,7 +40,7 @@ from ottla.streams.topology.work import CacheFlush, TimerCall, place_of, positio
 _WAITING_POLL_MS: Final = 10
 """Poll timeout while records wait for other partitions, or while idle checks run."""
 _SHORT_WAIT_S: Final = 1
-"""Records that have waited longer need no short poll timeout any more."""
+"""Records and idle checks that have waited longer need no short poll timeout any more."""
 _BACKLOG_POLL_S: Final = 1
 """The poll interval while one task has a backlog, so that the other tasks still get records."""
 _DEFERRING_TRANSACTIONS: Final = 100
@@ -153,7 +153,7 @@ class TaskExecutor:
                 return True  # more records would only need memory
             timeout_ms = 0
         is_waiting = any(feeder.waiting and feeder.held_s < _SHORT_WAIT_S for feeder in feeders)
-        if is_waiting or self._idle_checks.is_checking:
+        if is_waiting or self._idle_checks.has_check_since(self._now_ms() - 1000 * _SHORT_WAIT_S):
             timeout_ms = min(timeout_ms, _WAITING_POLL_MS)
         began_s = self._polled_s = self._now_s()
         records = await self._consumer.poll(

@@ -39,7 +39,7 @@ class Upstream:
     """The waits of one check. No fetch may wait on the connections of `cluster`."""
 
     def __init__(
-        self, topology: Topology, cluster: Cluster, topics: Collection[str] = (), due_ms: int = -1
+        self, topology: Topology, cluster: Cluster, topics: Collection[str], due_ms: int = -1
     ) -> None:
         """The waits include the results for `topics` that are due at `due_ms`, but held back until `idle`."""
         self._topics = topics
@@ -85,8 +85,7 @@ class Upstream:
                     ranges = await find_offset_ranges(self._cluster, ends)
 
     def _held_ms_of(self, commit: CommittedOffset) -> int:
-        held_ms = decode_metadata([commit.metadata]).held_ms
-        return min((ms for topic, ms in held_ms.items() if topic in self._topics), default=TIME_MAX)
+        return decode_metadata([commit.metadata]).held_ms_for(self._topics)
 
 
 async def repeat_until_checked(check: Callable[[], Awaitable[Result]]) -> Result:

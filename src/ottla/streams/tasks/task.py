@@ -10,6 +10,7 @@ from ottla.client.serdes.schema_ids import ids_from_headers
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
 from ottla.protocol.ids import TopicPartition
+from ottla.streams.processors.idling import CaughtUp
 from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.journal import Journal
 from ottla.streams.state.task_state import TaskState
@@ -246,17 +247,17 @@ class StreamTask:
             store, source = self._decoded_tables[record.topic]
             restore_if_decodable(self.stores[store], source, record)
 
-    def advance(self, now_ms: int, caught_up_ms: int | None = None) -> bool:
+    def advance(self, now_ms: int, caught_up: CaughtUp | None = None) -> bool:
         """Call the timers that are due by the wall clock. Returns whether they have changed a saved time.
 
-        Idle timers need `caught_up_ms`: the task has processed all records from before this time.
+        Idle timers are only called with `caught_up`.
         """
         before = self.clock.saved_ms()
         self.clock.now_ms = now_ms
         self.current.headers = ()
         self.clock.wall_timers.run(now_ms)
-        if caught_up_ms is not None:
-            self.clock.idle_timers.run(now_ms, caught_up_ms)
+        if caught_up is not None:
+            self.clock.idle_timers.run(now_ms, caught_up)
         return self.clock.saved_ms() != before
 
     def evict(self, bytes_max: int) -> None:

@@ -182,10 +182,10 @@ class TaskContext:
         )
 
     def call_when_caught_up(
-        self, interval_ms: int, function: TimerCallback, held_ms: Callable[[], int]
+        self, interval_ms: int, function: Callable[[int], None], held_ms: Callable[[], int]
     ) -> None:
-        def call(now_ms: int) -> None:  # the step's position is only passed when it releases its results
-            self._task.runner.run(TimerCall(self._name, self.partition), partial(function, now_ms))
+        def call(limit_ms: int) -> None:  # the step's position is only passed when it releases its results
+            self._task.runner.run(TimerCall(self._name, self.partition), partial(function, limit_ms))
 
         clock = self._task.clock
         clock.idle_timers.add(clock.now_ms, interval_ms, call)

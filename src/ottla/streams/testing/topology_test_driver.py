@@ -17,6 +17,7 @@ from ottla.client.topic import Key, Topic, Value
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
 from ottla.streams.dsl import GlobalTable, Table, check_is_table
+from ottla.streams.processors.idling import CaughtUp
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.queries.views import StoreView
 from ottla.streams.runtime.async_calls import finish_calls, has_running_loop
@@ -26,6 +27,7 @@ from ottla.streams.state.window_definitions import milliseconds
 from ottla.streams.tasks.lanes import without_writer
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topology.graph import ChoosingSink, Sink
+from ottla.streams.topology.ordering import topics_before
 from ottla.streams.topology.results import Output
 from ottla.streams.topology.subjects import register_schemas
 from ottla.streams.topology.types import check_is_topic, check_time
@@ -161,8 +163,12 @@ class TopologyTestDriver(Driver):
     def advance(self, duration: timedelta) -> None:
         self.now_ms += milliseconds(duration)
         for task in self._tasks:
-            self._in_loop(partial(task.advance, self.now_ms, caught_up_ms=self.now_ms))
+            self._in_loop(partial(task.advance, self.now_ms, CaughtUp(self.now_ms, self._held_ms_for(task))))
             self._process(self._commit(task))
+
+    def _held_ms_for(self, reader: StreamTask) -> int:
+        topics = topics_before(reader.topology, reader.subtopology)
+        return min(task.offset_metadata().held_ms_for(topics) for task in self._tasks)
 
     def _write(self, record: Output) -> None:
         self._process([record])

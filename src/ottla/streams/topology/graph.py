@@ -101,12 +101,13 @@ class ProcessorContext(Protocol):
         """Call `function` regularly. With the clock `stream`, time is measured by record timestamps."""
 
     def call_when_caught_up(
-        self, interval_ms: int, function: TimerCallback, held_ms: Callable[[], int]
+        self, interval_ms: int, function: Callable[[int], None], held_ms: Callable[[], int]
     ) -> None:
         """Call `function` regularly, but only when no earlier record is still on its way to the task.
 
         `held_ms` returns the event time at which the oldest result that waits for such a call is due, or
-        TIME_MAX. After a repartition, records from that time on wait for the result.
+        TIME_MAX. After a repartition, records from that time on wait for the result. So does idle time:
+        `function` gets the highest event time to which it may advance.
         """
 
 

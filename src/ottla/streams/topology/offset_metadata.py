@@ -6,10 +6,12 @@ and Python. This is the Base64 text of a version, the stream time, and a map fro
 
 import zlib
 from base64 import b64decode, b64encode
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Container, Iterable, Mapping, Sequence
 from itertools import product
 from struct import Struct, error
 from typing import Final, NamedTuple
+
+from ottla.streams.state.segments import TIME_MAX
 
 STREAM_TIME: Final = ""
 """The name under which a task saves its stream time, the latest timestamp of all its records."""
@@ -47,6 +49,10 @@ class OffsetMetadata(NamedTuple):
     """By topic, the first unprocessed offset of each lane, if these differ. See `tasks/lanes.py`."""
     held_ms: Mapping[str, int] = {}
     """By ordered topic, the event time at which a result is due that a step with `idle` still holds back."""
+
+    def held_ms_for(self, topics: Container[str]) -> int:
+        """Return the earliest `held_ms` of these topics, or TIME_MAX."""
+        return min((ms for topic, ms in self.held_ms.items() if topic in topics), default=TIME_MAX)
 
     @property
     def all_formats(self) -> dict[str, str]:

@@ -52,6 +52,12 @@ def ordered_writers(topology: Topology, reader: Subtopology) -> list[Subtopology
     return list(_with_writers(reader, writers, set()))[:-1]
 
 
+def topics_before(topology: Topology, reader: Subtopology) -> set[str]:
+    """Return the full names of the inputs of `reader` and of its `ordered_writers`."""
+    path = [*ordered_writers(topology, reader), reader]
+    return {topology.topic(topic) for subtopology in path for topic in subtopology.topics}
+
+
 def ordered_topics_after(topology: Topology, step: str) -> set[str]:
     """Return the full names of the ordered topics to which a step's task writes the step's results."""
     return ordered_topics(topology).keys() & _topics_after(topology, step)
