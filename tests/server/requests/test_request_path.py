@@ -27,7 +27,6 @@ LIMITS = {
     "produce": 20,
     "repeated produce": 14,
     "fetch": 24,
-    "repeated fetch": 13,
     "JoinGroup of a member": 18,
 }
 
@@ -51,7 +50,6 @@ async def _measure() -> Mapping[str, set[str]]:
             "produce": await _files(node, "produce", 13, lambda n: a_produce_request(topic_id, n % 2)),
             "repeated produce": await _files(node, "produce", 13, lambda n: a_produce_request(topic_id)),
             "fetch": await _files(node, "fetch", 17, lambda n: a_fetch_request(topic_id, n % 2)),
-            "repeated fetch": await _files(node, "fetch", 17, lambda n: a_fetch_request(topic_id)),
             "JoinGroup of a member": await _files(node, "join_group", 3, lambda n: join_group(member_id)),
         }
 

@@ -1,1 +1,1 @@
-"""Fast paths for repeated produce, fetch and heartbeat requests. The general paths are in `apis/`."""
+"""Fast paths for repeated produce and heartbeat requests. The general paths are in `apis/`."""
