@@ -85,9 +85,16 @@ async def is_killed_after_it_registers(members: Members, broker: SimMachine) -> 
     await starting
 
 
+async def is_killed_as_the_leader(members: Members, broker: SimMachine) -> None:
+    await start(*members.controllers, broker)
+    broker.kill()
+    await asyncio.sleep(10)
+
+
 @pytest.mark.parametrize(
     "failure",
     [
+        is_killed_as_the_leader,
         starts_late,
         is_killed_before_it_registers,
         gives_up_waiting_for_the_controller,
@@ -114,6 +121,18 @@ def test_a_broker_that_missed_the_restore_does_not_lead_with_its_empty_log(
 
 
 @on_site()
+async def test_the_first_election_is_clean_although_unclean_elections_are_enabled(site: Site) -> None:
+    settings = {"unclean.leader.election.enable": "true", "unclean.leader.election.interval.ms": "1000"}
+    members = add_machines(site.world, 1, 2, settings)
+    empty, restored = members.brokers
+    members = await restore(site, members, without=[empty])
+    await start(*members.controllers, empty)
+    await asyncio.sleep(2)
+    await restored.start()
+    assert await values(members) == {b"Ana", b"Luis"}
+
+
+@on_site()
 async def test_controllers_that_missed_the_restore_do_not_found_an_empty_cluster(site: Site) -> None:
     members = add_machines(site.world, 3, 2, {})
     *empty, restored = members.controllers
@@ -122,4 +141,4 @@ async def test_controllers_that_missed_the_restore_do_not_found_an_empty_cluster
     await asyncio.sleep(10)
     await start(restored, *members.brokers)
     assert await values(members) == {b"Ana", b"Luis"}
-    assert any("Start the restored controllers" in reason for it in empty for reason in it.halted)
+    assert any("Restore it to the same point" in reason for it in empty for reason in it.halted)

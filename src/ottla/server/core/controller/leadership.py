@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterable
 from itertools import groupby
 from operator import attrgetter
 
-from ottla.protocol.ids import epoch_of_restore
 from ottla.protocol.uuid import UNASSIGNED_DIRECTORY, Uuid
 from ottla.server.core.controller.context import ControllerContext
 from ottla.server.core.controller.partition_change import Election, PartitionChangeBuilder
@@ -77,7 +76,7 @@ def leader_and_isr_updates(
     broker that leaves or has stopped is treated as inactive. At most `limit` changes are returned.
 
     Until a restored partition gets its first leader, its replicas are equal and on disk. So a replica stays
-    eligible, unless its broker `has_new_disk`.
+    eligible, unless its broker `has_new_disk`, and only an operator can elect another replica.
     """
     removed = tuple(broker_id for broker_id in (remove, unclean_shutdown) if broker_id != NO_LEADER)
 
@@ -92,14 +91,14 @@ def leader_and_isr_updates(
         min_isr = _min_isr(context, topic)
         for _, partition_id in of_topic:
             partition = topic.partitions[partition_id]
-            if removed and not has_new_disk and _awaits_first_leader(partition):
+            if removed and not has_new_disk and partition.awaits_first_leader:
                 continue
             if unclean_shutdown == NO_LEADER and _stays_offline(
                 partition, election, is_active, has_elr=has_elr
             ):
                 continue
             change = _change_of(context, topic, partition_id, is_active, min_isr)
-            change.election = election
+            change.election = Election.ONLINE if partition.awaits_first_leader else election
             if unclean_shutdown != NO_LEADER:
                 change.unclean_shutdown = (unclean_shutdown,)
             change.isr = without(change.partition.isr, removed)
@@ -109,13 +108,6 @@ def leader_and_isr_updates(
             if len(records) == limit:
                 return records
     return records
-
-
-def _awaits_first_leader(partition: PartitionRegistration) -> bool:
-    """Return whether a partition was restored from a backup, and has had no leader since."""
-    return partition.leader == NO_LEADER and 0 < partition.leader_epoch == epoch_of_restore(
-        partition.leader_epoch
-    )
 
 
 def _stays_offline(

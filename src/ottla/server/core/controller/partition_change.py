@@ -126,7 +126,7 @@ class PartitionChangeBuilder:
         leader, unclean = self._choose()
         if leader == self.partition.leader:
             return
-        if leader in self._elr:
+        if leader in self._elr or self.partition.awaits_first_leader:
             self.isr = (leader,)
             self._elr = tuple(replica for replica in self._elr if replica != leader)
         record.leader = leader

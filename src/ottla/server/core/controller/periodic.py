@@ -51,7 +51,8 @@ class ElectUncleanLeaders(NamedTuple):
             topic = context.image.topics.topics[key.topic_id]
             if len(records) == RECORDS_PER_PASS_MAX:
                 break
-            if unclean_election_enabled(context, topic.name):
+            is_first = topic.partitions[key.partition_id].awaits_first_leader
+            if unclean_election_enabled(context, topic.name) and not is_first:
                 change = change_of(context, topic, key.partition_id)
                 change.election = Election.UNCLEAN
                 record = change.build()

@@ -98,7 +98,8 @@ class RegisterBroker(NamedTuple):
             and existing is not None
             and existing.epoch == self.request.previous_broker_epoch
         )
-        has_known_disks = existing is not None and set(self.request.log_dirs) <= set(existing.directories)
+        known = set(existing.directories if existing else ())
+        has_known_disks = bool(known) and known == set(self.request.log_dirs)
         updates = partial(
             leader_and_isr_updates,
             context,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ottla.protocol.ids import epoch_of_restore
 from ottla.protocol.uuid import ZERO, Uuid
 from ottla.protocol.wire.messages.partition_record import PartitionRecord
 from ottla.server.core.metadata import metadata_version
@@ -51,6 +52,11 @@ class PartitionRegistration(NamedTuple):
     @property
     def is_reassigning(self) -> bool:
         return bool(self.removing_replicas or self.adding_replicas)
+
+    @property
+    def awaits_first_leader(self) -> bool:
+        """Whether the partition was restored from a backup, and has had no leader since."""
+        return self.leader == NO_LEADER and 0 < self.leader_epoch == epoch_of_restore(self.leader_epoch)
 
     def directory(self, replica: int) -> Uuid | None:
         """Return the log directory of a replica, or None if the broker has no replica."""

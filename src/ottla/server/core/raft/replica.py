@@ -53,8 +53,8 @@ class MissedRestore(InconsistentQuorum):
 
     def __init__(self) -> None:
         super().__init__(
-            "The cluster was restored from a backup, but this controller and most others have no metadata. "
-            "Start the restored controllers first, or restore this controller to the same point."
+            "The cluster was restored from a backup, but this controller has no metadata, and cannot lead. "
+            "Restore it to the same point, or start it when a restored controller runs."
         )
 
 
