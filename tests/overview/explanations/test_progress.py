@@ -73,16 +73,26 @@ def test_the_empty_group_of_a_sink_needs_its_connector_and_no_consumers() -> Non
     assert "the sink connector lab" in found.suggestions[0].text
 
 
-def test_a_repartition_topic_that_stands_still_names_the_input_record_that_holds_it() -> None:
+def stuck_application(*inputs: TopicPartition) -> GroupFacts:
     repartition = TopicPartition("ward-counts-repartition", 2)
     stuck = PartitionProgress(1, 5, 4, READER, 0)
     listing = GroupListing("ward", "streams", GroupType.STREAMS, GroupState.STABLE)
-    group = GroupProgress(listing, ("m",), {ORDERS: stuck, repartition: stuck}, member_details=READER)
+    group = GroupProgress(
+        listing, ("m",), dict.fromkeys([*inputs, repartition], stuck), member_details=READER
+    )
     movements: Movements = {}
     for now_ms in (0, 60_000):
         movements = moved(movements, GroupsState([group], is_one=True, now_ms=now_ms), LONG_WATCH_MS)
-    facts = GroupFacts(group, 60_000, "a:9092", movements["ward"], frozenset(), (), {}, None)
-    held, cause = explain_progress(facts)
+    return GroupFacts(group, 60_000, "a:9092", movements["ward"], frozenset(), (), {}, None)
+
+
+def test_a_repartition_topic_that_stands_still_alone_may_wait_for_idle() -> None:
+    (found,) = explain_progress(stuck_application())
+    assert "results that wait for idle" in " ".join(found.evidence)
+
+
+def test_a_repartition_topic_that_stands_still_names_the_input_record_that_holds_it() -> None:
+    held, cause = explain_progress(stuck_application(ORDERS))
     assert held.answer.startswith(
         "The steps that read ward-counts-repartition-2 wait for offset 1 of orders-0."
     )

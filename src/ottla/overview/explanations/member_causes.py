@@ -161,6 +161,13 @@ def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:
         command("console-consumer", facts.bootstrap, *where, "--max-messages", 1),
     )
     evidence = [standstill_text(facts, names), *position_texts(facts, names)]
+    if _is_repartition(facts, names[0]):
+        evidence.append(
+            Text(
+                "After a repartition, windows also wait for open transactions in the inputs, and for results "
+                "that wait for idle. The application's health names that input partition."
+            )
+        )
     levers = () if facts.group.reader else (Suggestion(NEEDS_DEAD_LETTERS),)
     return answer_about(facts, "member-stuck", severity, answer, evidence, show, *levers)
 
