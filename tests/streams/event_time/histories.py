@@ -95,8 +95,8 @@ class History:
         driver = TopologyTestDriver(app)
         for topic, _, number, timestamp_ms in self.inputs:
             driver.send(topic, number, key=ward_of(number), timestamp_ms=timestamp_ms)
-        driver.advance(IDLE)
-        driver.advance(IDLE)
+        for _ in range(6):
+            driver.advance(IDLE)
         return dict(driver.read(RESULTS))
 
     async def check(self, ward: SimulatedWard) -> None:
@@ -112,7 +112,7 @@ class History:
         with suppress(TimeoutError):
             await asyncio.wait_for(unless_failed(processes, _wait_until_committed(ward, app)), _TIMEOUT_S)
         if self.topology in IDLE_TOPOLOGIES:
-            await asyncio.sleep(3 * IDLE.total_seconds())
+            await asyncio.sleep(4 * IDLE.total_seconds())
         must(await _is_committed(ward, app), CATCHES_UP)
         found = await _read_results(ward)
         must(found == self.expected(), SAME_RESULTS, self.topology.__name__)

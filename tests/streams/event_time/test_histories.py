@@ -5,10 +5,12 @@ from typing import Any
 
 import pytest
 
-from ottla.streams.runtime import order_checks
+from ottla.streams.processors.idling import CaughtUp
+from ottla.streams.runtime import idle_checks, order_checks
 from ottla.streams.runtime.input_reader import InputReader
 from ottla.streams.runtime.order_checks import OrderChecks
 from ottla.streams.runtime.upstream import Upstream
+from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.tasks import sinks
 from ottla.streams.tasks.lanes import Hold, Lanes
 from ottla.streams.topics import start_offsets
@@ -25,9 +27,16 @@ def test_the_results_are_those_of_the_records_in_the_order_of_their_timestamps(s
     run(History(seed))
 
 
-@pytest.mark.parametrize("seed", blocks(8 * len(IDLE_TOPOLOGIES), quick=len(IDLE_TOPOLOGIES)))
+@pytest.mark.parametrize("seed", blocks(5 * len(IDLE_TOPOLOGIES), quick=len(IDLE_TOPOLOGIES)))
 def test_a_result_that_waits_for_idle_is_not_late_for_the_next_window(seed: int) -> None:
     run(History(seed, IDLE_TOPOLOGIES))
+
+
+@pytest.mark.slow
+def test_the_histories_notice_if_idle_time_passes_a_held_back_result(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(idle_checks, "CaughtUp", lambda wall_ms, _: CaughtUp(wall_ms, TIME_MAX))
+    with pytest.raises(Violation, match=SAME_RESULTS):
+        run(History(2, IDLE_TOPOLOGIES))
 
 
 def an_empty_lane_holds_nothing(patch: pytest.MonkeyPatch) -> None:

@@ -101,7 +101,7 @@ def _wards_that_go_quiet(doses: Doses) -> Doses:
 
 def _write_totals(seconds: Table[Any, int]) -> None:
     everywhere = seconds.to_stream().group_by(lambda _: "all", key=str)
-    _write(everywhere.windowed_by(TimeWindows(3 * _SECOND)).sum("totals"))
+    _write(everywhere.windowed_by(TimeWindows(3 * _SECOND), emit="close", idle=IDLE / 5).sum("totals"))
 
 
 def totals_of_closed_windows(_: App, doses: Doses) -> None:
@@ -114,8 +114,17 @@ def totals_of_suppressed_windows(_: App, doses: Doses) -> None:
     _write_totals(seconds.reduce("hashes", _hash).suppress("final", idle=IDLE))
 
 
+def totals_until_all_go_quiet(_: App, doses: Doses) -> None:
+    wards = doses.filter(lambda number: number < 1_000).group_by(ward_of)
+    _write_totals(wards.windowed_by(_WINDOWS, emit="close", idle=IDLE).reduce("hashes", _hash))
+
+
 Build = Callable[[App, Doses], None]
-IDLE_TOPOLOGIES: list[Build] = [totals_of_closed_windows, totals_of_suppressed_windows]
+IDLE_TOPOLOGIES: list[Build] = [
+    totals_of_closed_windows,
+    totals_of_suppressed_windows,
+    totals_until_all_go_quiet,
+]
 """Their last results appear only after a time without records."""
 TOPOLOGIES: list[Build] = [
     tumbling_windows,
