@@ -17,6 +17,7 @@ from ottla.protocol.wire.messages.partition_record import PartitionRecord
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.metadata.partitions import partition_of
 from ottla.server.core.replication.leader import StateChanged
+from ottla.server.requests.fast.repeated_produce import RepeatedProduce
 from ottla.server.runtime.loop.clock import Clock
 from ottla.sim.checkers.whole_node import partitions_of
 from tests.server.requests.node_in_process import (
@@ -188,5 +189,19 @@ def test_the_retry_of_a_committed_batch_does_not_wait_for_later_records() -> Non
                 (result,) = (await client.ask("produce", 13, request)).responses[0].partition_responses
             assert (result.error_code, result.base_offset) == (ErrorCode.NONE, 0)
             assert GENERAL_PATH not in files
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize(("configs", "is_built"), [({}, True), ({"flush.messages": "1"}, False)])
+def test_no_fast_path_is_built_for_a_partition_with_flush_messages(
+    configs: dict[str, str], is_built: bool
+) -> None:
+    async def run() -> None:
+        async with a_node() as node, node.connection() as client:
+            topic_id = await node.create_topic("topic", configs=configs)
+            assert await places(client, 13, topic_id, 0) == [(0, 0)]
+            kept = [each.repeated for listed in node.node.acceptor.by_listener.values() for each in listed]
+            assert any(isinstance(path, RepeatedProduce) for path in kept) == is_built
 
     asyncio.run(run())
