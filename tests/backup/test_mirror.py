@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 import pytest
@@ -18,7 +19,10 @@ from ottla.backup.repository.verification import verify
 from ottla.backup.restoring.topic import TopicRestore
 from ottla.client import Producer
 from ottla.client.connecting.cluster import cluster_of
+from ottla.protocol.errors import KafkaError
+from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.server.config.tiering import store_settings
+from ottla.server.core.controller import delete_topics as topic_deletion
 from ottla.sim.object_store import SimStore
 from ottla.sim.recovery.second_site import CountingStore
 from ottla.sim.world import SimWorld
@@ -39,8 +43,8 @@ _NAMES = ["Zacarias", "Luis", "Ana", "Eva"]
 class TieredSite(Site):
     """Each record has a segment of its own. After a loss, the node has the mirror as its store."""
 
-    def __init__(self, world: SimWorld) -> None:
-        super().__init__(world, _SETTINGS)
+    def __init__(self, world: SimWorld, settings: dict[str, str]) -> None:
+        super().__init__(world, _SETTINGS | settings)
         self.tier = self.machine.object_store = SimStore()
         self.mirror = CountingStore()
         self.settings = store_settings(self.machine.config.values)
@@ -69,9 +73,9 @@ class TieredSite(Site):
         return handing
 
 
-def with_history(test: Callable[[TieredSite], Awaitable[None]]) -> Callable[[], None]:
+def with_history(test: Callable[[TieredSite], Awaitable[None]], **settings: str) -> Callable[[], None]:
     async def run(world: SimWorld) -> None:
-        site = TieredSite(world)
+        site = TieredSite(world, settings)
         await site.machine.start()
         await site.admin.create_topic(VITALS.topic, 1, configs=_TIERED)
         await site.admit(*_NAMES)
@@ -196,6 +200,62 @@ def test_a_segment_that_the_cluster_has_lost_is_named_and_holds_up_no_base(lost:
         assert await site.names() == _NAMES[offset + 1 :]
 
     check()
+
+
+@with_history
+async def test_a_lost_segment_is_readable_once_its_three_objects_are_copied_back(site: TieredSite) -> None:
+    await site.back_up()
+    stem = keys_with("Luis", site.tier.objects)[0].rpartition(".")[0]
+    lost = [key for key in site.tier.objects if key.startswith(stem)]
+    assert len(lost) == 3
+    await site.tier.delete(lost)
+    with pytest.raises(KafkaError, match="corrupt"):
+        await site.names()
+    assert not (await site.back_up(needs_new_base=True)).restore_point.omissions
+    site.tier.objects |= {key: site.mirror.objects[key] for key in lost}
+    await asyncio.sleep(5)  # for which a broker remembers damage
+    assert await site.names() == _NAMES
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_restore_has_the_list_of_segments_that_the_cluster_lost_before_all_kept_series(
+    monkeypatch: pytest.MonkeyPatch, restarts: bool
+) -> None:
+    monkeypatch.setattr(topic_deletion, "_has_tiered_topic", lambda _: False)  # as in Apache Kafka
+
+    @with_history
+    async def check(site: TieredSite) -> None:
+        follow = partial(site.back_up, follows=True, interval_s=2, keep_ms=16_000)
+        running = asyncio.create_task(follow())
+        await asyncio.sleep(3)
+        before = await (await site.repository()).series()
+        await site.admin.delete_topics([REMOTE_LOG_METADATA_TOPIC])
+        await site.admit("Rosa", "Juan")
+        if restarts:
+            assert running.cancel()
+            running = asyncio.create_task(follow())
+        await asyncio.sleep(25)
+        assert running.cancel()
+        assert min(await (await site.repository()).series()) > max(before)
+        await site.lose_and_restore()
+        assert await site.names() == [*_NAMES, "Rosa", "Juan"]
+
+    check()
+
+
+@with_history
+async def test_a_series_that_is_older_than_keep_is_reported_until_it_is_replaced(site: TieredSite) -> None:
+    await site.back_up()
+    site.mirror.is_available = False  # so a new base waits
+    running = asyncio.create_task(site.back_up(follows=True, interval_s=2, keep_ms=12_000))
+    reported = []
+    for is_available in (False, False, True):
+        site.mirror.is_available = is_available
+        await asyncio.sleep(9)
+        point = await find_point(await site.repository())
+        reported.append("older than --keep" in "".join(point.restore_point.omissions))
+    assert running.cancel()
+    assert reported == [False, True, False]
 
 
 @with_history

@@ -10,7 +10,7 @@ import pytest
 
 from ottla.backup.errors import BackupError
 from ottla.backup.repository.points import find_point
-from ottla.client import ClusterRestored, Consumer, Producer, Topic, TopicPartition
+from ottla.client import ClusterRestored, Consumer, ConsumerGroupMetadata, Producer, Topic, TopicPartition
 from ottla.client.core.stored_offset import Offsets
 from ottla.connect import ConnectError, Sink, SinkRecord
 from ottla.connect.herder.herder import Herder
@@ -118,6 +118,34 @@ async def test_a_producer_that_kept_running_writes_nothing_after_its_lost_record
         with pytest.raises(ClusterRestored):
             await producer.send("vitals", "after a gap")
     assert await site.values() == {0: "kept"}
+
+
+@on_site()
+async def test_a_transactional_producer_that_kept_running_fails_and_is_exact_after_its_restart(
+    site: Site,
+) -> None:
+    async def copy_next(producer: Producer) -> None:
+        committed = (await site.admin.fetch_group_offsets("ward")).get(VITALS)
+        offset = committed.offset if committed else 0
+        producer.begin_transaction()
+        await producer.send("copies", inputs[offset])
+        await producer.send_offsets(ConsumerGroupMetadata("ward"), {VITALS: offset + 1})
+
+    inputs = ["committed", "open at the point", "later"]
+    await site.write(*inputs)
+    async with Producer(transactional_id="copier", **ADDRESS) as producer:
+        await copy_next(producer)
+        await producer.commit_transaction()
+        await copy_next(producer)
+        await site.back_up()
+        await site.lose_and_restore()
+        with pytest.raises(ClusterRestored):
+            await producer.commit_transaction()
+    async with Producer(transactional_id="copier", **ADDRESS) as producer:
+        for _ in inputs[1:]:
+            await copy_next(producer)
+            await producer.commit_transaction()
+    assert list((await site.values("copies")).values()) == inputs
 
 
 @on_site()

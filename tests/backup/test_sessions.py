@@ -2,9 +2,13 @@
 
 import asyncio
 
+from ottla.client import Producer
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.call import Node
+from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest
+from ottla.protocol.wire.messages.end_txn_request import EndTxnRequest
+from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
 from ottla.protocol.wire.messages.join_group_request import JoinGroupRequest, JoinGroupRequestProtocol
 from ottla.protocol.wire.messages.list_groups_request import ListGroupsRequest
 from ottla.protocol.wire.messages.share_group_heartbeat_request import ShareGroupHeartbeatRequest
@@ -15,7 +19,7 @@ from ottla.protocol.wire.messages.streams_group_heartbeat_request import (
 )
 from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest
 from ottla.sim.object_store import SimStore
-from tests.backup.site import Site, on_site
+from tests.backup.site import ADDRESS, Site, on_site
 
 _KINDS = {"classic", "consumer", "share", "streams"}
 
@@ -91,3 +95,24 @@ async def test_a_restart_of_a_restored_cluster_keeps_its_new_sessions(site: Site
     await site.machine.stop()
     await site.machine.start()
     assert not await empty_groups(site)
+
+
+@on_site()
+async def test_the_producer_id_of_a_transactional_id_is_invalid_after_a_restore(site: Site) -> None:
+    async def commit() -> None:
+        async with Producer(transactional_id="t", **ADDRESS) as producer, producer.transaction():
+            await producer.send("vitals", "a")
+
+    await commit()
+    await site.back_up()
+    channel = await cluster_of(site.admin).channel(Node(1))
+    old = await channel.request(InitProducerIdRequest(transactional_id="t", transaction_timeout_ms=60_000))
+    assert not old.error_code
+    await site.lose_and_restore()
+    await commit()
+    await site.admin.describe_cluster()
+    channel = await cluster_of(site.admin).channel(Node(1))
+    end = EndTxnRequest(
+        transactional_id="t", producer_id=old.producer_id, producer_epoch=old.producer_epoch, committed=True
+    )
+    assert (await channel.request(end)).error_code == ErrorCode.INVALID_PRODUCER_ID_MAPPING
