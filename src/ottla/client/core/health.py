@@ -16,7 +16,7 @@ def position_text(partition: TopicPartition, offset: int) -> str:
 
 
 class WaitingRecord(NamedTuple):
-    """The first record of a partition that its reader has not finished within `stall_timeout_ms`.
+    """The first record of a partition that was not finished within `stall_timeout_ms`.
 
     Example:
         ```python
@@ -28,7 +28,7 @@ class WaitingRecord(NamedTuple):
     partition: TopicPartition
     offset: int
     since_ms: int
-    """When the reader first tried the record, in milliseconds since 1970."""
+    """Time of the first attempt to process the record, in milliseconds since 1970."""
     error_class: str
     """The class of the last error. Empty if no call has ended yet."""
     stalls_partition: bool
@@ -64,7 +64,7 @@ class Health:
     reason: str = ""
     """The cause of the status. It never has the content of a record."""
     waiting_records: tuple[WaitingRecord, ...] = ()
-    """Where the reader waits. A running reader can have such records too, while other keys go on."""
+    """Records that block their partition or key. The status can be `running` while other keys go on."""
 
     @classmethod
     def of_reader(cls, waiting_records: tuple[WaitingRecord, ...]) -> "Health":
