@@ -24,7 +24,7 @@ HIDDEN: Final = "[hidden]"
 
 
 class Secret:
-    """A password or a key. Responses and logs show `[hidden]` instead. `value` has the string.
+    """A password or a key. Responses and logs show `[hidden]` instead. `value` holds the plain text.
 
     Example:
         ```python

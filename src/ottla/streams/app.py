@@ -290,7 +290,7 @@ class App:
         as_of_ms: int | None = None,
         allow_stale: bool = False,
     ) -> StoreView[Key, Value]:
-        """Return the current state of a table, with the keys that this process has.
+        """Return the current state of a table, limited to the partitions of this process.
 
         With `as_of_ms`, return the state at this time, which needs a table with a `history` (KIP-960). The
         state includes the changes of the current transaction, which is not committed yet. With `allow_stale`,

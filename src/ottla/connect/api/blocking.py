@@ -15,7 +15,7 @@ Result = TypeVar("Result")
 
 
 class BlockingTask:
-    """Has the methods of `SourceTask` without `async`. Any thread except the event loop's may call them.
+    """The synchronous version of `SourceTask`, for any thread except the event loop's.
 
     The methods raise TaskStopped when the task stops.
 

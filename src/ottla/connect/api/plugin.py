@@ -26,9 +26,9 @@ class Plugin(Configurable):
     """
     plugin_version: ClassVar[str] = "undefined"
     ignored_keys: ClassVar[tuple[str, ...]] = ()
-    """Exceptions from `refused_keys`: keys, patterns, or `KEY=value`. A key listed here is never a typo.
+    """Settings to ignore despite `refused_keys` and the typo check: names, patterns or `KEY=value`.
 
-    One warning lists these keys, together with all unknown keys.
+    One warning lists these settings, together with all unknown settings.
     """
     refused_keys: ClassVar[Mapping[str, str]] = {}
     """Settings or patterns that would change data or security if ignored, each with advice for the user."""

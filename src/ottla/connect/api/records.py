@@ -85,7 +85,7 @@ class SourceRecord(Record, frozen=True, kw_only=True):
     `DataError`.
     """
     original: bytes | None = None
-    """The received bytes. If the record is too large for a dead letter, that keeps as many of them as fit."""
+    """The received bytes. If they are too large for a dead letter, the dead letter keeps their beginning."""
     is_topic_from_sender: bool = False
     """Whether an external sender chose `topic`.
 
@@ -107,4 +107,4 @@ class SinkRecord(Record, frozen=True, kw_only=True):
     offset: int
     """The offset in the original partition."""
     is_replay: bool = False
-    """Whether the record is a replayed dead letter. It then comes alone, and after higher offsets."""
+    """Whether the record is a replayed dead letter. A replay is written alone, out of offset order."""

@@ -60,7 +60,7 @@ class SourceTask(ConnectorTask, Protocol):
 
         Args:
             on_durable: Called when the record can't be lost any more, so that you can acknowledge it.
-                The calls for one source partition have the order of their records. They must not block.
+                Callbacks run in record order within a source partition, and must not block.
         """
 
     async def send(self, record: SourceRecord) -> None:

@@ -111,7 +111,7 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
                 close without a further record. Needs `emit="close"`.
             late: What happens to a record whose windows have all closed. By default, it goes to the
                 dead-letter topic; without one, it is dropped and raises an alert. "drop" drops it without an
-                alert, and "dead_letter" insists on that topic. A function gets a `Stream` of these records
+                alert, and "dead_letter" requires that topic. A function gets a `Stream` of these records
                 and adds steps to it. It is called once for each aggregation.
 
         Example:

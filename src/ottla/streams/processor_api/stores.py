@@ -83,6 +83,7 @@ class _StoreMapping(MutableMapping[K, V]):
         return sum(1 for _ in self._store.items())
 
     def clear(self) -> None:
+        """Delete all keys. A versioned store keeps values that are newer than the current record."""
         # The inherited method deletes until the store is empty. A versioned store may never be empty: it
         # keeps a value whose timestamp is later than that of the current record.
         for key in self:

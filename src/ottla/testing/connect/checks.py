@@ -65,7 +65,7 @@ def check_sink(
     Args:
         prepare: Empties the target, and returns the connector's settings. Called for each run.
         values: Distinct values to write. The target may store duplicates, unless the sink has
-     `stored_offsets`.
+            `stored_offsets`.
         target: Returns the values that are durable in the target, as another program sees them.
         kill: As for `check_source`.
 
