@@ -79,6 +79,16 @@ def test_a_window_closes_by_the_clock_when_its_stream_is_idle() -> None:
     assert driver.read(COUNTS) == [("ana@0", 1)]
 
 
+@pytest.mark.parametrize("windows", [TimeWindows(SECOND), SlidingWindows(SECOND), SessionWindows(SECOND)])
+def test_late_records_do_not_keep_an_idle_window_open(windows: Any) -> None:
+    driver, _ = counting(windows, idle=SECOND, late="drop")
+    send(driver, DAY_MS)
+    for timestamp_ms in range(5):
+        send(driver, timestamp_ms)
+        wait(driver, 1)
+    assert [count for _, count in driver.read(COUNTS)] == [1]
+
+
 def test_a_window_that_was_closed_by_the_clock_accepts_no_record() -> None:
     driver, _ = counting(TimeWindows(MINUTE), idle=SECOND)
     send(driver, 0)

@@ -70,12 +70,12 @@ class FinalEmitter(Emitter):
         """
         super().__init__(context, name, windows)
         self._store: ClosingWindowStore[Any, Any] | ClosingSessionStore[Any, Any] = context.store(name)
-        self.forward_change = lambda _window, _change, _timestamp: None
+        self.forward_change = self._on_change
         self._release = release_changes(context, key, self._store.formats[1])
         self._extra_ms = 1 if isinstance(windows, TimeWindows) else 0
         """`TimeWindows` do not include their end, so they close one millisecond earlier than the others."""
         self._latest = context.saved_time(f"{name}/latest")
-        """The latest timestamp of all records. Idle time is added to this timestamp."""
+        """The latest timestamp of all changes. Idle time is added to this timestamp."""
         self._idle = IdleTimer(
             context, idle_ms, self._latest, self._on_idle, lambda: self._store.index.first_end_ms
         )
@@ -84,11 +84,14 @@ class FinalEmitter(Emitter):
         self._store.index.remove_before(self._closed.ms + self._extra_ms)
 
     def advance(self, timestamp: int) -> int:
-        self._idle.reset()
-        self._latest.ms = max(self._latest.ms, timestamp)
         closed_ms = super().advance(timestamp)
         self._forward_closed(closed_ms)
         return closed_ms
+
+    def _on_change(self, _window: Any, _change: Any, timestamp: int) -> None:
+        """Start the idle time again. A late record changes no window, so it keeps none open."""
+        self._idle.reset()
+        self._latest.ms = max(self._latest.ms, timestamp)
 
     def _on_idle(self, now_ms: int) -> None:
         closed_ms = now_ms - self._delay_ms

@@ -37,7 +37,7 @@ class IdleTimer:
             context.call_when_caught_up(idle_ms, on_interval, held_ms)
 
     def reset(self) -> None:
-        """Start counting the intervals again. Called for each record."""
+        """Start counting the intervals again. Called for each change."""
         self._intervals = -1
 
 
