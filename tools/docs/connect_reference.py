@@ -7,7 +7,6 @@ from typing import Any, Final
 from ottla import connect, testing
 from ottla.config.config_exception import java_text
 from ottla.config.settings import Definition, definitions, documentation
-from ottla.connect.api.blocking import BlockingTask
 from ottla.connect.api.connector import Connector, SinkExtras
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.task import ConnectorTask, SinkTaskExtras
@@ -34,7 +33,6 @@ The settings of workers, connectors, converters and transformations. [Run Connec
 _WITH_BASES: Final[dict[type, list[type]]] = {
     connect.Source: [Plugin, Connector],
     connect.SourceTask: [ConnectorTask],
-    connect.SinkTask: [BlockingTask],
     connect.Record: [SinkExtras, SinkTaskExtras],
 }
 """Classes that are not exported, each before a class that is."""
