@@ -14,7 +14,7 @@ from tests.support.console import Visitor
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 from tests.system.console.browser import check_page, chromium, new_page
-from tests.system.hospital.running import Hospital, running_hospital
+from tests.system.hospital.running import ENVIRONMENT, Hospital, running_hospital
 
 _PAGES = {
     "overview": "/",
@@ -68,6 +68,7 @@ def take_all(page: Page, hospital: Hospital) -> None:
 
 
 if __name__ == "__main__":
+    ENVIRONMENT["PATH"] += f":{ROOT / 'bin'}"  # suggested commands then show no path of this machine
     with (
         TemporaryDirectory() as directory,
         running_hospital(Path(directory)) as running,
