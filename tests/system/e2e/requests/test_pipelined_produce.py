@@ -1,5 +1,7 @@
 """Pipelined produce requests are appended together, without any effect on responses and records."""
 
+import time
+
 import pytest
 
 from ottla.protocol.records.batch_builder import build_batch
@@ -14,7 +16,7 @@ from ottla.protocol.wire.messages.produce_request import (
 from ottla.testing import Kafka
 from tests.system.differential.recorder import Connection, ConnectionClosed
 
-NOW_MS = 1_700_000_000_000
+NOW_MS = int(time.time() * 1000)
 VERSIONS = (3, 7, 8, 9, 12, 13)
 ALL, LEADER = -1, 1
 
