@@ -31,6 +31,7 @@ from ottla.server.network.listener import Listener
 from ottla.server.network.listener_security import OPEN, ListenerSecurity
 from ottla.server.network.turns import SLICE_S
 from ottla.server.network.waiting_responses import ResponseFrame
+from ottla.server.requests import permission_log
 from ottla.server.requests.api import Api
 from ottla.server.requests.authentication import ListenerAuthenticator
 from ottla.server.requests.context import RequestContext, Services
@@ -260,11 +261,13 @@ class RequestPipeline:
 
 
 def _may_repeat(context: RequestContext) -> bool:
-    """Return whether the client may use the fast paths, which skip session checks and quotas."""
+    """Return whether the client may use the fast paths, which skip sessions, permissions and quotas."""
     sasl = context.connection.sasl
     quotas = context.quotas
     if sasl is not None and not sasl.is_open:
         return False  # the session has ended while a large request was decoded
+    if context.authorizer is not None and permission_log.LOG.isEnabledFor(logging.DEBUG):
+        return False  # each allowed request is logged
     return quotas is None or not quotas.measures_requests
 
 
