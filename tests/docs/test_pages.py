@@ -6,10 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from ottla.server.node.system.ports import is_free
 from tests.docs.page import RUN_LANGUAGES, Block, blocks
 from tests.docs.page_runner import PageRunner
-from tests.support.oracle.ports import free_ports
+from tests.support.oracle.ports import consecutive_free_ports
 from tests.support.paths import ROOT
 
 RUN_PAGES = [
@@ -77,7 +76,7 @@ def with_free_ports() -> Callable[[str], str]:
     """Return a function that replaces the ports used in the pages with free ones."""
     used: tuple[str, ...] = ("9092", "9093", "9094", "9095", "9192", "9193", "9194", "8081", "8083")
     used += ("9021", "9404", "9405", "9406")
-    ports = dict(zip(used, consecutive_free_ports(len(used)), strict=True))
+    ports = dict(zip(used, map(str, consecutive_free_ports(len(used))), strict=True))
 
     def adapt(text: str) -> str:
         text = text.replace(
@@ -92,15 +91,6 @@ def with_free_ports() -> Callable[[str], str]:
         return re.sub(r"\b(9[01]9[2-5]|8081|8083|9021|940[4-6])\b", lambda port: ports[port[0]], text)
 
     return adapt
-
-
-def consecutive_free_ports(count: int) -> list[str]:
-    """Return free ports with consecutive numbers, as `ottla start --nodes` uses them."""
-    while True:
-        (first,) = free_ports(1)
-        candidates = range(first, first + count)
-        if all(is_free(port) for port in candidates):
-            return [str(port) for port in candidates]
 
 
 @pytest.mark.parametrize("page", RUN_PAGES)

@@ -9,9 +9,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from ottla.server.node.system.ports import is_free
 from tests.support.http_calls import call
-from tests.support.oracle.ports import free_ports
+from tests.support.oracle.ports import consecutive_free_ports
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_for_output, wait_until
 
@@ -23,7 +22,7 @@ _PORTS = 24
 class Hospital:
     def __init__(self, directory: Path) -> None:
         self.directory, self.output = directory / "hospital", directory / "output"
-        self.ports = _consecutive_ports()
+        self.ports = consecutive_free_ports(_PORTS)
         self.board, self.console, self.admissions, self.panel = (
             f"http://localhost:{port}" for port in self.ports[:4]
         )
@@ -77,13 +76,6 @@ def is_served(bed: dict[str, Any]) -> bool:
         "laboratory",
         "pharmacy",
     }
-
-
-def _consecutive_ports() -> list[int]:
-    while True:
-        (first,) = free_ports(1)
-        if all(map(is_free, ports := list(range(first, first + _PORTS)))):
-            return ports
 
 
 @contextmanager

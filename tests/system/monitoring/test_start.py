@@ -10,10 +10,9 @@ from ottla.cli.commands.start import StartArguments, _metrics_port, command
 from ottla.server.node.configuration.node_config import node_config
 from ottla.server.node.first_start.quick_start import metrics_line
 from ottla.server.node.local_cluster.configuration import local_nodes
-from tests.docs.test_pages import consecutive_free_ports
 from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.nodes.start_command import refused, started
-from tests.support.oracle.ports import free_ports
+from tests.support.oracle.ports import consecutive_free_ports, free_ports
 from tests.support.scraping import Scrape, get
 from tests.support.waiting import wait_until
 
@@ -34,7 +33,7 @@ def test_only_a_start_with_defaults_opens_the_port_unasked(arguments: str, port:
 
 
 def test_each_node_of_a_local_cluster_gets_the_next_port(tmp_path: Path) -> None:
-    ports = consecutive_free_ports(3)
+    ports = list(map(str, consecutive_free_ports(3)))
     nodes = local_nodes(tmp_path, 3, 0, [], metrics_port=int(ports[0]))
     urls = " ".join(f"http://localhost:{port}/metrics" for port in ports)
     assert metrics_line(node_config(node.settings) for node in nodes) == f"  metrics  {urls}\n"
