@@ -31,7 +31,7 @@ class Admin(BlockingClient[admin.Admin]):
         return self
 
     def __exit__(self, *error: object) -> None:
-        self.close()
+        self._caller.end_block(self.close)
 
     list_topics = waiting(admin.Admin.list_topics)
     create_topic = waiting(admin.Admin.create_topic)

@@ -54,7 +54,7 @@ class Callbacks(Executor):
         return outcome
 
     def _run(self, work: Callable[[], Awaitable[Result]], handler_calls: deque[Callable[[], None]]) -> Result:
-        self._caller.check_process()
+        self._caller.check_may_wait()
         if self._callback_thread == threading.get_ident():
             raise RuntimeError("A callback can't read from its consumer, or close it.")
         call = BackgroundCall[Result](self._caller.loop, self._due)

@@ -57,11 +57,26 @@ class Caller:
                 "Create another one in this process."
             )
 
+    def check_may_wait(self) -> None:
+        """Raise RuntimeError after a fork, and in the background thread, which would wait for itself."""
+        self.check_process()
+        if threading.current_thread().name == _THREAD_NAME:
+            raise RuntimeError("A blocking client can't be called from the clients' background thread.")
+
+    def end_block(self, close: Callable[[], None]) -> None:
+        """Close a client at the end of its `with` block.
+
+        The garbage collector can end the block of an abandoned generator in the background thread. That
+        thread can't wait, so another one closes the client.
+        """
+        if threading.current_thread().name == _THREAD_NAME:
+            self.loop.call_soon_threadsafe(threading.Thread(target=close).start)
+        else:
+            close()
+
     def run(self, work: Callable[[], Awaitable[Result]]) -> Result:
         """Run `work` in the background thread and return its result. Raises RuntimeError after a fork."""
-        self.check_process()
-        if threading.current_thread().name == _THREAD_NAME:  # it would wait for itself
-            raise RuntimeError("A blocking client can't be called from the clients' background thread.")
+        self.check_may_wait()
         wake_ups: queue.SimpleQueue[None] = queue.SimpleQueue()
         call = BackgroundCall[Result](self.loop, wake_ups)
         try:

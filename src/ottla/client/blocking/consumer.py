@@ -84,7 +84,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         return self
 
     def __exit__(self, *error: object) -> None:
-        self.close()
+        self._caller.end_block(self.close)
 
     def __iter__(self) -> Self:
         return self

@@ -69,7 +69,7 @@ class Producer(BlockingClient[producer.Producer]):
         return self
 
     def __exit__(self, *error: object) -> None:
-        self.close()
+        self._caller.end_block(self.close)
 
     @property
     def health(self) -> Health:

@@ -57,7 +57,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
         return self
 
     def __exit__(self, *error: object) -> None:
-        self.close()
+        self._caller.end_block(self.close)
 
     def __iter__(self) -> Self:
         return self
