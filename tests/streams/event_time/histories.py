@@ -85,9 +85,9 @@ class History:
             [partition] = random.choices(range(self.partitions), rates)
             ward = 0 if has_hot_key and random.random() < 0.9 else random.randrange(WARDS)
             yield Input(topic, None if topic is BEDS else partition, WARDS * index + ward, timestamp_ms)
-        # These records close the windows of all tasks.
+        # These records close the windows of all tasks. They share one window, which stays open.
         for index in range(WARDS):
-            yield Input(DOSES, 0, WARDS * _RECORDS + index, timestamp_ms + 60_000 + index)
+            yield Input(DOSES, 0, WARDS * _RECORDS + index, round(timestamp_ms, -3) + 60_000 + index)
 
     def expected(self) -> dict[str, int]:
         app = App("ward")
