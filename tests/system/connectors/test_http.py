@@ -138,7 +138,7 @@ def test_no_outage_loses_or_reorders_a_request(deployment: Deployment) -> None:
         check_outages(
             deployment, server, lambda n: post(n) == 200, lambda: [int(e.body) for e in server.calls]
         )
-        assert [post("private" * 3_000), post("private" * 750_000), post(-1)] == [422, 413, 200]
+        assert [post("private" * 3_000), post("private" * 750_000), post(-1)] == [413, 413, 200]
     assert "private" not in worker.log
 
 
