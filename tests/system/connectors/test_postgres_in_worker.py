@@ -197,8 +197,9 @@ def test_a_stuck_task_still_names_the_transaction_that_it_waits_for(
 
 
 def change_until(stop: threading.Event, database: Database) -> None:
+    """Change rows, ever more slowly, so that a busy machine does not build a backlog without limit."""
     for turn in count():
-        if stop.wait(0.05):
+        if stop.wait(max(0.05, turn / 500)):
             return
         at = turn * 7919 % ROWS
         with suppress(psycopg.OperationalError):
