@@ -44,6 +44,7 @@ def test_brokers_of_both_implementations_lead_and_follow_with_equal_logs(
 
 
 @pytest.mark.slow
+@pytest.mark.alone  # five JVMs must start before a broker gives up its registration
 def test_killing_leaders_of_both_implementations_loses_no_record(tmp_path: Path) -> None:
     """Run one broker of Ottla with brokers of Apache Kafka, and kill the leaders of both alternately."""
     apache = {APACHE, ANOTHER, *CONTROLLERS}
