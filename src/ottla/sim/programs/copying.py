@@ -43,7 +43,10 @@ class CopyingProgram(Program):
 
     async def _start(self) -> None:
         self._producer = Producer(transactional_id=self._name, **SETTINGS)
-        self._consumer = Consumer[bytes, bytes](self._name, **self._settings)
+        # `process_in_transactions` must override this isolation level.
+        self._consumer = Consumer[bytes, bytes](
+            self._name, isolation_level="read_uncommitted", **self._settings
+        )
         await self._producer.start()
         await self._consumer.start()
 
