@@ -135,7 +135,11 @@ _READS = (Invariant.CONSISTENT_READS, Invariant.DATA_INTEGRITY, Invariant.DURABI
 BUGS = (
     _bug("a retry gets a new sequence number", [Invariant.IDEMPOTENCE], _a_retry_gets_a_new_sequence_number),
     _bug("a lost response counts as success", [Invariant.DURABILITY], _a_lost_response_counts_as_success),
-    _bug("a failed batch counts as written", [Invariant.DURABILITY], _a_failed_batch_counts_as_written),
+    _bug(
+        "a failed batch counts as written",
+        [Invariant.DURABILITY, Invariant.CONSISTENT_READS],
+        _a_failed_batch_counts_as_written,
+    ),
     _bug("sequence numbers do not continue", [Invariant.DURABILITY], _sequence_numbers_do_not_continue),
     _bug(
         "batches overtake each other",
