@@ -201,7 +201,8 @@ def test_no_fast_path_is_built_for_a_partition_with_flush_messages(
         async with a_node() as node, node.connection() as client:
             topic_id = await node.create_topic("topic", configs=configs)
             assert await places(client, 13, topic_id, 0) == [(0, 0)]
-            kept = [each.repeated for listed in node.node.acceptor.by_listener.values() for each in listed]
+            by_listener = node.node.acceptor.by_listener.values()
+            kept = [connection.repeated for connections in by_listener for connection in connections]
             assert any(isinstance(path, RepeatedProduce) for path in kept) == is_built
 
     asyncio.run(run())
