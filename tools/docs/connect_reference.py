@@ -19,14 +19,14 @@ from ottla.testing.connect.driver import Driver
 from tools.docs.descriptions import describe_class, describe_function
 
 _REFERENCE: Final = """\
-# Reference of Connect for Python
+# Connect API reference
 
 Import the names on this page from `ottla.connect`, and those for tests from `ottla.testing`.
 [Write a connector](writing-connectors.md) shows how to use them. A method that can return an
 `Awaitable` may be `async`, or plain.
 """
 _SETTINGS: Final = """\
-# Settings of Connect
+# Connect settings
 
 The settings of workers, connectors, converters and transformations. [Run Connect](workers.md) explains them.
 """
@@ -79,7 +79,7 @@ def connect_settings_page() -> str:
         "## Converters\n",
         *_plugins(plugins, connect.Converter),
     ]
-    parts += ["## Transformations and predicates\n", "Each transformation also has these keys:\n"]
+    parts += ["## Transformations and predicates\n", "Each transformation also has these settings:\n"]
     return "\n".join(
         [*parts, _table(Condition), *_plugins(plugins, connect.Transformation, connect.Predicate)]
     )
@@ -112,7 +112,7 @@ def _table(class_: type, base: type | None = None) -> str:
     inherited = () if base is None else definitions(base)
     texts = documentation(class_)
     rows = [_row(each, texts[each.attribute]) for each in definitions(class_) if each not in inherited]
-    return "\n".join(["| Key | Type | Default | Meaning |", "|---|---|---|---|", *rows, ""])
+    return "\n".join(["| Setting | Type | Default | Meaning |", "|---|---|---|---|", *rows, ""])
 
 
 def _row(key: Definition, meaning: str) -> str:

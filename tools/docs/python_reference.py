@@ -23,7 +23,7 @@ from tools.docs.descriptions import (
 )
 
 _HEAD: Final = """\
-# Reference of the Python client
+# Python client API reference
 
 Import the names on this page from `ottla.client`. [Python client](python.md) shows how to use
 them.
@@ -42,7 +42,7 @@ _SETTINGS_CLASSES: Final = {
     "Settings of ShareConsumer": ShareConsumerSettings,
 }
 _BLOCKING: Final = """\
-## Without an event loop
+## Blocking API
 
 `ottla.client.blocking` has {} with the same settings and methods.
 Call them without `await`, and use `with` and `for` instead of `async with` and `async for`.

@@ -14,7 +14,7 @@ from ottla.testing.streams import SimulatedTestDriver
 from tools.docs.descriptions import describe_class, describe_function, describe_settings, listed
 
 _HEAD: Final = """\
-# Reference of Kafka Streams for Python
+# Streams API reference
 
 Import the names on this page from `ottla.streams`. [Kafka Streams for Python](applications.md) shows how to
 use them. [`Topic`](../clients/reference.md#topic) is the class of the client. Grouped and windowed streams

@@ -157,8 +157,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     async def close(self, *, leave: bool = True) -> None:
         """Stop, and leave the group.
 
-        The last record or list that you got does not count as handled, because its processing may have
-        failed. Call `commit` first if it has succeeded. The end of an `async with` block calls this method.
+        The last returned record or batch does not count as handled, because its processing may have
+        failed. Call `commit` first if processing succeeded. Leaving an `async with` block calls this method.
 
         Args:
             leave: With False, just disconnect. The group waits for the consumer until its session times out.
@@ -221,7 +221,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         in a thread. `process` then handles the records of each partition strictly in order.
 
         Store `cluster_id` with each offset, and return the pair `(offset, cluster_id)`. An offset with
-        another id raises `ClusterRestored`. So does one without an id, after a restore from a backup.
+        another id raises `ClusterRestored`. After a restore from a backup, so does an offset without an id.
         """
         return self._stored_offsets
 
@@ -239,7 +239,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
     @property
     def health(self) -> Health:
-        """Whether this consumer can read and makes progress, or what it waits for. Use it for probes."""
+        """The consumer's status for health checks, with the reason if the consumer makes no progress."""
         health = self._state.health(self._stream.failure, is_started=self._is_started)
         if not health:
             return health
@@ -264,7 +264,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             At least one record, or [] after the timeout.
 
         Raises:
-            UndecodableRecord: The next record does not have the types of its `Topic`. Poll again to skip it.
+            UndecodableRecord: The next record can't be decoded to its `Topic`'s types. Poll again to skip it.
 
         Example:
             ```python
@@ -296,20 +296,20 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     ) -> None:
         """Call `handler` for each record or batch, until `stop` is called.
 
-        While a record waits for a retry, only later records with its key wait too. The consumer stays in its
-        group, however long the delays are.
+        While a record waits for a retry, it blocks only later records with the same key (with
+        `stored_offsets`, its whole partition). The consumer stays in its group, however long the delays are.
 
         Args:
             handler: A coroutine function, or a plain function, which runs in a thread.
             concurrency: How many calls run at once. Records with the same key keep their order.
             batch_size: Pass `handler` lists of up to this many records. After an error, retry each
-                record of that list in a list of its own. Only these calls count as attempts.
+                record of that list in a list of its own. Only single-record calls count as attempts.
             batch_wait_ms: How long the first record of a batch waits for a full batch.
             retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
             outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
-                that decides instead. During an outage, a record waits without limit and uses up no retry.
-            permanent_errors: Error classes that need no retry.
-            handler_timeout_ms: A longer call is cancelled, and is a failed attempt. Default:
+                that replaces this test. Retries during an outage are unlimited, and do not count as attempts.
+            permanent_errors: Error classes that fail a record immediately, without a retry.
+            handler_timeout_ms: A call that times out is cancelled, and counts as a failed attempt. Default:
                 `max_poll_interval_ms`.
             dead_letter_topic: Receives the records that fail after all retries. If an operator replays
                 such a record, `handler` receives it again, with `is_replay`.
@@ -364,10 +364,10 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         handler_timeout_ms: int | None = None,
         dead_letter_topic: str | None = None,
     ) -> None:
-        """Call `handler` for each record, exactly once, until `stop` is called.
+        """Call `handler` for each record, with exactly-once semantics, until `stop` is called.
 
-        What `handler` writes with `producer` becomes visible together with the offsets of the records. From
-        this call on, the consumer reads only committed records, whatever its `isolation_level` is.
+        One transaction commits the consumed offsets and the records that `handler` writes with `producer`.
+        From this call on, the consumer reads only committed records, whatever its `isolation_level` is.
 
         Args:
             handler: A coroutine function, or a plain function, which runs in a thread.
@@ -376,9 +376,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                 records after 100 ms.
             retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
             outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
-                that decides instead. During an outage, a record waits without limit and uses up no retry.
-            permanent_errors: Error classes that need no retry.
-            handler_timeout_ms: A longer call is cancelled, and is a failed attempt. Default:
+                that replaces this test. Retries during an outage are unlimited, and do not count as attempts.
+            permanent_errors: Error classes that fail a record immediately, without a retry.
+            handler_timeout_ms: A call that times out is cancelled, and counts as a failed attempt. Default:
                 `max_poll_interval_ms`.
             dead_letter_topic: Receives, in a transaction, the records that fail after all retries.
 
@@ -425,7 +425,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         return self._settings.group_id and reader_name("group", self._settings.group_id)
 
     def stop(self) -> None:
-        """End `process` or `process_in_transactions` after the running handlers.
+        """End `process` or `process_in_transactions` gracefully, after the running handlers finish.
 
         Records that wait for a retry, or for the end of an outage, are read again later.
         """
@@ -449,8 +449,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
         Args:
             offsets: The offset of the next record to read, by partition. Default: the current positions, so
-                that all records that you got count as handled. In a handler of `process`: the handled
-                records, and those of that handler.
+                that all returned records count as handled. In a handler of `process`, the default covers the
+                records that are already handled, and the records of the current handler call.
 
         Raises:
             ApiError: The group has refused the offsets, for example after a rebalance.

@@ -108,7 +108,7 @@ class Producer(TransactionMethods):
 
         Args:
             timeout_ms: How long to wait for the brokers. The records that are not written by then fail.
-                Default: until `delivery_timeout_ms` has ended each record.
+                Default: until each record is written or exceeds `delivery_timeout_ms`.
         """
         check_ranges(timeout_ms=timeout_ms)
         async with closing(self._sender.close, self._telemetry.close, self._cluster.close):
@@ -168,7 +168,7 @@ class Producer(TransactionMethods):
 
         Args:
             topic: A `Topic` with the types of key and value, or a name for bytes and strings.
-            value: The content. None deletes the key from a compacted topic.
+            value: The payload. None is a tombstone, which deletes the key from a compacted topic.
             key: Records with the same key go to the same partition, and keep their order.
             headers: A dict, or pairs of a name and a value. Values are bytes, or strings (UTF-8).
             partition: An explicit partition, which overrides partitioning by key.
@@ -176,7 +176,7 @@ class Producer(TransactionMethods):
 
         Raises:
             TypeError: The key or the value can't be encoded.
-            RequestTimedOut: The record was not confirmed within `delivery_timeout_ms`.
+            RequestTimedOut: The record was not acknowledged within `delivery_timeout_ms`.
             ApiError: The cluster refuses the record, for example with RecordTooLarge.
 
         Example:
@@ -252,13 +252,13 @@ class Producer(TransactionMethods):
         timestamp_ms: int | None = None,
         on_delivery: DeliveryCallback | None = None,
     ) -> None:
-        """Add a record to the buffer, and wait only if the buffer is full. A background task writes it.
+        """Add a record to the buffer, and wait only if the buffer is full. A background task sends it.
 
-        In a handler of `process`, the handler's record is handled only when this record is written.
+        In a handler of `process`, the consumed record counts as handled only after this record is written.
 
         Args:
-            on_delivery: A plain function that takes the RecordMetadata or the ApiError of the record. Its own
-                errors are logged. The other arguments are those of `send`.
+            on_delivery: A plain function that takes the RecordMetadata or the ApiError of the record. Errors
+                that the function raises are logged. The other arguments are the same as for `send`.
 
         Raises:
             EarlierRecordFailed: An earlier record without `on_delivery` could not be written.
@@ -343,7 +343,7 @@ class Producer(TransactionMethods):
 
     @property
     def health(self) -> Health:
-        """Whether this client works, waits for the end of an outage, or has failed. Use it for probes."""
+        """The producer's status for health checks, such as running, waiting during an outage, or failed."""
         if self.has_transactions and self.transaction_state is TransactionState.FAILED:
             return Health("failed", "A transaction could not be aborted. Another producer may have its id.")
         return self._cluster.health(is_started=self._sender.is_started)

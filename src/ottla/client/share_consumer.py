@@ -110,8 +110,8 @@ class ShareConsumer(Generic[Key, Value]):
     async def close(self) -> None:
         """Send the acknowledgements, and leave the group.
 
-        The last record or list that you got is delivered again, because its processing may have failed. Call
-        `acknowledge` or `commit` first if it has succeeded. The end of `async with` calls this method.
+        The last returned record or batch is delivered again, because its processing may have failed. Call
+        `acknowledge` or `commit` first if processing succeeded. Leaving `async with` calls this method.
         """
         async with self._starting:  # a second call waits for the first one
             if not self._cluster.is_closed:
@@ -136,7 +136,7 @@ class ShareConsumer(Generic[Key, Value]):
 
     @property
     def health(self) -> Health:
-        """Whether this consumer can read and makes progress, or what it waits for. Use it for probes."""
+        """The consumer's status for health checks, with the reason if the consumer makes no progress."""
         health = self._state.health(self._deliveries.failure, is_started=self._is_started)
         obstacle = self._deliveries.obstacle if health else ""
         return Health("waiting", obstacle, health.waiting_records) if obstacle else health
@@ -150,7 +150,7 @@ class ShareConsumer(Generic[Key, Value]):
     def on_acknowledged(self) -> AcknowledgementCallback | None:
         """Your function to call after a broker has accepted or refused acknowledgements, or None.
 
-        If it raises an error, `poll`, `process`, `commit` or `close` raises that error once.
+        If the function raises an error, `poll`, `process`, `commit` or `close` raises that error once.
         """
         return self._deliveries.on_acknowledged
 
@@ -177,7 +177,7 @@ class ShareConsumer(Generic[Key, Value]):
             At least one record, or [] after the timeout.
 
         Raises:
-            UndecodableRecord: The next record does not have the types of its `Topic`. It is rejected.
+            UndecodableRecord: The next record can't be decoded to its `Topic`'s types, and is rejected.
 
         Example:
             ```python
@@ -220,7 +220,7 @@ class ShareConsumer(Generic[Key, Value]):
             asyncio.run_coroutine_threadsafe(acknowledge(), self._loop).result()
 
     async def commit(self) -> None:
-        """Accept the records that you got, and send all acknowledgements.
+        """Accept the records of the last poll, and send all acknowledgements.
 
         In a handler of `process`, this accepts only the record of that handler. There, a failure because of
         an outage or an expired lock is logged, and not raised.
@@ -259,9 +259,9 @@ class ShareConsumer(Generic[Key, Value]):
             concurrency: How many records to handle at the same time.
             retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
             outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
-                that decides instead. During an outage, a record waits without limit and uses up no retry.
-            permanent_errors: Error classes that need no retry.
-            handler_timeout_ms: A longer call is cancelled, and is a failed attempt. Default:
+                that replaces this test. Retries during an outage are unlimited, and do not count as attempts.
+            permanent_errors: Error classes that fail a record immediately, without a retry.
+            handler_timeout_ms: A call that times out is cancelled, and counts as a failed attempt. Default:
                 five minutes.
             dead_letter_topic: Receives the records that fail after all retries. They are then rejected.
 
@@ -308,7 +308,7 @@ class ShareConsumer(Generic[Key, Value]):
                     await acknowledging.stop()
 
     def stop(self) -> None:
-        """End `process` after the running handlers.
+        """End `process` gracefully, after the running handlers finish.
 
         Records that wait for a retry, or for the end of an outage, are read again later.
         """

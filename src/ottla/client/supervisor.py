@@ -29,7 +29,7 @@ class Supervisor:
 
     Args:
         exit_on_failure: Send SIGTERM to this process if a consumer fails, so that its web server exits.
-        shutdown_timeout_ms: How long running handlers may take at a shutdown. Then they are cancelled.
+        shutdown_timeout_ms: How long running handlers may take at a shutdown before they are cancelled.
         application_server: Address at which to serve `/ready`, `/health` and `/metrics` for all consumers.
 
     Example:
@@ -89,7 +89,7 @@ class Supervisor:
                 await self._stopped.wait()
 
     def stop(self) -> None:
-        """Let all consumers finish their running handlers, and close."""
+        """Start a graceful shutdown: each consumer finishes its running handlers, and then closes."""
         self._stopped.set()
 
     async def __aenter__(self) -> Self:

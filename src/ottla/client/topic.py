@@ -55,7 +55,7 @@ class Topic(Generic[Key, Value]):
         return f"Topic({self.name!r})"
 
     async def register(self) -> None:
-        """Register the schemas of the serdes. A producer does this itself; call it before `serialize`."""
+        """Register the serdes' schemas, which you only need to do before you call `serialize` yourself."""
         for subject, serde in self._schemas.subjects:
             await serde.register(subject)
 

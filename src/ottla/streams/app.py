@@ -107,10 +107,10 @@ class App:
         """Read a topic as a table: the latest value of each key. A null value deletes the key.
 
         Args:
-            name: The name of the store, which you can query. A table with `ttl` or `history` needs one.
-            ttl: A key without a record for this duration is deleted from the table. The topic keeps it.
+            name: The name of the state store, which you can query. Required with `ttl` or `history`.
+            ttl: Deletes a key from the table, but not from the topic, after this duration without an update.
             history: Keeps earlier values for this duration. A join then combines each record of a stream with
-                the value at its timestamp, even if one of them arrives late (KIP-914).
+                the table's value at the record's timestamp, even if records arrive out of order (KIP-914).
             timestamp: As in `stream`. It is also called for tombstones, whose value is None.
             late: What happens to records that are older than the history, as in `GroupedStream.windowed_by`.
 
@@ -203,7 +203,7 @@ class App:
     async def __aenter__(self) -> Self:
         """Start the application, and return when its tasks have restored their state and are running.
 
-        If processes of another version still have the tasks, return without waiting for them to stop.
+        If processes of another version still own the tasks, return without waiting for these processes.
         """
         directory = self._exit.enter_context(self._started())
         runner = self._create_runner(directory)
@@ -273,7 +273,7 @@ class App:
 
     @property
     def health(self) -> Health:
-        """Whether this process makes progress, and otherwise where it waits. Any thread may read it."""
+        """The status of this process for health checks, readable from any thread."""
         return Health("starting") if self._runner is None else self._runner.health
 
     def metrics(self) -> dict[MetricName, float]:

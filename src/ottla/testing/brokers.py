@@ -53,7 +53,7 @@ READY = "bootstrap.servers="
 
 @contextmanager
 def broker(**config: Setting) -> Iterator[Kafka]:
-    """Run a broker in a thread of this process. Names of settings have `_` instead of dots.
+    """Run a broker in a thread of this process. Setting names use `_` instead of dots.
 
     Raises:
         RuntimeError: The broker had a fatal error. Raised at the start or at the end of the `with` block.

@@ -44,7 +44,7 @@ class Kafka:
     ) -> str | Topic[Any, Any]:
         """Create a topic and return its name, or a `Topic` with the types of `like`.
 
-        Names of settings have `_` for the dots: `retention_ms=9`.
+        Setting names use `_` instead of dots: `retention_ms=9`.
         """
         if not isinstance(partitions, int):
             raise TypeError(f"partitions is the number of partitions, not {partitions!r}.")
@@ -83,7 +83,7 @@ class Kafka:
     def read(
         self, topic: str | Topic[Any, Any], count: int | None = None, timeout_ms: int = 10_000
     ) -> list[ConsumerRecord[Any, Any]]:
-        """Return the first `count` records of the topic, or all that it has now. Each partition is in order.
+        """Return the first `count` records of the topic, or all current records, in order per partition.
 
         Records of open and aborted transactions are left out. Waits up to `timeout_ms` for the topic and for
         the records. Raises TimeoutError.

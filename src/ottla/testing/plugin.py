@@ -2,7 +2,7 @@
 
 `kafka` is a broker in this process, `kafka_process` one in its own process. Each starts once for all tests.
 `kafka_topic` is a new topic for each test, and `schema_registry_url` a new registry.
-`streams_driver` runs an application of `ottla.streams`. It needs the extra `streams`, the others `server`.
+`streams_driver` runs a Streams application, and needs the extra `streams`. The other fixtures need `server`.
 """
 
 from collections.abc import Callable, Iterator

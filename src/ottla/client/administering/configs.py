@@ -20,7 +20,7 @@ async def describe_configs(
 
     Args:
         resources: Resources of any type. A string is the name of a topic.
-        synonyms: Include the more general configurations that each value comes from.
+        synonyms: Include all sources of each value, such as the broker default of a topic setting.
 
     Example:
         ```
@@ -45,7 +45,7 @@ async def alter_configs(
     added: Mapping[str, ConfigValue] | None = None,
     deleted: Sequence[str] = (),
 ) -> None:
-    """Set and delete single configurations of a resource. Its other configurations stay (KIP-339).
+    """Set or delete individual settings of a resource, and leave its other settings unchanged (KIP-339).
 
     Raises:
         InvalidConfiguration: The cluster refuses a name or a value.

@@ -36,7 +36,7 @@ async def create_topic(
 
     Raises:
         TopicAlreadyExists: The topic exists, and `exist_ok` is false.
-        InvalidConfiguration: The cluster refuses a number or a configuration.
+        InvalidConfiguration: The cluster refuses the partition count, the replicas or a setting.
 
     Example:
         ```

@@ -113,7 +113,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
     def close(self, *, leave: bool = True) -> None:
         """Stop, and leave the group. See `ottla.client.Consumer.close`.
 
-        The last record or list that you got does not count as handled, unless you call `commit` first.
+        The last returned record or batch does not count as handled, unless you call `commit` first.
         """
         self._callbacks.run(partial(self._client.close, leave=leave))
 
@@ -196,7 +196,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
     ) -> None:
         """Call `handler` for each record in this thread, until `stop` is called.
 
-        What `handler` writes with `producer` becomes visible together with the offsets of the records.
+        One transaction commits the consumed offsets and the records that `handler` writes with `producer`.
         `ottla.client.Consumer.process_in_transactions` explains the arguments.
         """
         self._callbacks.run_with_handlers(
@@ -214,7 +214,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
 
     @property
     def health(self) -> Health:
-        """Whether this consumer makes progress, and where it waits. Use it for probes."""
+        """The consumer's status for health checks, with the reason if the consumer makes no progress."""
         return self._client.health
 
     @property

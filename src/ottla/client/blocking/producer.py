@@ -73,7 +73,7 @@ class Producer(BlockingClient[producer.Producer]):
 
     @property
     def health(self) -> Health:
-        """Whether this client works, waits for the end of an outage, or has failed. Use it for probes."""
+        """The producer's status for health checks, such as running, waiting during an outage, or failed."""
         return self._client.health
 
     def start(self, *, wait: bool = True) -> None:

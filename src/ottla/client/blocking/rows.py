@@ -37,15 +37,15 @@ def read_topic(
 ) -> Iterator[dict[str, Any]]:
     """Iterate over the committed records of a topic up to its present end, with one dictionary for each.
 
-    A dictionary has the fields of the record's value, or else the entry `value`. It also has `_key`,
+    Each dictionary contains the value's fields (or `value`, for a value without fields), plus `_key`,
     `_timestamp` in UTC, `_partition` and `_offset`. The records of a partition keep their order. The call
     joins no group.
 
-    Data with the id of a schema is decoded with the schema of its writer, including dates and decimals.
+    Data with a schema id is decoded with the writer schema, including dates and decimals.
     Other data is a JSON object or array, a string, or bytes. A `Topic` decodes with its own types instead.
 
     Args:
-        since: Leave out the records before this time, which has a time zone, or that are older than this.
+        since: Leave out the records before this timezone-aware datetime, or older than this timedelta.
         offset: Leave out the records before this offset, in each partition.
         registry: The schema registry, or its URL.
         settings: Client settings, such as `bootstrap_servers` or `properties`.

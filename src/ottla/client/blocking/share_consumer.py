@@ -86,7 +86,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
         return records
 
     def commit(self) -> None:
-        """Accept the records that you got, and send all acknowledgements. Raises ApiError."""
+        """Accept the records of the last poll, and send all acknowledgements. Raises ApiError."""
         self._callbacks.run(self._client.commit)
 
     def close(self) -> None:
@@ -127,7 +127,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
 
     @property
     def health(self) -> Health:
-        """Whether this consumer makes progress, and where it waits. Use it for probes."""
+        """The consumer's status for health checks, with the reason if the consumer makes no progress."""
         return self._client.health
 
     @property

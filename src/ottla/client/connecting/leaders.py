@@ -39,7 +39,7 @@ class PartitionResults(NamedTuple, Generic[Found]):
     errors: dict[TopicPartition, Exception]
 
     def complete(self) -> dict[TopicPartition, Found]:
-        """Return the results of all partitions. Raises the first error, also that of a result."""
+        """Return the results of all partitions, or raise the first error in `errors` or inside a result."""
         for reason in self.errors.values():
             raise reason
         for result in self.results.values():

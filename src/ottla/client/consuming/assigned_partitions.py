@@ -33,7 +33,7 @@ class AssignedPartitions:
     def assign(self, partitions: Iterable[TopicPartition]) -> None:
         """Read these partitions, without joining a group. Create the consumer with `topics=()` for this.
 
-        With a `group_id`, the consumer starts at the offsets of that group, and commits to it.
+        With a `group_id`, the consumer starts at the group's committed offsets, and commits for that group.
 
         Raises:
             ValueError: The consumer subscribes to topics.
@@ -93,7 +93,7 @@ class AssignedPartitions:
 
     @checked
     def seek_to_end(self, partition: TopicPartition) -> None:
-        """Continue with the next new record.
+        """Seek to the end of the partition, to read only new records.
 
         Raises:
             ValueError: The partition is not assigned to this consumer.
@@ -136,7 +136,7 @@ class AssignedPartitions:
 
     @checked
     def current_lag(self, partition: TopicPartition) -> int | None:
-        """Return how many offsets this consumer is behind the end of `partition`, or None if unknown."""
+        """Return the consumer lag: the number of offsets left to read in `partition`, or None if unknown."""
         end = self._fetcher.end_offset(partition)
         position = self.position(partition)
         return None if end is None or position is None else max(0, end - position)
@@ -153,7 +153,7 @@ class AssignedPartitions:
 
     @checked
     async def end_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
-        """Return the offset of the next new record of each partition.
+        """Return each partition's high watermark, or its last stable offset with `read_committed`.
 
         Raises:
             ApiError: A broker has refused the request.

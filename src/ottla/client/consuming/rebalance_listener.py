@@ -25,7 +25,7 @@ class RebalanceListener:
     """
 
     async def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
-        """Called with new partitions before their first record."""
+        """Called with newly assigned partitions, before the consumer returns their first record."""
 
     async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
         """Called before the group revokes these partitions, and by `close`. You can still commit."""

@@ -32,7 +32,7 @@ class WaitingRecord(NamedTuple):
     error_class: str
     """The class of the last error. Empty if no call has ended yet."""
     stalls_partition: bool
-    """Whether no record of the partition was finished in that time. If not, only one key waits."""
+    """Whether no record of the partition finished within `stall_timeout_ms`. If False, only one key waits."""
 
     def __str__(self) -> str:
         since = datetime.fromtimestamp(self.since_ms // 1000, UTC)
@@ -43,9 +43,9 @@ class WaitingRecord(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Health:
-    """Whether a client or an application does its work. It is true if the status is "running".
+    """The health status of a client or an application, which is truthy only while "running".
 
-    Reading it waits for no request, so a probe can read it often.
+    Reading `health` never waits for a broker, so a health check can run often.
 
     Example:
         ```python
@@ -62,7 +62,7 @@ class Health:
     "hung", an overdue call can't be cancelled.
     """
     reason: str = ""
-    """The cause of the status. It never has the content of a record."""
+    """The cause of the status. It never contains record content."""
     waiting_records: tuple[WaitingRecord, ...] = ()
     """Records that block their partition or key. The status can be `running` while other keys go on."""
 
@@ -76,12 +76,12 @@ class Health:
 
     @property
     def is_ready(self) -> bool:
-        """Whether the work goes on now. Use it for an alert, or for the readiness probe of a worker."""
+        """Whether the status is "running", for an alert or a worker's readiness probe."""
         return self.status == "running"
 
     @property
     def is_alive(self) -> bool:
-        """Whether the work goes on now or later, without a restart. Use it for a liveness probe."""
+        """Whether the client is running or can recover without a restart, for a liveness probe."""
         return self.status not in ("hung", "stopped", "failed")
 
     def __bool__(self) -> bool:

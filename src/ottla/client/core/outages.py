@@ -69,7 +69,7 @@ def is_kafka_outage(error: BaseException) -> bool:
 
 
 def is_connection_error(error: BaseException) -> bool:
-    """Return whether `error` or a cause of it says that a database or another service is unavailable.
+    """Return whether `error` or one of its causes means that a database or another service is unavailable.
 
     This is the default rule for outages. It knows the standard library, the drivers of PostgreSQL, MySQL and
     SQLite (also below SQLAlchemy and Django), httpx, requests, aiohttp, redis, pymongo and boto3.

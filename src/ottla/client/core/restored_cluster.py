@@ -8,7 +8,7 @@ from ottla.protocol.errors import ApiError
 
 
 class ClusterRestored(ApiError, codes="INCONSISTENT_CLUSTER_ID"):
-    """The cluster was restored from a backup while this client ran, or a stored offset is from another one.
+    """The cluster was restored from a backup while the client ran, or a stored offset's cluster id differs.
 
     See [what to do](../operations/backup.md#state-outside-the-cluster).
     """

@@ -49,7 +49,7 @@ class TransactionMethods(ABC):
         """Write all records of the `async with` block or none. An exception aborts the transaction.
 
         A cancellation, such as that of `asyncio.timeout`, can come too late to stop the commit. The commit is
-        then completed before the block raises, and `transaction_state` has the outcome.
+        then completed before the block raises, and `transaction_state` shows the outcome.
 
         Example:
             ```
@@ -86,7 +86,7 @@ class TransactionMethods(ABC):
     async def commit_transaction(self) -> None:
         """Write the enqueued records and commit. Raises ApiError if the transaction must be aborted.
 
-        After CallTimedOut or a cancellation, the outcome is unknown. Call this method again to learn it.
+        After CallTimedOut or a cancellation, the outcome is unknown. To find out, call this method again.
         """
         transactions, calls = self._transactional()
         if transactions.state is TransactionState.COMMITTED:

@@ -33,7 +33,7 @@ class Avro(RegisteredSerde[T]):
     Records that were written with another version of the schema are converted to this serde's version. In a
     union, an object is written as the record that has the name of its class. A value that the schema would
     change is refused, but rounding is allowed for `float` and for time types with millisecond precision.
-    A pydantic model is written as its `model_dump()` says.
+    A pydantic model is written as the result of its `model_dump()`.
     """
 
     def __init__(

@@ -13,7 +13,7 @@ C = TypeVar("C")
 
 
 class OneOf(Generic[T]):
-    """Writes an object with the serde of its class, and reads a record with the serde of its schema's name.
+    """A serde for several event types, selected by class when writing and by schema name when reading.
 
     Example:
         ```

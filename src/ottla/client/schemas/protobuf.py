@@ -27,7 +27,7 @@ _BUILT_IN: Final = ("google/protobuf/", "google/type/", "confluent/")
 
 
 class Protobuf(RegisteredSerde[M]):
-    """Messages of one generated class. Each file that it imports is registered under its name.
+    """A serde for one generated message class, which registers each imported `.proto` file by its name.
 
     A record that was written with another message name is refused. Only the package name may differ.
     """

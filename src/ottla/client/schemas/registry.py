@@ -52,7 +52,7 @@ class SchemaRegistry:
             url: One address, or several with commas in between. With `mock://NAME`, the schemas are kept in
                 the memory of the process, and checked like in a real registry.
             token: A bearer token, or a function that returns the current one.
-            auto_register: With False, schemas are only looked up. An unknown one raises RegistryError.
+            auto_register: With False, schemas are only looked up. An unknown schema raises RegistryError.
             normalize: Whether schemas count as equal if only the order of their attributes differs.
 
         Raises:
@@ -127,7 +127,7 @@ class SchemaRegistry:
         return schema
 
     def latest_blocking(self, subject: str) -> tuple[SchemaId, ResolvedSchema]:
-        """Return the newest schema of a subject with its id, for a writer. It is not cached.
+        """Return the id and the schema of a subject's latest version for a serializer, bypassing the cache.
 
         Raises RegistryError.
         """

@@ -41,11 +41,11 @@ class Connector(Plugin, ABC):
 
     @classmethod
     def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
-        """Return the settings with this connector's own defaults for common keys, such as `errors.*`."""
+        """Return the settings with this connector's own defaults for common settings, such as `errors.*`."""
         return properties
 
     def unused_settings(self) -> Sequence[str]:
-        """Return the given settings that have no effect because of other settings. One warning lists them."""
+        """Return the configured settings that other settings make ineffective, to list in one warning."""
         return ()
 
     @abstractmethod
@@ -123,7 +123,7 @@ class Source(Connector):
         raise NotImplementedError
 
     async def drain(self) -> None:
-        """Stop receiving, and pass the records that are already received. Called when the task stops.
+        """Stop receiving, and send or enqueue the records already received, when the task stops.
 
         Override this method if senders do not repeat unacknowledged records. The task then keeps running
         while its worker can't reach the group, so another worker may run the same task at the same time. Its
@@ -192,10 +192,11 @@ class Sink(SinkExtras):
     commits_each_write: ClassVar[bool] = False
     """Whether the task flushes and commits after each `write`, for a receiver that acts on each message.
 
-    A stop or a crash then repeats at most the `write` that is under way. Each `write` has one record.
+    A shutdown or a crash then repeats at most the `write` in progress. Each `write` receives one record,
+    unless the sink overrides `batches`.
     """
     keeps_partition_order: ClassVar[bool] = False
-    """Whether a record that waits for a retry holds its whole partition, and not only its key.
+    """Whether a record that waits for a retry blocks its whole partition, and not only its key.
 
     A sink that overrides `flush` or `stored_offsets` always keeps this order.
     """
@@ -235,14 +236,14 @@ class Sink(SinkExtras):
 
         A sink that writes records and offsets in one transaction stores each record exactly once.
         Store `task.cluster_id` with each offset, and return the pair. An offset with another id fails the
-        task. So does one without an id, if the cluster was restored from a backup.
+        task. So does an offset without an id, if the cluster was restored from a backup.
         """
         return {}
 
     def release(self, partitions: Sequence[TopicPartition]) -> MaybeAsync[None]:
         """Discard the buffered records of revoked partitions.
 
-        The task calls `flush` first. If `flush` raises Retry, the next owner gets these records again.
+        The task calls `flush` first. If `flush` raises Retry, the next owner rereads these records.
         """
         return None
 

@@ -12,7 +12,7 @@ from ottla.protocol.errors import KafkaError
 class ConnectError(Exception):
     """An error that fails the task. The worker restarts the task after a back-off.
 
-    In `write` or `flush` of a sink with a dead-letter topic, the record waits instead, and is tried again.
+    If a sink with a dead-letter topic raises this error in `write` or `flush`, the record is retried instead.
 
     The message appears in the log and in the task's status. It should state the problem and the remedy, and
     must not contain record content. For other exceptions, only the class and the source line are shown.
@@ -57,7 +57,7 @@ class RefusedByReceiver(DataError):
     """
 
     def __init__(self, message: str, *, code: str, response: bytes, attempts: int = 1) -> None:
-        """`attempts` is how often the receiver has refused the record, if the sink has repeated it."""
+        """`attempts` is how often the receiver has refused the record, if the sink has retried."""
         super().__init__(message)
         self.code = code
         self.response = response

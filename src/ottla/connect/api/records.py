@@ -85,7 +85,7 @@ class SourceRecord(Record, frozen=True, kw_only=True):
     `DataError`.
     """
     original: bytes | None = None
-    """The received bytes. If they are too large for a dead letter, the dead letter keeps their beginning."""
+    """The received bytes. A dead letter truncates these bytes if they are too large."""
     is_topic_from_sender: bool = False
     """Whether an external sender chose `topic`.
 

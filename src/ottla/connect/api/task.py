@@ -40,7 +40,7 @@ class SourceTask(ConnectorTask, Protocol):
     def is_exactly_once(self) -> bool:
         """Whether records and their offsets are written in the same transaction.
 
-        If not, Kafka can have records whose offsets are not stored yet.
+        If not, Kafka can contain records whose offsets are not stored yet.
         """
 
     def offset(self, partition: Position) -> Position | None:
@@ -70,7 +70,7 @@ class SourceTask(ConnectorTask, Protocol):
         """Like `send`, but raise DataError if the record is invalid, so that you can notify its sender.
 
         Returns False if a transformation has dropped the record. The task stores the offset only of a written
-        record. It applies `errors.tolerance` and writes a dead letter only if the record has `original`.
+        record. It applies `errors.tolerance` and writes a dead letter only if the record's `original` is set.
         """
 
     def count_duplicate(self) -> None:
@@ -101,9 +101,9 @@ class SinkTaskExtras(ConnectorTask, Protocol):
     def postpone(self, record: SinkRecord, reason: str | None) -> None:
         """Report during `write` that a record was not written, because it needs another record first.
 
-        Also postpone the later records of its partition, with None as their `reason`. A later `write` gets
-        them again, and other partitions go on meanwhile. The record waits until it is written, or an operator
-        skips it. You may write later records instead, but they can repeat.
+        Also postpone the later records of its partition, with None as their `reason`. The task passes the
+        postponed records to a later `write`, while other partitions continue. The record waits until it is
+        written, or an operator skips it. You may write the later records instead, at the risk of duplicates.
         """
 
     def partition_count(self, topic: str) -> int:
@@ -112,7 +112,7 @@ class SinkTaskExtras(ConnectorTask, Protocol):
     def late_rejection(self, record: SinkRecord) -> Callable[[DataError], None]:
         """During an async `write`, return a function that rejects the record after `write` has returned.
 
-        The function keeps the record in memory. Before the task stops, it calls the sink's `release`, which
+        The function keeps the record in memory. Before stopping, the task calls the sink's `release`, which
         can wait for the last responses.
         """
 
@@ -130,7 +130,7 @@ class SinkTask(SinkTaskExtras, Protocol):
 
     @property
     def cluster_id(self) -> str:
-        """The id of the Kafka cluster, from the first call of `stored_offsets` on."""
+        """The id of the Kafka cluster, available from the first call of `stored_offsets` on."""
 
     def reject(self, record: SinkRecord, reason: str) -> None:
         """Report during `write` that the target will never take this record, as if it caused a `DataError`.

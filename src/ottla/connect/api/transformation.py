@@ -7,7 +7,7 @@ from ottla.connect.api.records import Record
 
 
 class Transformation(Plugin, ABC):
-    """Changes each record between a connector and Kafka.
+    """A single message transform (SMT), which changes each record between a connector and Kafka.
 
     A plain function with the signature of `apply` also works as a transformation.
 

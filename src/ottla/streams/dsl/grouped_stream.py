@@ -39,7 +39,7 @@ class _FixedGroups(Groups[K, V, *Key]):
         Args:
             initial: Returns the initial aggregate. It takes no arguments, even after `with_key()`.
             function: Returns the aggregate with a value added. If it returns None, the key is deleted.
-            value: The type or serde of the objects. Default: the annotated return type of `initial`.
+            value: The type or serde of the aggregate. Default: the annotated return type of `initial`.
 
         Example:
             ```
@@ -102,17 +102,17 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
     ) -> Any:
         """Aggregate the records of each window separately.
 
-        A window closes when a record in the same partition has a timestamp after its grace period.
+        A window closes when a record in the same partition has a timestamp after the window's grace period.
 
         Args:
-            emit: With "close", later steps only get the final result of each window (KIP-825). Queries still
+            emit: With "close", the step emits only the final result of each window (KIP-825). Queries still
                 see each change.
             idle: After this duration without records, time advances with the wall clock, so that windows
                 close without a further record. Needs `emit="close"`.
             late: What happens to a record whose windows have all closed. By default, it goes to the
-                dead-letter topic; without one, it is dropped and raises an alert. "drop" drops it without an
-                alert, and "dead_letter" requires that topic. A function gets a `Stream` of these records
-                and adds steps to it. It is called once for each aggregation.
+                dead-letter topic; if none is set, the record is dropped and raises an alert. "drop" drops the
+                record without an alert, and "dead_letter" requires a dead-letter topic. A function is called
+                once per aggregation with a `Stream` of the late records, and adds steps to that stream.
 
         Example:
             ```

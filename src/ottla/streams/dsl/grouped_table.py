@@ -89,7 +89,7 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
             initial: Returns the initial aggregate. It takes no arguments, even after `with_key()`.
             add: Adds a value, and returns the new aggregate.
             remove: Subtracts a changed or deleted value, and returns the new aggregate.
-            value: The type or serde of the objects. Default: the annotated return type of `initial`.
+            value: The type or serde of the aggregate. Default: the annotated return type of `initial`.
 
         Example:
             ```

@@ -39,7 +39,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
     """A stream of records, each of which is an event. `App.stream` returns one.
 
     Each method adds a step to the application, and leaves the stream unchanged. Several steps can follow the
-    same stream. Functions get the value of a record, and after `with_key()` also its key.
+    same stream. Your functions receive the value of a record, and after `with_key()` also its key.
 
     Example:
         ```
@@ -54,7 +54,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
     def with_key(self) -> Stream[K, V, K]:
         """Pass the key of each record to the functions of the next step, as their first argument.
 
-        The functions of `map`, `flat_map`, `peek`, `foreach` and `to` always get the key.
+        The functions of `map`, `flat_map`, `peek`, `foreach` and `to` always receive the key.
 
         Example:
             ```
@@ -83,7 +83,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
 
         Args:
             partitions: The number of partitions of the topic. Default: as many as the input has.
-            partitioner: As in `to`. Later steps with state need all records of a key in the same partition.
+            partitioner: As in `to`. Later stateful steps need all records of a key in the same partition.
         """
         check_is_function_or_none(partitioner)
         return Stream(self.step.repartitioned(name, partitions, partitioner))
@@ -133,11 +133,11 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         Args:
             create: The class. It takes a `Context`, and has a method `process(key, value)`.
             stores: The stores that the processor uses, and the tables that it reads.
-            key: The type or serde of the keys that it passes on.
-            value: The type or serde of the values that it passes on.
+            key: The type or serde of the keys that the processor forwards.
+            value: The type or serde of the values that the processor forwards.
 
         Raises:
-            TopologyError: The processor reads a `Table`, but the stream has new keys. Call `repartition`.
+            TopologyError: The processor reads a `Table`, but the stream was re-keyed. Call `repartition`.
 
         Example:
             ```
@@ -159,7 +159,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
     ) -> Stream[K, NewValue]:
         """Like `process`, for processors that keep the key of each record.
 
-        Their `ValuesContext` passes on values only, so that the next step needs no repartitioning.
+        The processor's `ValuesContext` forwards values only, so that the next step needs no repartitioning.
         """
         check_is_function(create)
         step = self.step.then("KSTREAM-PROCESSVALUES-", process_values_with(create), self._connect(stores))

@@ -86,7 +86,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         value: Any = None,
         late: Late[Any, Any] = None,
     ) -> dsl.Stream[Any, Any]:
-        """Replace each value by the result of `function` for this value and a matching one of `other`.
+        """Inner-join this stream with `other`, and combine each pair of matching values with `function`.
 
         Records without a match are left out. A record matches
 
@@ -98,7 +98,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
 
         Args:
             name: Part of the names of the join's stores and topics. A join with a table only needs a name
-                for `grace`, or if the stream has new keys.
+                for `grace`, or if the stream was re-keyed.
             grace: With a table, how long each record waits for late values. With a stream, how late records
                 may arrive.
             value: The type or serde of the results. Default: the annotated return type of `function`.

@@ -61,7 +61,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
     ) -> dsl.Stream[K, NewValue]:
         """Replace each value by the result of a coroutine function, such as a request to a service.
 
-        Later steps get the same records in the same order as with `map_values`. Calls for the same key run
+        Later steps see the same records in the same order as with `map_values`. Calls for the same key run
         one after the other. Calls for different keys, or without a key, run at the same time.
 
         Args:
@@ -108,7 +108,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
     ) -> dsl.Stream[NewKey, NewValue]:
         """Replace each key and value by the result of `function`.
 
-        The next step with state repartitions the records. To keep the key, use `with_key().map_values`.
+        The next stateful step repartitions the records. To keep the key, use `with_key().map_values`.
 
         Args:
             key: The type or serde of the new keys. Default: from the annotated return type of `function`.

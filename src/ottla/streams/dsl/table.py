@@ -22,7 +22,7 @@ from ottla.streams.topology.user_function import UserFunction, holds
 class Table(TableJoins[K, V, *Key]):
     """The latest value of each key. `App.table`, `Stream.to_table` and aggregations return one.
 
-    Later steps get each change. Functions get the value, and after `with_key()` also its key.
+    Later steps receive each update. Your functions receive the value, and after `with_key()` also its key.
 
     Example:
         ```
@@ -47,11 +47,11 @@ class Table(TableJoins[K, V, *Key]):
         return keyed
 
     def filter(self, predicate: Callable[[*Key, V], object], *, name: str | None = None) -> Table[K, V]:
-        """Keep the keys whose value makes `predicate` true. With a `name`, the result has a store."""
+        """Keep the keys whose value makes `predicate` true. `name` adds a state store."""
         return self._filter(self._function(predicate, "value"), name)
 
     def filter_not(self, predicate: Callable[[*Key, V], object], *, name: str | None = None) -> Table[K, V]:
-        """Leave out the keys whose value makes `predicate` true. With a `name`, the result has a store."""
+        """Leave out the keys whose value makes `predicate` true. `name` adds a state store."""
         return self._filter(self._function(predicate, "value").negated(), name)
 
     def _filter(self, predicate: UserFunction, name: str | None) -> Table[K, V]:
@@ -108,19 +108,19 @@ class Table(TableJoins[K, V, *Key]):
         when_full: Literal["fail", "emit"] = "fail",
         late: Late[K, V | None] = None,
     ) -> Table[K, V]:
-        """Pass on only the final result of each window, when its grace period is over.
+        """Emit only the final result of each window, when its grace period is over.
 
         Time is measured by the timestamps of the records in the same partition.
 
         Args:
-            name: Changes that are held back are in the store `NAME-store`.
-            time_limit: Lets any table pass on fewer changes. The first change of a key starts the time limit,
-                and at its end only the latest value is passed on.
+            name: Suppressed updates are buffered in the state store `NAME-store`.
+            time_limit: Rate-limits the updates of any table. The first update of a key starts the time limit.
+                When the limit expires, only the latest value is emitted.
             idle: When no record arrives for this duration, time advances with the wall clock.
-            max_records: How many keys the store of one task may have.
-            max_bytes: How many bytes the store of one task may have.
+            max_records: How many keys each task may buffer.
+            max_bytes: How many bytes each task may buffer.
             when_full: With "fail", the application fails with `BufferFull`. With "emit", the oldest changes
-                are passed on early, which needs a `time_limit`.
+                are emitted early, which needs a `time_limit`.
             late: What happens to changes of a window that was closed because of `idle`, as in
                 `GroupedStream.windowed_by`.
 
@@ -162,14 +162,14 @@ class Table(TableJoins[K, V, *Key]):
     def to_stream(self, *, deletions: Literal[True]) -> dsl.Stream[K, V | None]: ...
 
     def to_stream(self, *, deletions: bool = False) -> dsl.Stream[K, Any]:
-        """Return a stream of all new values. With `deletions`, it also has None for each deleted value."""
+        """Return a stream of the table's updates, including tombstones (None) if `deletions` is true."""
         start = tables.new_values_and_deletions if deletions else tables.new_values
         return dsl.Stream(self.step.then("KTABLE-TOSTREAM-", start))
 
     def to(
         self, topic: WritableTopic[K, V], *, partitioner: Callable[[K, V | None], int] | None = None
     ) -> None:
-        """Write all new values to a topic, and null for each deleted value. See `Stream.to`."""
+        """Write all new values to a topic, and a tombstone for each deleted key. See `Stream.to`."""
         changes: dsl.Stream[Any, Any] = self.to_stream(deletions=True)
         changes.to(topic, partitioner=partitioner)
 
@@ -182,7 +182,7 @@ class Table(TableJoins[K, V, *Key]):
 
 
 class GlobalTable(Generic[K, V]):
-    """A table that is complete in each process, so that streams can be joined with any of its keys.
+    """A table that is fully replicated to each process, so that a join can look up any key.
 
     Example:
         ```

@@ -45,7 +45,7 @@ class TableJoins(KeyAccess, Generic[K, V, *Key]):
     def join(
         self, other: Any, function: Any, *, on: Any = None, value: Any = None, name: Any = None
     ) -> dsl.Table[Any, Any]:
-        """Combine the values of the keys that both tables have.
+        """Combine the values of each key that exists in both tables (an inner join).
 
         A change of either table updates the result.
 
@@ -85,7 +85,7 @@ class TableJoins(KeyAccess, Generic[K, V, *Key]):
     def left_join(
         self, other: Any, function: Any, *, on: Any = None, value: Any = None, name: Any = None
     ) -> dsl.Table[Any, Any]:
-        """Like `join`, but keys that only this table has are combined with None."""
+        """Like `join`, but a value without a match in the other table is combined with None."""
         return self._join(other, function, on, value, name, keeps_left=True)
 
     def outer_join(
@@ -96,7 +96,7 @@ class TableJoins(KeyAccess, Generic[K, V, *Key]):
         value: Type[NewValue] | None = None,
         name: str | None = None,
     ) -> dsl.Table[K, NewValue]:
-        """Like `join`, but keys that only one of the tables has are combined with None."""
+        """Like `join`, but a value of either table without a match is combined with None."""
         return self._join(other, function, None, value, name, keeps_left=True, keeps_right=True)
 
     def _join(

@@ -107,7 +107,7 @@ class BaseContext:
 
     @property
     def offset(self) -> int | None:
-        """The offset of the current record. None in a timer, and for a record that a timer has passed on.
+        """The offset of the current record. None in a timer, and for a record that a timer has forwarded.
 
         If an earlier step has buffered the current record, the offset is None or that of the input record
         that caused its release.
@@ -132,7 +132,7 @@ class BaseContext:
         return store.open(self._task.store(store.name), self)
 
     def table(self, table: "Table[K, V] | GlobalTable[K, V]") -> TableReader[K, V]:
-        """Return a table to read. Unless the table is global, each task has the keys of its partition.
+        """Return a table to read. Unless the table is global, a task sees only its partition's keys.
 
         Raises:
             ValueError: The table was not passed to the step.
@@ -210,11 +210,11 @@ class Context(BaseContext, Generic[OutKey, OutValue]):
         timestamp: int | None = None,
         headers: Sequence[Header] | None = None,
     ) -> None:
-        """Pass on a record. By default, it has the timestamp and the headers of the current record.
+        """Forward a record downstream, by default with the timestamp and the headers of the current record.
 
         Args:
             timestamp: In milliseconds since 1970.
-            headers: Replace all headers. To add one, pass `[*context.headers, (name, value)]`.
+            headers: Replace all headers. To add a header, pass `[*context.headers, (name, value)]`.
         """
         if timestamp is None:
             timestamp = self.timestamp
@@ -244,7 +244,7 @@ class ValuesContext(BaseContext, Generic[OutValue]):
     """The key of the current record."""
 
     def forward(self, value: OutValue, *, headers: Sequence[Header] | None = None) -> None:
-        """Pass on a value with the key and timestamp of the current record. See `Context.forward`.
+        """Forward a value with the key and timestamp of the current record. See `Context.forward`.
 
         Raises:
             ValueError: The method was called from a timer, which has no current key.

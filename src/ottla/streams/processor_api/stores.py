@@ -160,7 +160,7 @@ class VersionedMapping(_StoreMapping[K, V]):
     """A versioned store, used as a dictionary of each key's latest value."""
 
     def put(self, key: K, value: V | None, timestamp: int) -> bool:
-        """Add a value that is valid from `timestamp` on. A value of None adds a deletion.
+        """Add a value that is valid from `timestamp` on. A value of None adds a tombstone.
 
         Returns False if the store ignores the value, because `timestamp` is older than the retained history.
         """
@@ -246,7 +246,7 @@ class _Sessions(WindowMapping[K, V]):
 
 
 class StateStore(ProcessorStore[MutableMapping[K, V]]):
-    """A store for processors, which they use as a dictionary.
+    """A key-value state store, which a processor uses as a dictionary.
 
     With a `ttl`, a key is deleted when its value has not been set for this duration.
 
@@ -281,7 +281,7 @@ class VersionedStateStore(ProcessorStore[VersionedMapping[K, V]]):
 
 
 class WindowStateStore(ProcessorStore[WindowMapping[K, V]]):
-    """A store for processors whose keys are `Windowed(key, start_ms, end_ms)`, all of the same `size`.
+    """A state store whose keys are `Windowed(key, start_ms, end_ms)`, all of the same `size`.
 
     A window is deleted when the task stores another window that starts `retention` later.
 
@@ -317,7 +317,7 @@ class DuplicateWindowStateStore(ProcessorStore[DuplicateWindows[K, V]]):
 
 
 class SessionStateStore(ProcessorStore[WindowMapping[K, V]]):
-    """A store for processors whose keys are `Windowed(key, start_ms, end_ms)`, of any size.
+    """A state store whose keys are `Windowed(key, start_ms, end_ms)`, of any size.
 
     A session is deleted when the task stores another session that ends `retention` later.
 

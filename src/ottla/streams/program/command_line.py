@@ -62,7 +62,7 @@ def _parser(application_id: str) -> argparse.ArgumentParser:
     query.add_argument("table", help="name of the table, as in count('word-counts')")
     query.add_argument("key")
     query.add_argument("--partition", type=int, metavar="N", help="read only this partition")
-    query.add_argument("--allow-stale", action="store_true", help="let a standby replica answer")
+    query.add_argument("--allow-stale", action="store_true", help="allow reads from a standby replica")
     reset = commands.add_parser("reset", help="delete all state, to process all records again")
     reset.add_argument("--execute", action="store_true", help="really delete it")
     return parser

@@ -33,7 +33,7 @@ class ReadableStore(Protocol[K, V]):
 
 
 class StoreView(Mapping[K, V]):
-    """The state of a table as a mapping. Each access finds the current stores, because tasks move.
+    """A read-only mapping of a table's state for interactive queries, which stays valid after rebalances.
 
     Example:
         ```

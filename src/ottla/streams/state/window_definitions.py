@@ -11,7 +11,7 @@ _NONE: Final = timedelta(0)
 
 @dataclass(frozen=True)
 class TimeWindows:
-    """Windows of a fixed size. A new one starts every `advance`, so they overlap if this is less than `size`.
+    """Fixed-size windows that start every `advance`: tumbling, or hopping if `advance` is less than `size`.
 
     Records that arrive up to `grace` after the end of their window are still counted.
 
@@ -108,7 +108,7 @@ Windows = TimeWindows | SlidingWindows | SessionWindows
 
 @dataclass(frozen=True)
 class JoinWindows:
-    """Which records of another stream match a record: those up to `before` earlier, and up to `after` later.
+    """The window of a stream-stream join: a match may be up to `before` earlier or up to `after` later.
 
     A duration can be negative: `JoinWindows(before=-MINUTE, after=HOUR)` leaves out the first minute.
 

@@ -76,13 +76,13 @@ class _BaseMock(BaseContext):
         tables: Mapping[Any, Mapping[Any, Any]] | None = None,
         headers: Sequence[Header] = (),
     ) -> None:
-        """`tables` has a dictionary of values for each `Table` or `GlobalTable` that the processor reads."""
+        """`tables` maps each `Table` or `GlobalTable` that the processor reads to a dict of its values."""
         self._mock = _MockTask(stores)
         self._tables = tables or {}
         self._mock.set_headers(headers)
         super().__init__(self._mock)
         self.forwarded = self._mock.forwarded
-        """Key, value and timestamp of all records that the processor has passed on."""
+        """Key, value and timestamp of all records that the processor has forwarded."""
         self.forwarded_headers = self._mock.forwarded_headers
         """The headers of each record in `forwarded`."""
 
@@ -93,7 +93,7 @@ class _BaseMock(BaseContext):
         self._mock.current = ConsumerRecord(topic, partition, offset, 0, None, None, tuple(headers))
 
     def table(self, table: Table[K, V] | GlobalTable[K, V]) -> TableReader[K, V]:
-        """Return the values that `tables` has for a table. Later changes of that dictionary are visible."""
+        """Return a live view of the dictionary that was passed for this table in `tables`."""
         if table not in self._tables:
             raise ValueError("The context has no such table. Pass its values: tables={table: {key: value}}.")
         values = self._tables[table]
@@ -115,7 +115,7 @@ class _BaseMock(BaseContext):
 
 
 class MockContext(_BaseMock, Context[OutKey, OutValue]):
-    """A `Context` with empty stores in memory, which collects the results. Its time starts at 0.
+    """A `Context` that collects forwarded records, and starts at time 0 with empty in-memory stores.
 
     Example:
         ```

@@ -65,7 +65,7 @@ class Driver(ABC):
         timestamp_ms: int | None = None,
         headers: Sequence[Header] = (),
     ) -> None:
-        """Write a record to a topic. Raises TypeError if it does not have the topic's types.
+        """Write a record to a topic. Raises TypeError if the key or the value is of the wrong type.
 
         Example:
             ```

@@ -28,7 +28,7 @@ class InvalidResult(TypeError):
 
 
 class BufferFull(Exception):
-    """`suppress` holds back more than `max_records` or `max_bytes`. No handler can skip this."""
+    """`suppress` has buffered more than `max_records` or `max_bytes`, an error that no handler can skip."""
 
 
 class LateRecord(Exception):

@@ -21,7 +21,7 @@ def check_source(
     Args:
         prepare: Refills the external system, and returns the connector's settings. Called for each run.
         values: The distinct values that the source must then read, in their order. The source may repeat
-            values after a restart, unless it has `can_resume_exactly`.
+            values after a restart, unless it sets `can_resume_exactly`.
         kill: Pass False if only `close` can end a thread or free a port of the connector.
 
     Example:
@@ -64,7 +64,7 @@ def check_sink(
 
     Args:
         prepare: Empties the target, and returns the connector's settings. Called for each run.
-        values: Distinct values to write. The target may store duplicates, unless the sink has
+        values: Distinct values to write. The target may store duplicates, unless the sink overrides
             `stored_offsets`.
         target: Returns the values that are durable in the target, as another program sees them.
         kill: As for `check_source`.

@@ -24,7 +24,7 @@ class SinkDriver(Driver):
     """Runs a sink without a worker. It simulates the first topic in `topics`, with one partition.
 
     It takes the same arguments as `SourceDriver`. A method of the sink that raises Retry is called again at
-    once. Before `write` is repeated, a sink without `flush` and `stored_offsets` gets `close` and `open`.
+    once. Before a retry of `write`, the sink is reopened, unless it overrides `flush` or `stored_offsets`.
 
     Example:
         ```python
@@ -51,7 +51,8 @@ class SinkDriver(Driver):
     def write(self, *values: Any, key: Any = None, schema: Schema | None = None) -> None:
         """Append records to the topic, and give them to the sink in one call. Raises the errors of the sink.
 
-        Postponed records come first, and after a restart the uncommitted records. Bytes are not converted.
+        The sink first receives any postponed records or, after a restart, the uncommitted records. Keys and
+        values that are bytes are appended unchanged, but the sink's converters still decode them.
         """
         topic = self._partition.topic
         pipeline = self._pipeline

@@ -29,7 +29,7 @@ class Component(NamedTuple):
 def describe_quotas(
     components: Sequence[Component], *, strict: bool = True
 ) -> Call[dict[Entity, dict[str, float]]]:
-    """Describe the quotas of matching entities. With `strict`, an entity may have no further types."""
+    """Describe the quotas of matching entities; `strict` omits entities with types not in the filter."""
     request = describe_client_quotas_request.DescribeClientQuotasRequest(
         components=[
             describe_client_quotas_request.ComponentData(

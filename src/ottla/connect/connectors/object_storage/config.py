@@ -86,7 +86,7 @@ class StorageConfig(Configurable):
     s3_bucket_name: str | None = setting(default=None, check=_check_name, importance="HIGH")
     """The bucket. It must exist."""
     store_folder: Path | None = setting(default=None, importance="HIGH")
-    """A folder to use instead of a bucket. All workers must see the same files in it."""
+    """A directory to use instead of a bucket. All workers must see the same files in it."""
     s3_region: str = setting(default="us-west-2", check=_check_name)
     """The region of the bucket."""
     store_url: str | None = setting(default=None, syntax="URL")
