@@ -112,6 +112,10 @@ def _range(row: Row, title: str) -> str:
     return "\N{EN DASH}".join(limits) + f" {row.figure.unit}"
 
 
+def _median(row: Row, title: str) -> str:
+    return f"{shown(row.by[title].median)} {row.figure.unit}"
+
+
 def _localized(cells: list[str], language: Language) -> list[str]:
     if language is SPANISH:
         return [cell.translate(_SPANISH_NUMBERS).replace("of a core", "de un núcleo") for cell in cells]
@@ -159,10 +163,11 @@ def _origin(results: Results) -> str:
 
 
 def _cells(row: Row, *titles: str) -> list[str]:
+    """Return each contender's figure, and the ratio of the medians. A time in seconds is shown as a range."""
     is_ratio = row.figure.unit == "x"
-    known = {title: found.median for title, found in row.by.items() if not (is_ratio and found.flaw)}
-    medians = [f"{shown(known[title])} {row.figure.unit}" if title in known else "" for title in titles]
-    return [*medians, _ratio(row)]
+    known = {title for title, found in row.by.items() if not (is_ratio and found.flaw)}
+    describe = _range if row.figure.unit == "s" else _median
+    return [*(describe(row, title) if title in known else "" for title in titles), _ratio(row)]
 
 
 def _ratio(row: Row) -> str:

@@ -24,8 +24,8 @@ def hospital(case: str, ours: float, theirs: float, flaw: str = "") -> list[Row]
 
 
 def results_of(rows: list[Row]) -> Results:
-    start = row("Start and rest", "start of a formatted node", TIME, 0.5, 4)
-    rest = row("Start and rest", "a node at rest", RESIDENT, 40, 1_200)
+    start = row("Startup and idle", "start of a formatted node", TIME, 0.5, 4)
+    rest = row("Startup and idle", "a node at rest", RESIDENT, 40, 1_200)
     return Results("2030-01-02", "a machine", "make bench", 3, [*rows, start, rest])
 
 
@@ -60,6 +60,13 @@ def test_the_readmes_have_their_figures_with_the_command_and_the_date(tmp_path: 
     pages = written(results_of([]), tmp_path)
     assert "4.00 s and 1,200 MB\n(`make bench`, [2030-01-02]" in pages["README.md"]
     assert "4,00 s y 1.200 MB\n(`make bench`, [2030-01-02]" in pages["README.es.md"]
+
+
+def test_each_page_gives_a_time_as_its_range(tmp_path: Path) -> None:
+    results = results_of([])
+    results.rows[0].by[OURS] = Summary.of([0.4, 0.3, 0.5])
+    for page in written(results, tmp_path).values():
+        assert "0.300\N{EN DASH}0.500 s" in page.replace(",", ".")
 
 
 def test_the_page_names_a_peer_that_was_skipped(tmp_path: Path) -> None:
