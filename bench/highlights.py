@@ -32,7 +32,7 @@ ENGLISH = Language(
     no_ratio="A ratio is left out if Apache Kafka never got warm, fell behind, or saturated the machine.",
     readme=(
         "A node starts in {} and uses {}. Apache Kafka needs {} and {}\n"
-        "(`{command}`, [{date}](docs/performance.md#start-and-rest))."
+        "(`{command}`, [{date}](docs/performance.md#startup-and-idle))."
     ),
 )
 SPANISH = Language(
@@ -40,7 +40,7 @@ SPANISH = Language(
     no_ratio="Se omite el cociente si Apache Kafka no llegó a calentarse, se retrasó o saturó la máquina.",
     readme=(
         "Un nodo arranca en {} y usa {}. Apache Kafka necesita {} y {}\n"
-        "(`{command}`, [{date}](docs/performance.md#start-and-rest))."
+        "(`{command}`, [{date}](docs/performance.md#startup-and-idle))."
     ),
 )
 

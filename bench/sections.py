@@ -30,12 +30,12 @@ from bench.results import CONFLUENT, KAFKA, OURS, QUIX
 
 SECTIONS: dict[str, list[Case]] = {
     "A hospital": hospital.CASES,
-    "Start and rest": start.CASES,
+    "Startup and idle": start.CASES,
     "Single requests": requests.CASES,
     "Applications": clients.CASES,
     "Python clients": python_clients.CASES,
     "Streams": streams.CASES,
-    "Workers of Connect": connect.CASES,
+    "Connect workers": connect.CASES,
     "Connect": connect.COPYING,
     "Latency": latency.CASES,
     "Transactions": transactions.CASES,

@@ -8,7 +8,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer."
+          summary: "{{ $labels.instance }} does not respond."
           description: >-
             The process has exited, hangs, or can't be reached from Prometheus. Read the end of its log: a node
             that halts says why. Fix the cause, and start it again with its data.
@@ -146,7 +146,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} can't read the history of {{ $labels.topic }}."
           description: >-
-            Tiered storage is unavailable, or a segment is missing, damaged or not listed. Readers of old records wait
+            Tiered storage is unavailable, or a segment is missing, damaged or not listed. Consumers of old records wait
             or get errors. The log of the broker names the cause.
 
       - alert: OttlaCertificateExpiresSoon

@@ -1,4 +1,4 @@
-"""What pages say while brokers or coordinators do not answer."""
+"""What pages say while brokers or coordinators do not respond."""
 
 import subprocess
 import sys
@@ -38,7 +38,7 @@ def test_the_timeout_of_a_page_speaks_of_no_change(visitor: Visitor, monkeypatch
     monkeypatch.setattr(transactions, "probe_brokers", time_out)
     shown = visitor.get("/transactions")
     assert shown.status == 504
-    assert "The brokers did not answer in time." in shown.text
+    assert "The brokers did not respond in time." in shown.text
     assert "take effect" not in shown.text
     assert "callName" not in shown.text
 
@@ -46,7 +46,7 @@ def test_the_timeout_of_a_page_speaks_of_no_change(visitor: Visitor, monkeypatch
 def test_a_change_that_timed_out_may_take_effect(visitor: Visitor, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("ottla.overview.offset_resets.fetch_groups", time_out)
     shown = visitor.post("/groups/ward/offsets", plan="orders:0::1")
-    assert "The brokers did not answer in time. The change may still take effect." in shown.text
+    assert "The brokers did not respond in time. The change may still take effect." in shown.text
 
 
 @pytest.mark.integration
@@ -62,5 +62,5 @@ def test_a_transaction_whose_coordinator_has_lost_its_disk_is_still_shown(tmp_pa
         assert node.produce(lost, BIG) == ErrorCode.KAFKA_STORAGE_ERROR
         wait_until(lambda: f"Unknown {kept}-0" in visitor.get("/transactions").text)
         text = visitor.get("/transactions").text
-    assert "A coordinator of transactions does not answer" in text
+    assert "A coordinator of transactions does not respond" in text
     assert "Nothing will end them" not in text

@@ -151,7 +151,7 @@ def back_up_and_restore(machine: Machine) -> None:
     systemctl.stop(machine.root, "ottla-backup")
     for node in NODES:
         machine.destroy(node)
-    restore = partial(machine.page.run, "Restore at a second site")
+    restore = partial(machine.page.run, "Restore from a backup")
     restore(0)
     restore(1, node=CONTROLLERS[0], quorum="--standalone")
     for node in CONTROLLERS[1:]:

@@ -27,7 +27,7 @@ RUN_PAGES = [
     "docs/operations/listeners.md",
     "docs/operations/scaling.md",
     "docs/operations/gitops.md",
-    "docs/operations/everyday-tasks.md",
+    "docs/operations/topics-and-groups.md",
     "docs/operations/backup.md",
     "docs/server/guarantees.md",
     "docs/operations/monitoring.md",

@@ -56,7 +56,7 @@ def _kinds() -> tuple[Kind, ...]:
             support.BROKER_UNSUPPORTED,
             support.BROKER_IGNORED,
         ),
-        Kind("Keys that only Ottla has", OWN_BROKER, OWN_BROKER.names(), described["own"], {}, {}),
+        Kind("Ottla-specific settings", OWN_BROKER, OWN_BROKER.names(), described["own"], {}, {}),
         Kind("Brokers with an authorizer", AUTHORIZER, AUTHORIZER.names(), described["authorizer"], {}, {}),
         Kind(
             "Brokers, only dynamic", DYNAMIC_BROKER, support.DYNAMIC_SUPPORTED, described["dynamic"], {}, {}
@@ -113,7 +113,7 @@ def _with_reasons(kind: Kind, reasons: Reasons) -> Iterator[str]:
 
 def _table(kind: Kind, title: str, columns: tuple[str, ...], rows: Iterable[str]) -> Iterator[str]:
     update_mode = ("Update mode",) if _has_update_mode(kind) else ()
-    headings = ("Key", "Type", "Default", *update_mode, *columns)
+    headings = ("Setting", "Type", "Default", *update_mode, *columns)
     yield from ("", f"### {title}", "", _row(*headings), "|---" * len(headings) + "|", *sorted(rows))
 
 

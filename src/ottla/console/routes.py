@@ -122,7 +122,7 @@ def _refusal(error: Exception, request: ConsoleRequest, *, is_change: bool) -> H
         text = Text("{error} This needs these Kafka permissions: {needed}.", error=str(error), needed=needed)
         return HttpError(status, text)
     if status is HTTPStatus.GATEWAY_TIMEOUT:  # the error's own text is for the logs of Kafka's clients
-        text = Text("The brokers did not answer in time.")
+        text = Text("The brokers did not respond in time.")
         if is_change:
             text = Text("{error} The change may still take effect.", error=text)
         return HttpError(status, text)

@@ -94,7 +94,7 @@ def findings(state: TransactionsState) -> list[Finding]:
     """
     if not state.is_complete:
         gap = Text(
-            "A coordinator of transactions does not answer. Its transactions have no id or are missing."
+            "A coordinator of transactions does not respond. Its transactions have no id or are missing."
         )
         look = Suggestion(Text("To see what is wrong:"), ("cluster", "--bootstrap-server", state.address))
         return [Finding(Severity.RISKY, gap, look)]

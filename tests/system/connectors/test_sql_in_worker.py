@@ -32,7 +32,7 @@ def rows(database: Database, query: str) -> object:
 def test_the_examples_of_the_page_work(deployment: Deployment, database: Database) -> None:
     database.execute("create table results (id serial, value real); insert into results values (1, 4.5)")
     deployment.kafka.produce("pulse", b'{"bed": 7, "bpm": 70}', b'{"bed": 7, "bpm": 72}')
-    for block in blocks(ROOT / "docs/connectors/sql.md"):
+    for block in blocks(ROOT / "docs/connectors/jdbc.md"):
         keys = dict(line.split("=", 1) for line in block.text.splitlines()) | database.jdbc_keys() | JSON
         deployment.worker.put(keys.pop("name"), keys.pop("connector.class"), **keys)
     deployment.worker.expect(lambda: rows(database, "select bed, bpm from pulse"), equals=[(7, 72)])

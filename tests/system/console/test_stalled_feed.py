@@ -78,7 +78,7 @@ def test_an_operator_moves_a_blocked_feed_on_from_the_console(page: Page, tmp_pa
         wait_until(lambda: stored, equals=[0, 2, 1])
 
         page.goto(f"{visitor.url}/topics/adt/messages/0/0/readers")  # the receiver has lost this message
-        page.get_by_role("link", name="Send again").click()
+        page.get_by_role("link", name="Reprocess").click()
         check_page(page, "stalled-preview")
         page.get_by_role("button", name="Send these messages again").click()
         expect(page.get_by_text("Complete", exact=True)).to_be_visible()

@@ -248,7 +248,7 @@ def _resend_json(status: ResendStatus) -> dict[str, Any]:
 
 command = DefaultGroup(
     commands=[show, skip, send_again, cancel],
-    help="Show where consumers, share groups, Streams applications and sinks wait. Skip such a record, or "
-    "send records again to one reader. READER is group:NAME, share-group:NAME, streams:NAME or sink:NAME. "
+    help="Show where consumers, share groups, Streams applications and sinks wait. Skip a poison pill, or "
+    "reprocess records in one reader. READER is group:NAME, share-group:NAME, streams:NAME or sink:NAME. "
     "The exit code is 3 if a reader waits, or has not finished a request in time.",
 )

@@ -117,7 +117,7 @@ class Watcher:
             self.error = ""
             self.history.add(self.latest)
         except CallTimedOut:  # its own text is for the logs of Kafka's clients
-            self.error = Text("The brokers did not answer in time.")
+            self.error = Text("The brokers did not respond in time.")
         except KafkaError as error:
             self.error = str(error)
         except Exception as error:  # noqa: BLE001  # the next poll may succeed

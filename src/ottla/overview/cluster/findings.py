@@ -81,7 +81,7 @@ def _controllers(state: ClusterState) -> Iterator[Finding]:
     if not (state.is_quorum_hidden or state.has_active_controller):
         advice = Text("Start controllers until more than half of them run.")
         if down:
-            advice = Text("{advice} These do not answer: {names}.", advice=advice, names=names)
+            advice = Text("{advice} These do not respond: {names}.", advice=advice, names=names)
         yield Finding(
             Severity.BAD,
             Text(

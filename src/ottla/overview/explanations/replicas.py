@@ -144,7 +144,7 @@ def _cause(broker: int, reason: str) -> Text:
         case "broker-down":
             return Text("Broker {id} is down, or can't reach the controller.", id=broker)
         case "broker-silent":
-            return Text("Broker {id} does not answer.", id=broker)
+            return Text("Broker {id} does not respond.", id=broker)
         case "disk-failed":
             return Text("The log directory with the replica of broker {id} has failed or is full.", id=broker)
         case "being-added":
@@ -222,7 +222,7 @@ def _evidence(facts: ReplicaFacts, diagnosis: _Diagnosis, name: TopicPartition) 
         if reason == "broker-down":
             yield Text("The controller has fenced broker {id} ({address}).", id=broker, address=address)
         elif reason == "broker-silent":
-            yield Text("Broker {id} ({address}) did not answer within 2 s.", id=broker, address=address)
+            yield Text("Broker {id} ({address}) did not respond within 2 s.", id=broker, address=address)
         elif paths := facts.failed_directories.get(broker):
             yield Text("Broker {id} reports that {paths} is offline.", id=broker, paths=", ".join(paths))
     for broker in partition.replicas:

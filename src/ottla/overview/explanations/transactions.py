@@ -230,7 +230,7 @@ def _hanging(first: Blocked, bootstrap: str) -> _Answer:
 
 def _unidentified(bootstrap: str) -> _Answer:
     answer = Text(
-        "A transaction is open. Its owner is unknown: a coordinator does not answer, "
+        "A transaction is open. Its owner is unknown: a coordinator does not respond, "
         "or you may not read the topic."
     )
     return (

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 _RETRY_S: Final = 5
 _FAILURES_MAX: Final = 10_000
 _UNKNOWN: Final = Text("The registry does not have its schema.")
-_NO_RESPONSE: Final = Text("The schema registry does not answer.")
+_NO_RESPONSE: Final = Text("The schema registry does not respond.")
 _REFUSED: Final = Text("The schema registry refuses to give its schema.")
 NO_REGISTRY: Final = Text("It seems to have a schema, but no schema registry is configured.")
 REGISTRY_PROBLEMS: Final = (_NO_RESPONSE, _REFUSED)

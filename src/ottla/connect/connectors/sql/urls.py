@@ -32,7 +32,7 @@ _LIBPQ_OPTIONS: Final = {
 }
 _SERVER_TYPES: Final = {"master": "primary", "secondary": "standby", "preferSecondary": "prefer-standby"}
 _RULES: Final[KeyRules] = {
-    "*": "It could change data or security. See the options in docs/connectors/sql.md",
+    "*": "It could change data or security. See the options in docs/connectors/jdbc.md",
     **refused("For TLS, use sslmode=verify-full and sslrootcert=FILE", "*ssl*", "*tls*", "*store*", "*cert*"),
     **applied(["user", "password"]),
     **ignored(["*timeout", "*cache*", "*prep*", "*fetchsize", "*reconnect*", "tcp*", "logger*", "loglevel"]),
