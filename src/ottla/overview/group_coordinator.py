@@ -31,6 +31,7 @@ from ottla.protocol.wire.primitives import ProtocolError
 
 Result = TypeVar("Result")
 _GROUPS_PER_REQUEST: Final = 200
+_STOPPED_EPOCH: Final = -2
 
 
 class Member(NamedTuple):
@@ -45,6 +46,8 @@ class Member(NamedTuple):
     instance_id: str | None = None
     target: tuple[TopicPartition, ...] | None = None
     """Partitions that the member will have after the current rebalance, or None if unknown."""
+    has_stopped: bool = False
+    """Whether this static member has shut down, and keeps its partitions for a restart (KIP-848)."""
 
     @property
     def name(self) -> str:
@@ -157,6 +160,7 @@ def _consumers(group: DescribedGroup, topics: Iterable[Iterable[str]]) -> tuple[
             tuple(its),
             member.instance_id,
             member.target,
+            has_stopped=member.epoch == _STOPPED_EPOCH,
         )
         for member, its in zip(group.members, topics, strict=True)
     )
@@ -215,6 +219,7 @@ def _streams_members(group: DescribedStreamsGroup, part: Any) -> tuple[Member, .
             assignment=partitions(member.tasks.active),
             topics=topics,
             target=partitions(member.target.active),
+            has_stopped=member.epoch == _STOPPED_EPOCH,
         )
         for member in group.members
     )

@@ -63,6 +63,18 @@ def test_a_member_that_commits_nothing_is_named_with_its_next_record(
     commands_work(found)
 
 
+def test_a_static_member_that_has_shut_down_is_not_taken_for_a_rebalance(commands_work: Verify) -> None:
+    async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
+        await committed(cluster, records=5, offset=2)
+        async with member(cluster, group_instance_id="ward-1"):
+            pass
+        return await explain_group(cluster.client, "ward")
+
+    found = explained(situation, "member-stopped")
+    assert found.answer.startswith("Static members have shut down: ward-1.")
+    commands_work(found)
+
+
 def test_groups_without_members_share_one_answer(commands_work: Verify) -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         await committed(cluster, records=5, offset=2)

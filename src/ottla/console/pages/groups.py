@@ -145,6 +145,8 @@ def _state(request: ConsoleRequest, group: GroupProgress) -> tuple[str, str]:
         return (Text("Stalled"), "bad") if group.is_stalled else (Text("A message waits"), "warn")
     if group.error is not None:
         return Text("Unknown"), "warn"
+    if any(member.has_stopped for member in group.member_details):
+        return Text("Member stopped"), "warn"
     if is_rebalancing(group):
         return Text("Rebalancing"), "warn"
     if state is GroupState.NOT_READY:

@@ -65,8 +65,23 @@ def group_causes(facts: GroupFacts) -> Iterator[Explanation]:
         )
         topics = Suggestion(Text("To see the topics:"), command("topics", facts.bootstrap))
         yield answer_about(facts, "topics-not-ready", Severity.BAD, answer, [], topics)
-    if is_rebalancing(group):
+    if any(member.has_stopped for member in group.member_details):
+        yield _stopped(facts)
+    elif is_rebalancing(group):
         yield _rebalancing(facts)
+
+
+def _stopped(facts: GroupFacts) -> Explanation:
+    """The group's state is Reconciling while a static member is stopped, even without a rebalance."""
+    stopped = [member for member in facts.group.member_details if member.has_stopped]
+    answer = Text(
+        "Static members have shut down: {names}. They keep their partitions until they restart, or until "
+        "their session times out.",
+        names=listed([member.instance_id or member.name for member in stopped]),
+    )
+    duration_ms = max(map(facts.standstill_ms, facts.group.partitions), default=0)
+    severity = Severity.BAD if duration_ms >= LATE_MS else Severity.UNTIDY
+    return answer_about(facts, "member-stopped", severity, answer, [], see_members(facts))
 
 
 def _rebalancing(facts: GroupFacts) -> Explanation:
