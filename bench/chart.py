@@ -7,6 +7,7 @@ _WIDTH = 760
 _LABELS = 450
 _BARS = 260
 _LINE = 20
+_MARGIN = 8
 _GREY = "#7c858e"
 _BETTER = "#14998f"
 _WORSE = "#d9822b"
@@ -18,8 +19,9 @@ def chart(costs: Sequence[tuple[str, float]]) -> str:
     height = _LINE * (len(costs) + 1) + 4
     peer = _LABELS + unit
     bars = [_bar(label, cost, unit, _LINE * number) for number, (label, cost) in enumerate(costs, 1)]
+    box = f"0 {-_MARGIN} {_WIDTH + _MARGIN} {height + 2 * _MARGIN}"
     lines = [
-        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {_WIDTH} {height}" width="{_WIDTH}" '
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="{box}" width="{_WIDTH}" '
         f'font-family="system-ui, sans-serif" font-size="12.5" fill="{_GREY}">',
         f'<text x="{peer:.0f}" y="12" text-anchor="middle">the peer</text>',
         *bars,

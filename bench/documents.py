@@ -35,11 +35,16 @@ def update(results: Results, root: Path = ROOT) -> None:
     }
     for name, texts in blocks.items():
         _fill(root / "docs" / name, [f"\n\n{text}\n" for text in texts])
-    costs = [(f"{row.case}: {row.figure.name}", row.cost or 1) for row in standings(results.rows)]
+    costs = [(_cost_label(row), row.cost or 1) for row in standings(results.rows)]
     (root / "docs/images/performance.svg").write_text(chart(costs), encoding="utf-8")
     if {START, MEMORY} <= {each for each, row in found(results) if row.cost}:
         _fill(root / "README.md", ["\n" + _readme(results, ENGLISH)])
         _fill(root / "README.es.md", ["\n" + _readme(results, SPANISH)])
+
+
+def _cost_label(row: Row) -> str:
+    """The chart inverts a rate, which gives the time for the same work."""
+    return f"{row.case}: {'time' if row.figure.more_is_better else row.figure.name}"
 
 
 def _fill(page: Path, texts: Sequence[str]) -> None:
@@ -52,13 +57,11 @@ def _fill(page: Path, texts: Sequence[str]) -> None:
 
 
 def summary(results: Results) -> str:
-    """Return in how many kinds of work each side wins."""
+    """Return in how many workloads each side wins."""
     costs = [row.cost or 1 for row in standings(results.rows)]
     won = sum(cost < 1 / NOISE for cost in costs)
     lost = sum(cost > NOISE for cost in costs)
-    return (
-        f"Ottla is more than a tenth better in {won} of {len(costs)} kinds of work, and its peer in {lost}.\n"
-    )
+    return f"Ottla is more than a tenth better in {won} of {len(costs)} workloads, and its peer in {lost}.\n"
 
 
 def _hospital(results: Results) -> str:

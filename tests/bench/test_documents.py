@@ -53,7 +53,7 @@ def test_a_peer_that_fell_behind_gets_no_ratio_and_the_pages_say_why(tmp_path: P
 
 def test_the_variants_of_a_work_count_once_with_the_worst_for_ottla() -> None:
     rows = [*hospital(SMALL, 10, 20), *hospital("a hospital of 200 beds, without fsync", 30, 20)]
-    assert "better in 2 of 3 kinds of work, and its peer in 1." in documents.summary(results_of(rows))
+    assert "better in 2 of 3 workloads, and its peer in 1." in documents.summary(results_of(rows))
 
 
 def test_the_readmes_have_their_figures_with_the_command_and_the_date(tmp_path: Path) -> None:
