@@ -41,7 +41,7 @@ TERMS_BY_PAGE = {
     "operations/load-tests": ["soak test"],
     "operations/poison-pills": ["poison pill", "reprocessing"],
     "operations/production": ["high availability", "capacity planning", "rack awareness"],
-    "operations/security": ["mTLS", "credential rotation"],
+    "operations/security": ["TLS SASL", "mTLS", "credential rotation"],
     "operations/systemd": ["rolling upgrade", "rolling restart"],
     "operations/tiered-storage": ["tiered storage", "encryption at rest"],
     "schemas/tutorial": ["schema evolution"],
