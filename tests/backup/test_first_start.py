@@ -7,10 +7,12 @@ from dataclasses import replace
 
 import pytest
 
+from ottla.backup.copying.status import StatusReporter
 from ottla.backup.restoring.new_cluster import BROKER_EPOCH, NewCluster
 from ottla.backup.restoring.node import NodeToRestore
 from ottla.backup.restoring.nodes import restore_nodes
-from ottla.client import Consumer
+from ottla.client import Consumer, Producer
+from ottla.client.administering.topic_descriptions import described_topics
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.features import Direction, update_features
 from ottla.server.core.metadata.features import ELR_VERSION
@@ -142,3 +144,13 @@ async def test_controllers_that_missed_the_restore_do_not_found_an_empty_cluster
     await start(restored, *members.brokers)
     assert await values(members) == {b"Ana", b"Luis"}
     assert any("Restore it to the same point" in reason for it in empty for reason in it.halted)
+
+
+@on_site()
+async def test_the_status_topic_gets_a_replica_on_a_broker_that_has_not_started_yet(site: Site) -> None:
+    members = await restore(site, add_machines(site.world, 1, 2, {}), without=[])
+    await start(*members.controllers, *members.brokers[1:])
+    async with Producer(**members.settings("backup")) as producer:
+        await StatusReporter(producer, follows=True).report_replacement()
+        [topic] = await described_topics(cluster_of(producer), ["_backup-status"])
+    assert len(topic.partitions[0].replicas) == len(members.brokers)

@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import Final
 
 from ottla.client import Admin
+from ottla.client.administering.topics import capped_replication_factor
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.runtime.ports import wall_ms
@@ -112,7 +113,9 @@ class TopicReader:
 
     async def _create_topic(self) -> None:
         name = self._config.topic
-        replicas = min(self._config.replication_factor, len((await self._admin.describe_cluster()).nodes))
+        replicas = await capped_replication_factor(
+            cluster_of(self._admin), name, self._config.replication_factor
+        )
         if replicas < self._config.replication_factor:
             _log.info("Creating the topic %s with %d replicas, one on each broker.", name, replicas)
         await self._admin.create_topic(

@@ -8,7 +8,7 @@ from typing import Final
 
 from ottla.backup.repository.manifest import Manifest
 from ottla.client import Producer
-from ottla.client.administering.topics import create_topic
+from ottla.client.administering.topics import capped_replication_factor, create_topic
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.cluster.backup_status import STATUS_PARTITION, BackupStatus
@@ -56,7 +56,7 @@ class StatusReporter:
             async with asyncio.timeout(TIMEOUT_MS / 1000):
                 view = await cluster.refresh([topic])
                 if not view.partitions_of(topic):
-                    replicas = min(_REPLICAS, len(view.nodes))
+                    replicas = await capped_replication_factor(cluster, topic, _REPLICAS)
                     await create_topic(
                         cluster, topic, 1, replicas, configs={"cleanup.policy": "compact"}, exist_ok=True
                     )
@@ -69,8 +69,7 @@ class StatusReporter:
             if not self._is_failing:
                 _log.warning(
                     "The restore point is valid, but monitoring won't show it, because the backup can't "
-                    "create "
-                    "or write the topic %s. %s",
+                    "create or write the topic %s. %s",
                     topic,
                     error,
                 )

@@ -12,6 +12,7 @@ from ottla.backup.restoring.committed import CommittedRecords
 from ottla.backup.restoring.new_cluster import stored_image, topic_configs
 from ottla.backup.restoring.positions import Reader, find_positions
 from ottla.client import Admin, Producer
+from ottla.client.administering.topics import capped_replication_factor
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.groups import GroupState
 from ottla.client.core.admin.permissions import check_group_permission, permissions_by_topic
@@ -122,7 +123,7 @@ class TopicRestore:
 
     async def _create(self, admin: Admin, *, validate_only: bool) -> None:
         copies = self._manifest.topics[self._topic].partitions
-        factor = min(len(copies[0].replicas), len((await admin.describe_cluster()).nodes))
+        factor = await capped_replication_factor(cluster_of(admin), self.name, len(copies[0].replicas))
         configs = self._configs | _WHILE_LOADING
         if validate_only:
             call = create_topic(self.name, len(copies), factor, configs=configs, validate_only=True)

@@ -9,7 +9,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin import topics as calls
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT, DescribedTopic
 from ottla.client.topic import Topic, name_of
-from ottla.protocol.errors import TopicAlreadyExists
+from ottla.protocol.errors import ApiError, ErrorCode, TopicAlreadyExists
 
 TopicOrName = TypeVar("TopicOrName", bound=str | Topic[Any, Any])
 
@@ -53,6 +53,25 @@ async def create_topic(
     except TopicAlreadyExists:
         if not exist_ok:
             raise
+
+
+async def capped_replication_factor(cluster: Cluster, topic: str, wanted: int) -> int:
+    """Return the factor for a new topic: `wanted`, or the number of brokers if that is lower.
+
+    Stopped brokers count too. The metadata omits them, so the controller validates each higher factor.
+    """
+    running = len((await cluster.refresh([])).nodes)
+    for factor in range(wanted, running, -1):
+        try:
+            await cluster.call(calls.create_topic(topic, 1, factor, validate_only=True))
+        except TopicAlreadyExists:
+            break
+        except ApiError as error:
+            if error.code is not ErrorCode.INVALID_REPLICATION_FACTOR:
+                raise
+        else:
+            return factor
+    return min(wanted, running)
 
 
 async def delete_topics(cluster: Cluster, topics: Sequence[str | Topic[Any, Any]]) -> None:

@@ -8,6 +8,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from ottla.client.admin import Admin
+from ottla.client.administering.topics import capped_replication_factor
 from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.dead_letters.creation import DEAD_LETTER_CONFIGS
 from ottla.config.config_exception import ConfigException
@@ -164,5 +165,7 @@ class TopicCreation:
             try:
                 await admin.describe_topics([topic])  # it needs fewer permissions than a creation
             except UnknownTopicOrPartition:
-                factor = rule.replication_factor or min(3, len(cluster_of(admin).view.nodes))
+                factor = rule.replication_factor or await capped_replication_factor(
+                    cluster_of(admin), topic, 3
+                )
                 await admin.create_topic(topic, rule.partitions, factor, configs=rule.configs, exist_ok=True)
