@@ -174,7 +174,11 @@ def test_every_secret_changes_under_load_and_stays_changed(release: Release) -> 
         release.run("kubectl wait --for=condition=Available deploy --all --timeout=10m")
     release.run("kubectl wait --for=condition=Ready pod/kafka-connect-0 --timeout=10m")
     expect_only_new_secrets(release, old_passwords)
-    assert "archive" in release.run(f"{_ADMIN} connect show")
+    # The sink's group rebalances until the session of the deleted pod has timed out.
+    status = f"{_ADMIN} connect show && echo healthy || true"
+    wait_until(
+        lambda: {"archive", "healthy"} <= set(release.run(status).split()), timeout_s=120, interval_s=5
+    )
     assert "key" in release.run(f"{_ADMIN} backup verify /backups/first", succeeds=False)
     with_old_key = _ADMIN.replace("-- ", f"-- env {BACKUP_KEY.strip()} ")
     release.run(f"{with_old_key} backup verify /backups/first")
