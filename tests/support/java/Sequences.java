@@ -174,7 +174,14 @@ public class Sequences {
     void deleteRecords() throws Exception {
         Map<TopicPartition, RecordsToDelete> ends = new HashMap<>();
         positions.forEach((partition, end) -> ends.put(partition, RecordsToDelete.beforeOffset(end.offset())));
-        admin.deleteRecords(ends).all().get();
+        try {
+            admin.deleteRecords(ends).all().get();
+        } catch (ExecutionException error) {
+            // Rarely, a leader of Apache Kafka does not respond, although all replicas have deleted the records.
+            boolean timedOut = error.getCause() instanceof org.apache.kafka.common.errors.TimeoutException;
+            if (!timedOut || !Boolean.getBoolean("hasApacheNodes")) throw error;
+            admin.deleteRecords(ends).all().get();
+        }
     }
 
     void moveLeader(TopicPartition partition, String replicas) throws Exception {

@@ -30,7 +30,7 @@ def check_results(directory: Path, programs: Sequence[Program], apache: Collecti
     """Run all programs at the same time, and compare the result of each step with the prediction."""
     lines = [";".join([program.name, *(step.command for step in program.steps)]) for program in programs]
     with our_cluster(directory, combined=3, properties=PROPERTIES, apache=apache) as cluster:
-        command = java(str(RUNNER), cluster.bootstrap, flags=["-Xmx256m"])
+        command = java(str(RUNNER), cluster.bootstrap, flags=["-Xmx256m", f"-DhasApacheNodes={bool(apache)}"])
         completed = subprocess.run(
             command, input="\n".join(lines), capture_output=True, text=True, check=True
         )
