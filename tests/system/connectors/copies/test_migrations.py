@@ -235,6 +235,9 @@ class Trial:
         try:
             self.source._run("poll", self._read_batch())
         except (ConnectError, StageError) as error:
+            if isinstance(error, StageError) and error.is_outage:  # a real task would retry too
+                self.source.restart()
+                return
             found = re.search(rf"{self._database.name}\.(m\d+\.t)-(key|value)", str(error))
             if found is None or "NONE" not in str(error):
                 raise
