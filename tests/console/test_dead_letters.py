@@ -131,7 +131,7 @@ def test_a_message_shows_what_each_reader_has_done_with_it(kafka: Kafka) -> None
         path = f"/topics/{origin}/messages/2/41/readers"
         page = visitor.get(path)
         assert (
-            "group:billing Failed LookupError ••• AE Reprocess group:ward Waiting sink:lab Passed"
+            "group:billing Failed LookupError ••• AE Replay group:ward Waiting sink:lab Passed"
             in page.text
         )
         form = dict(re.findall(r'name="(topic_id|ids)" value="(.*?)"', page.html))
