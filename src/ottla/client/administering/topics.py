@@ -59,6 +59,7 @@ async def capped_replication_factor(cluster: Cluster, topic: str, wanted: int) -
     """Return the factor for a new topic: `wanted`, or the number of brokers if that is lower.
 
     Stopped brokers count too. The metadata omits them, so the controller validates each higher factor.
+    Raises AuthorizationFailed if that validation is not allowed, and CallTimedOut.
     """
     running = len((await cluster.refresh([])).nodes)
     for factor in range(wanted, running, -1):
