@@ -131,8 +131,7 @@ def test_a_message_shows_what_each_reader_has_done_with_it(kafka: Kafka) -> None
         path = f"/topics/{origin}/messages/2/41/readers"
         page = visitor.get(path)
         assert (
-            "group:billing Failed LookupError ••• AE Replay group:ward Waiting sink:lab Passed"
-            in page.text
+            "group:billing Failed LookupError ••• AE Replay group:ward Waiting sink:lab Passed" in page.text
         )
         form = dict(re.findall(r'name="(topic_id|ids)" value="(.*?)"', page.html))
         assert form["ids"] == "0@1"
