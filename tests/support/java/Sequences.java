@@ -179,7 +179,7 @@ public class Sequences {
         } catch (ExecutionException error) {
             // Rarely, a leader of Apache Kafka does not respond, although all replicas have deleted the records.
             boolean timedOut = error.getCause() instanceof org.apache.kafka.common.errors.TimeoutException;
-            if (!timedOut || !Boolean.getBoolean("hasApacheNodes")) throw error;
+            if (!timedOut || !Boolean.getBoolean("onlyApacheNodes")) throw error;
             admin.deleteRecords(ends).all().get();
         }
     }

@@ -17,6 +17,7 @@ from tests.system.differential.programs import Program, Step, aborts_and_commits
 
 pytestmark = pytest.mark.needs("kafka")
 RUNNER = ROOT / "tests/support/java/Sequences.java"
+NODES = 3
 PROPERTIES = {
     "auto.create.topics.enable": "false",
     "min.insync.replicas": "2",
@@ -29,8 +30,9 @@ PROPERTIES = {
 def check_results(directory: Path, programs: Sequence[Program], apache: Collection[int] = ()) -> None:
     """Run all programs at the same time, and compare the result of each step with the prediction."""
     lines = [";".join([program.name, *(step.command for step in program.steps)]) for program in programs]
-    with our_cluster(directory, combined=3, properties=PROPERTIES, apache=apache) as cluster:
-        command = java(str(RUNNER), cluster.bootstrap, flags=["-Xmx256m", f"-DhasApacheNodes={bool(apache)}"])
+    with our_cluster(directory, combined=NODES, properties=PROPERTIES, apache=apache) as cluster:
+        flags = ["-Xmx256m", f"-DonlyApacheNodes={len(apache) == NODES}"]
+        command = java(str(RUNNER), cluster.bootstrap, flags=flags)
         completed = subprocess.run(
             command, input="\n".join(lines), capture_output=True, text=True, check=True
         )
