@@ -21,6 +21,7 @@ from ottla.testing import broker
 from tests.client.conftest import GroupBroker
 from tests.client.consuming.test_handled_records import committed, member_settings, write
 from tests.client.running import run
+from tests.support.panic import PanicException
 from tests.support.waiting import wait_until_async
 
 Record = ConsumerRecord[Any, Any]
@@ -30,10 +31,15 @@ def cancel(record: Record) -> None:
     raise asyncio.CancelledError
 
 
+def panic(_record: Record) -> None:
+    raise PanicException
+
+
 FAULTS = [
     pytest.param(lambda record: sys.exit(3), SystemExit, id="exit"),
     pytest.param(lambda record: next(iter(())), RuntimeError, id="StopIteration"),
     pytest.param(cancel, RuntimeError, id="CancelledError"),
+    pytest.param(panic, RuntimeError, id="panic"),
 ]
 
 

@@ -22,6 +22,7 @@ from ottla.sim.streams.process import ProcessFault, SimProcess
 from ottla.streams import App, Stream, Topic
 from tests.streams.runtime.test_outages import DEAD_LETTERS, FAILED, OUT, PULSES
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
+from tests.support.panic import PanicException
 
 pytestmark = pytest.mark.integration
 with_each_guarantee = pytest.mark.parametrize("guarantee", ["exactly_once_v2", "at_least_once"])
@@ -562,8 +563,19 @@ def test_a_record_for_a_read_only_topic_is_skipped_only_if_it_has_chosen_the_top
     )
 
 
-class PanicException(BaseException):
-    """Like the error with which an extension in Rust reports a panic."""
+def test_a_call_that_panics_ends_the_application_with_an_error_that_names_the_panic() -> None:
+    async def service(_pulse: int) -> int:
+        raise PanicException
+
+    app = new_app(retry_delays_ms=[])
+    app.stream(PULSES).map_values_async(service).to(OUT)
+
+    async def check(node: SimulatedNode) -> None:
+        await prepare(node, [1])
+        with pytest.raises(RuntimeError, match="PanicException"):
+            await node.start(app)
+
+    with_a_node(check)
 
 
 @with_each_kind_of_step

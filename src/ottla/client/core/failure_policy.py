@@ -115,6 +115,11 @@ def _are_error_classes(classes: Sequence[object]) -> bool:
     return all(isinstance(class_, type) and issubclass(class_, Exception) for class_ in classes)
 
 
+def is_panic(error: BaseException) -> bool:
+    """Return whether an extension in Rust has panicked. Each has its own class, which is no `Exception`."""
+    return type(error).__name__ == "PanicException" and not isinstance(error, Exception)
+
+
 def wait_for_outage(previous: Decision = NOT_FAILED) -> Decision:
     """Return the decision for a failure that is known to be an outage."""
     outages = previous.outages + 1

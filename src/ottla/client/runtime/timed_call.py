@@ -11,6 +11,7 @@ from contextvars import ContextVar
 from math import inf
 from typing import Any, Final, Generic, TypeVar
 
+from ottla.client.core.failure_policy import is_panic
 from ottla.client.runtime.background import ignore_outcome
 
 Result = TypeVar("Result")
@@ -52,16 +53,21 @@ class TimedCall(Generic[Result]):
         return not self.has_ended and self._loop.time() >= self._hung_from_s
 
     async def result(self) -> Result:
-        """Return the result. Raises the error of the call, of its timeout, or of `give_up`."""
+        """Return the result. Raises the error of the call, of its timeout, or of `give_up`.
+
+        A panic becomes a RuntimeError, so that it fails the record like any other error.
+        """
         try:
             error = await self._error
         except asyncio.CancelledError:
             self._cancel()
             await asyncio.wait([self.task], timeout=CANCELLING_MS / 1000)
             raise
-        if error is not None:
-            raise error
-        return self._returned
+        if error is None:
+            return self._returned
+        if is_panic(error):
+            raise RuntimeError("A function of the application raised PanicException.") from error
+        raise error
 
     def give_up(self, error: Exception) -> None:
         """Cancel the call if it has no result yet, and make `error` its result."""

@@ -6,6 +6,7 @@ from typing import Literal, NamedTuple, Protocol
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import ReplayObstacle
+from ottla.client.core.failure_policy import is_panic
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.serdes.invalid_data import describe_error, text_of
 from ottla.client.serdes.serde import RegistryError
@@ -109,14 +110,13 @@ def is_fatal(error: Exception) -> bool:
 def run_steps(work: Callable[[], object]) -> None:
     """Call plain steps. Raises RuntimeError instead of the errors of a step that are no `Exception`.
 
-    Plain steps do not await, so `CancelledError` never means that the application is cancelled. Each
-    extension in Rust has its own class `PanicException`, so only the name identifies it.
+    Plain steps do not await, so `CancelledError` never means that the application is cancelled.
     """
     try:
         work()
     except BaseException as error:
         name = type(error).__name__
-        if isinstance(error, Exception) or name not in ("CancelledError", "PanicException"):
+        if isinstance(error, Exception) or not (name == "CancelledError" or is_panic(error)):
             raise
         raise RuntimeError(f"A function of a step has raised {name}.") from error
 
