@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.client_properties import ClientProperties, key_values, read_properties
 from ottla.config.config_exception import ConfigException
 
@@ -47,7 +47,7 @@ def test_a_properties_file_is_parsed_like_in_java(tmp_path: Path) -> None:
 
 
 def test_the_error_for_a_missing_file_names_it() -> None:
-    with pytest.raises(Failure) as raised:
+    with pytest.raises(JavaException) as raised:
         read_properties("/absent/file")
     assert (str(raised.value), raised.value.thrown) == (
         "/absent/file",

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.console_consumers.deserializers import deserializer
 from ottla.cli.shared.console_consumers.formatters import DEFAULT_FORMATTER, formatter
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
@@ -90,5 +90,5 @@ def test_values_are_printed_by_their_deserializer(name: str, data: bytes, text: 
 def test_a_number_of_the_wrong_size_is_refused() -> None:
     read = deserializer("org.apache.kafka.common.serialization.LongDeserializer")
     assert read is not None
-    with pytest.raises(Failure, match="Size of data received by LongDeserializer is not 8"):
+    with pytest.raises(JavaException, match="Size of data received by LongDeserializer is not 8"):
         read(b"\0")

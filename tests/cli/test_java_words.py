@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.java.number import LONG, is_number, number
 from ottla.cli.java.split import split
 from ottla.cli.java.time import date_time_ms, duration_ms
@@ -38,7 +38,7 @@ def test_numbers_out_of_range_are_refused() -> None:
     assert number("-2147483648") == -(2**31)
     assert number("+9223372036854775807", LONG) == 2**63 - 1
     assert not is_number("9223372036854775808", LONG)
-    with pytest.raises(Failure) as raised:
+    with pytest.raises(JavaException) as raised:
         number("2147483648")
     assert raised.value.thrown == "java.lang.NumberFormatException"
 
@@ -78,7 +78,7 @@ def test_a_date_is_parsed_with_milliseconds(text: str, milliseconds: int) -> Non
     ],
 )
 def test_invalid_dates_are_refused(text: str) -> None:
-    with pytest.raises(Failure) as raised:
+    with pytest.raises(JavaException) as raised:
         date_time_ms(text)
     assert raised.value.thrown == "java.text.ParseException"
 
@@ -100,13 +100,13 @@ def test_a_duration_is_parsed_with_milliseconds(text: str, milliseconds: int) ->
 
 @pytest.mark.parametrize("text", ["", "P", "PT", "1D", "P1", "P1DT"])
 def test_invalid_durations_are_refused(text: str) -> None:
-    with pytest.raises(Failure):
+    with pytest.raises(JavaException):
         duration_ms(text)
 
 
 def test_an_invalid_uuid_is_refused() -> None:
     assert len(uuid_argument("AAAAAAAAAAAAAAAAAAAAAQ")) == 16
-    with pytest.raises(Failure):
+    with pytest.raises(JavaException):
         uuid_argument("AAAAAAAAAAAAAAAAAAAAA!")
 
 

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.kafka.console_producer.line_reader import Line, LineReader
 
 
@@ -43,7 +43,7 @@ def test_the_null_marker_gives_null() -> None:
 def test_the_error_for_a_missing_separator_has_the_line_number() -> None:
     reader = LineReader({"parse.key": "true"})
     reader.read("a\tb")
-    with pytest.raises(Failure, match="No key separator found on line number 2: 'ab'"):
+    with pytest.raises(JavaException, match="No key separator found on line number 2: 'ab'"):
         reader.read("ab")
 
 
@@ -56,7 +56,7 @@ def test_the_error_for_a_missing_separator_has_the_line_number() -> None:
     ],
 )
 def test_invalid_headers_are_refused(line: str, message: str) -> None:
-    with pytest.raises(Failure) as raised:
+    with pytest.raises(JavaException) as raised:
         read(line, parse_headers="true", null_marker="N")
     assert str(raised.value) == message
 
@@ -78,5 +78,5 @@ def test_errors_can_be_ignored() -> None:
     ],
 )
 def test_equal_separators_are_refused(properties: dict[str, str], names: str) -> None:
-    with pytest.raises(Failure, match=f"{names} may not be equal"):
+    with pytest.raises(JavaException, match=f"{names} may not be equal"):
         read("line", **properties)

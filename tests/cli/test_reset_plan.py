@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.group_tools.csv_plan import Plan, plan_text, read_plan
 from ottla.protocol.ids import TopicPartition
 
@@ -40,5 +40,5 @@ def test_a_plan_of_one_group_may_omit_the_group(tmp_path: Path) -> None:
 def test_an_invalid_line_is_refused(tmp_path: Path, line: str) -> None:
     path = tmp_path / "plan.csv"
     path.write_text(f"{line}\n")
-    with pytest.raises(Failure, match=f"Invalid line in the reset plan: {line}"):
+    with pytest.raises(JavaException, match=f"Invalid line in the reset plan: {line}"):
         read_plan(str(path), "g")

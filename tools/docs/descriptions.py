@@ -30,7 +30,7 @@ from ottla.client.producing.transaction_methods import TransactionMethods
 _WIDTH: Final = 100
 
 
-class Field(NamedTuple):
+class DocumentedField(NamedTuple):
     """A field of a class. `default` is empty if the field is required."""
 
     name: str
@@ -139,7 +139,7 @@ def _parameter(parameter: Parameter) -> str:
     return text if parameter.default is Parameter.empty else f"{text} = {_literal(parameter.default)}"
 
 
-def _declaration(field: Field) -> str:
+def _declaration(field: DocumentedField) -> str:
     type_ = f": {_type(field.type_)}" if field.type_ else ""
     return f"{field.name}{type_}" + (f" = {field.default}" if field.default else "")
 
@@ -173,7 +173,7 @@ def public_members(class_: type) -> dict[str, Any]:
     }
 
 
-def own_fields(class_: type) -> Iterator[Field]:
+def own_fields(class_: type) -> Iterator[DocumentedField]:
     """Yield the fields that a data class or a named tuple defines itself."""
     hints = get_type_hints(class_)
     meanings = _meanings(_source(class_))
@@ -182,16 +182,16 @@ def own_fields(class_: type) -> Iterator[Field]:
         defaults = {each.name: each.default for each in fields(class_) if each.default is not MISSING}
     for name in inspect.get_annotations(class_):
         default = _literal(defaults[name]) if name in defaults else ""
-        yield Field(name, hints[name], default, meanings.get(name, ""))
+        yield DocumentedField(name, hints[name], default, meanings.get(name, ""))
 
 
-def _attributes(class_: type) -> Iterator[Field]:
+def _attributes(class_: type) -> Iterator[DocumentedField]:
     """Yield the attributes with a docstring that `__init__` sets."""
     for method in _source(class_).body:
         if isinstance(method, ast.FunctionDef) and method.name == "__init__":
             for name, meaning in _meanings(method).items():
                 if not name.startswith("_"):
-                    yield Field(name, None, "", meaning)
+                    yield DocumentedField(name, None, "", meaning)
 
 
 def _source(class_: type) -> ast.ClassDef:

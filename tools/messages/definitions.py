@@ -29,7 +29,7 @@ _COMMENT = re.compile(r"^\s*//.*$", re.MULTILINE)
 
 
 @dataclass(frozen=True, slots=True)
-class Field:
+class FieldSpec:
     """A field of a struct. `type` is spelled as in Kafka's definitions: `int32`, `[]string`, `Topic`."""
 
     name: str
@@ -57,7 +57,7 @@ class Structure:
 
     name: str
     versions: Versions
-    fields: tuple[Field, ...]
+    fields: tuple[FieldSpec, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,14 +146,14 @@ def _structures(raw: dict[str, Any], valid: Versions, flexible: Versions) -> Ite
                 pending.append((struct, common["fields"], versions.parse(common["versions"]) & valid))
 
 
-def _field(raw: dict[str, Any], known: Versions, flexible: Versions) -> Field:
+def _field(raw: dict[str, Any], known: Versions, flexible: Versions) -> FieldSpec:
     tagged = versions.parse(raw.get("taggedVersions"))
     present = versions.parse(raw["versions"]) if "versions" in raw else tagged
     if tagged:
         assert tagged == present, f"{raw['name']} is tagged in some of its versions only"
     own_flexible = versions.parse(raw["flexibleVersions"]) if "flexibleVersions" in raw else flexible
     default = raw.get("default")
-    return Field(
+    return FieldSpec(
         name=raw["name"],
         type=raw["type"],
         versions=present & known,

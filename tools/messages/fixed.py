@@ -1,6 +1,6 @@
 """Precompiled `struct.Struct` constants of a generated module. Adjacent fields of fixed size share one."""
 
-from tools.messages.definitions import Field
+from tools.messages.definitions import FieldSpec
 from tools.messages.types import CODES
 
 _LETTERS = {
@@ -24,7 +24,7 @@ class FixedStructs:
     def __init__(self) -> None:
         self._formats: dict[str, str] = {}
 
-    def name(self, fields: list[Field], *, with_tag_count: bool) -> str:
+    def name(self, fields: list[FieldSpec], *, with_tag_count: bool) -> str:
         codes = [CODES[field.type] for field in fields] + [TAG_COUNT] * with_tag_count
         name = "_" + "".join(_LETTERS[code] for code in codes)
         self._formats[name] = "".join(codes)

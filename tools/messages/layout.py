@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from tools.messages.definitions import Definition, Field, Structure
+from tools.messages.definitions import Definition, FieldSpec, Structure
 from tools.messages.types import CODES
 
 
@@ -11,13 +11,13 @@ from tools.messages.types import CODES
 class Run:
     """Adjacent fields of fixed size. `closes` means that only the tagged fields follow."""
 
-    fields: tuple[Field, ...]
+    fields: tuple[FieldSpec, ...]
     closes: bool
 
 
-def parts(structure: Structure) -> Iterator[Run | Field]:
+def parts(structure: Structure) -> Iterator[Run | FieldSpec]:
     """Yield the fields without a tag, in wire order. The last part is always a run, which may be empty."""
-    run: list[Field] = []
+    run: list[FieldSpec] = []
     for field in structure.fields:
         if field.tag is not None:
             continue
@@ -31,7 +31,7 @@ def parts(structure: Structure) -> Iterator[Run | Field]:
     yield Run(tuple(run), closes=True)
 
 
-def tagged(structure: Structure) -> list[Field]:
+def tagged(structure: Structure) -> list[FieldSpec]:
     fields = (field for field in structure.fields if field.tag is not None)
     return sorted(fields, key=lambda field: field.tag or 0)
 

@@ -3,7 +3,7 @@
 import re
 
 from tools.messages.branches import indent
-from tools.messages.definitions import Definition, Field, Structure
+from tools.messages.definitions import Definition, FieldSpec, Structure
 from tools.messages.fixed import FixedStructs
 from tools.messages.names import words
 from tools.messages.reading import read_method
@@ -104,7 +104,7 @@ def _annotations(structure: Structure) -> list[str]:
     return ["", *lines] if lines else []
 
 
-def _note(structure: Structure, field: Field) -> str:
+def _note(structure: Structure, field: FieldSpec) -> str:
     """Return a comment such as `# 3+` for a field that some versions lack."""
     known = structure.versions
     own = field.versions
@@ -126,10 +126,10 @@ def _init(structure: Structure) -> list[str]:
     ]
 
 
-def _signature(field: Field) -> str:
+def _signature(field: FieldSpec) -> str:
     return default(field) if is_shared(field) else "UNSET"
 
 
-def _initial(field: Field) -> str:
+def _initial(field: FieldSpec) -> str:
     name = field.attribute
     return name if is_shared(field) else f"{default(field)} if {name} is UNSET else {name}"

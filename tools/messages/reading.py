@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from tools.messages.branches import Branch, by_version, code, indent, merge
-from tools.messages.definitions import Definition, Field, Structure
+from tools.messages.definitions import Definition, FieldSpec, Structure
 from tools.messages.fixed import FixedStructs
 from tools.messages.layout import Run, has_only_unknown_tags, parts, tagged
 from tools.messages.types import CODES, NUMBERS, default, size_min
@@ -53,7 +53,7 @@ class ReadBody:
         elif present:
             yield f"{targets[0]} = {self._expression(present[0], version)}"
 
-    def _field(self, field: Field, version: int) -> Iterator[str]:
+    def _field(self, field: FieldSpec, version: int) -> Iterator[str]:
         present = version in field.versions
         yield f"it.{field.attribute} = {self._expression(field, version) if present else default(field)}"
 
@@ -72,7 +72,7 @@ class ReadBody:
         yield "            source.at = end"
         yield "        source.end_tag(end)"
 
-    def _expression(self, field: Field, version: int) -> str:
+    def _expression(self, field: FieldSpec, version: int) -> str:
         form = "compact_" * (version in field.flexible) + "nullable_" * (version in field.nullable)
         if field.element:
             return self._array(field, field.element, version, form)
@@ -89,14 +89,14 @@ class ReadBody:
             return "source.boolean()" if type_ == "bool" else f"source.{type_}()"
         return f"source.{form}{'byte_string' if type_ == 'bytes' else type_}()"
 
-    def _array(self, field: Field, element: str, version: int, form: str) -> str:
+    def _array(self, field: FieldSpec, element: str, version: int, form: str) -> str:
         count = f"source.{form}array({size_min(self._definition, element)})"
         if version in field.nullable:
             elements = self._elements(field, element, version, "count")
             return f"None if (count := {count}) is None else {elements}"
         return self._elements(field, element, version, count)
 
-    def _elements(self, field: Field, element: str, version: int, count: str) -> str:
+    def _elements(self, field: FieldSpec, element: str, version: int, count: str) -> str:
         if element == "int32":
             return f"source.int32s({count})"
         if element in NUMBERS:

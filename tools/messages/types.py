@@ -1,6 +1,6 @@
 """Map Kafka's types to Python: annotations, defaults, `struct` codes and minimum sizes on the wire."""
 
-from tools.messages.definitions import Definition, Field
+from tools.messages.definitions import Definition, FieldSpec
 
 CODES = {
     "int8": "b",
@@ -41,7 +41,7 @@ _EMPTY = {
 }
 
 
-def annotation(field: Field) -> str:
+def annotation(field: FieldSpec) -> str:
     inner = field.element or field.type
     if inner == "records":
         text = "bytes | bytearray | memoryview"
@@ -54,7 +54,7 @@ def annotation(field: Field) -> str:
     return f"{text} | None" if field.nullable else text
 
 
-def default(field: Field) -> str:
+def default(field: FieldSpec) -> str:
     """Return the default as a Python expression that creates a new value."""
     if field.default == "null":
         return "None"
@@ -67,12 +67,12 @@ def default(field: Field) -> str:
     return repr(field.default) if field.type == "string" else str(int(field.default, 0))
 
 
-def is_shared(field: Field) -> bool:
+def is_shared(field: FieldSpec) -> bool:
     """Return whether all instances can share the default, as it is immutable."""
     return default(field)[-1] not in ")]"
 
 
-def is_set(definition: Definition, field: Field, value: str) -> str:
+def is_set(definition: Definition, field: FieldSpec, value: str) -> str:
     """Return a Python expression that is true if `value` is not the default."""
     empty = default(field)
     if empty == f"{field.type}()":
@@ -105,7 +105,7 @@ def _struct_size_min(definition: Definition, type_: str, version: int) -> int:
     return tags + sum(_field_size_min(definition, field, version) for field in fields)
 
 
-def _field_size_min(definition: Definition, field: Field, version: int) -> int:
+def _field_size_min(definition: Definition, field: FieldSpec, version: int) -> int:
     if field.type in WIDTHS:
         return WIDTHS[field.type]
     if field.element is None and field.type[0].isupper():

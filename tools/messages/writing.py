@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from tools.messages.branches import Branch, by_version, code, indent, merge
-from tools.messages.definitions import Definition, Field, Structure
+from tools.messages.definitions import Definition, FieldSpec, Structure
 from tools.messages.fixed import FixedStructs
 from tools.messages.layout import Run, has_only_unknown_tags, parts, tagged
 from tools.messages.names import camel_case, snake_case
@@ -48,13 +48,13 @@ class WriteBody:
         elif present:
             yield f"out += pack_{present[0].type}({values[0]})"
 
-    def _field(self, field: Field, version: int) -> Iterator[str]:
+    def _field(self, field: FieldSpec, version: int) -> Iterator[str]:
         if version in field.versions:
             yield from self._value(field, version, "out")
         else:
             yield from self._refusal(field)
 
-    def _refusal(self, field: Field) -> Iterator[str]:
+    def _refusal(self, field: FieldSpec) -> Iterator[str]:
         if not field.ignorable:
             yield f"if {self._is_set(field)}:"
             yield f'    raise cannot_carry("{camel_case(field.name)}", version)'
@@ -78,10 +78,10 @@ class WriteBody:
         yield "else:"
         yield "    out.append(0)"
 
-    def _is_set(self, field: Field) -> str:
+    def _is_set(self, field: FieldSpec) -> str:
         return is_set(self._definition, field, f"self.{field.attribute}")
 
-    def _value(self, field: Field, version: int, out: str) -> Iterator[str]:
+    def _value(self, field: FieldSpec, version: int, out: str) -> Iterator[str]:
         value = f"self.{field.attribute}"
         flexible = version in field.flexible
         nullable = version in field.nullable
@@ -98,7 +98,7 @@ class WriteBody:
             shape = "string" if field.type == "string" else "bytes"
             yield f"put_{'compact_' * flexible}{'nullable_' * nullable}{shape}({out}, {value})"
 
-    def _struct(self, field: Field, value: str, nullable: bool, out: str) -> Iterator[str]:
+    def _struct(self, field: FieldSpec, value: str, nullable: bool, out: str) -> Iterator[str]:
         """Write a struct. A nullable struct starts with a byte: 1, or for null -1 (0 in a tagged field)."""
         if nullable:
             yield f"if {value} is None:"
@@ -109,7 +109,7 @@ class WriteBody:
         else:
             yield f"{value}.write({out}, version)"
 
-    def _array(self, field: Field, element: str, version: int, out: str) -> Iterator[str]:
+    def _array(self, field: FieldSpec, element: str, version: int, out: str) -> Iterator[str]:
         value = f"self.{field.attribute}"
         flexible = version in field.flexible
         body = _elements(element, value, flexible, out)

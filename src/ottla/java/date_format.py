@@ -32,7 +32,7 @@ _NUMBERS: Final[dict[str, Callable[[datetime], int]]] = {
 }
 
 
-class Field(NamedTuple):
+class PatternField(NamedTuple):
     """A run of one letter in a pattern, such as `yyyy`."""
 
     letter: str
@@ -43,9 +43,9 @@ class Field(NamedTuple):
         return self.letter in _NUMBERS and not (self.letter in "ML" and self.width > 2)
 
 
-def compile_pattern(pattern: str) -> list[Field | str]:
+def compile_pattern(pattern: str) -> list[PatternField | str]:
     """Return the fields and the literal strings of a pattern. Raises ValueError with Java's message."""
-    parts: list[Field | str] = []
+    parts: list[PatternField | str] = []
     for found in _PART.finditer(pattern):
         letter = found["letter"]
         if found[0] == "'":
@@ -55,17 +55,19 @@ def compile_pattern(pattern: str) -> list[Field | str]:
         if letter == "X" and len(found[0]) > 3:
             raise ValueError(f"invalid ISO 8601 format: length={len(found[0])}")
         parts.append(
-            Field(letter, len(found[0])) if letter else (found["quoted"] or found[0]).replace("''", "'")
+            PatternField(letter, len(found[0]))
+            if letter
+            else (found["quoted"] or found[0]).replace("''", "'")
         )
     return parts
 
 
-def format_date(pattern: Sequence[Field | str], at: datetime) -> str:
+def format_date(pattern: Sequence[PatternField | str], at: datetime) -> str:
     """Format a time in its own time zone."""
     return "".join([part if isinstance(part, str) else _format_field(part, at) for part in pattern])
 
 
-def _format_field(field: Field, at: datetime) -> str:
+def _format_field(field: PatternField, at: datetime) -> str:
     letter, width = field
     if field.is_number:
         number = _NUMBERS[letter](at)

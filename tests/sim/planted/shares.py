@@ -12,7 +12,7 @@ from ottla.server.core.shares.share_partition import SharePartition, StateWrite
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.runtime.coordinators.loader import CoordinatorLoader
 from ottla.server.runtime.shares import copied_records
-from ottla.server.runtime.shares.share_partition_leader import Failure, SharePartitionLeader
+from ottla.server.runtime.shares.share_partition_leader import PartitionFailure, SharePartitionLeader
 from ottla.sim.invariants import Invariant
 from ottla.sim.worlds import SHARES
 from tests.sim.planted.planting import Plant, PlantedBug, instead
@@ -32,7 +32,7 @@ def _a_new_leader_ignores_stored_states() -> Plant:
 def _acknowledgements_are_confirmed_before_they_are_stored() -> Plant:
     store = SharePartitionLeader._store
 
-    def hasty(self: SharePartitionLeader, write: StateWrite | None) -> Deferred[Failure | None]:
+    def hasty(self: SharePartitionLeader, write: StateWrite | None) -> Deferred[PartitionFailure | None]:
         store(self, write)
         return settled(None)
 

@@ -15,7 +15,7 @@ from ottla.cli.commands.connect.rest_client import worker_client
 from ottla.cli.toolkit.addresses import CONNECT, REGISTRY
 from ottla.cli.toolkit.changes import changes_json, make_changes, show_changes
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.http_access import Endpoint, service_url_options
+from ottla.cli.toolkit.http_access import HttpEndpoint, service_url_options
 from ottla.cli.toolkit.move_command import DEFAULT_BYTES_PER_S, reach_goal
 from ottla.cli.toolkit.options import check_json_needs_no_prompt, confirm, json_option, yes_option
 from ottla.cli.toolkit.output import printable, progress
@@ -114,12 +114,12 @@ async def _plan(
         target.announce(REGISTRY)
         with naming("schemas", ValueError):
             changes += SchemaPlanner(
-                registry_client(Endpoint(target, REGISTRY, user)), declared.schemas
+                registry_client(HttpEndpoint(target, REGISTRY, user)), declared.schemas
             ).plan()
     of_connectors = []
     if declared.connectors is not None:
         target.announce(CONNECT)
-        worker = await clients.enter_async_context(worker_client(Endpoint(target, CONNECT, user)))
+        worker = await clients.enter_async_context(worker_client(HttpEndpoint(target, CONNECT, user)))
         of_connectors = [
             change async for change in plan_connectors(worker, declared.connectors, files.secrets)
         ]

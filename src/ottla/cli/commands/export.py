@@ -9,7 +9,7 @@ import click
 from ottla.cli.commands.connect.rest_client import worker_client
 from ottla.cli.toolkit.addresses import CONNECT, REGISTRY, Service
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.http_access import Endpoint, service_url_options
+from ottla.cli.toolkit.http_access import HttpEndpoint, service_url_options
 from ottla.cli.toolkit.output import printable, progress
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.serdes.serde import RegistryError
@@ -53,11 +53,11 @@ def command(target: TargetCluster, directory: str, user: str | None) -> None:
             from ottla.operations.apply.schemas import export_schemas
 
             sections["schemas"], schema_files = export_schemas(
-                registry_client(Endpoint(target, REGISTRY, user))
+                registry_client(HttpEndpoint(target, REGISTRY, user))
             )
             files.update(schema_files)
         with _optional("connectors", CONNECT, target):
-            async with worker_client(Endpoint(target, CONNECT, user)) as worker:
+            async with worker_client(HttpEndpoint(target, CONNECT, user)) as worker:
                 sections["connectors"] = await export_connectors(worker)
 
     with progress("Exporting"):

@@ -12,7 +12,7 @@ class Ended(Exception):
         self.code = code
 
 
-class Failure(Exception):
+class JavaException(Exception):
     """An exception of Kafka's tool. `java_class` is its class in a stack trace."""
 
     java_class: ClassVar[str] = "java.lang.RuntimeException"
@@ -25,30 +25,30 @@ class Failure(Exception):
         """Suppressed exceptions, which a stack trace includes."""
 
 
-class IllegalArgument(Failure):
+class IllegalArgument(JavaException):
     """An invalid argument."""
 
     java_class = "java.lang.IllegalArgumentException"
 
 
-class TerseFailure(Failure):
+class TerseFailure(JavaException):
     """A failure that is printed without a stack trace (`TerseException`)."""
 
     java_class = "org.apache.kafka.tools.TerseException"
 
 
-def execution_failure(error: Exception) -> Failure:
+def execution_failure(error: Exception) -> JavaException:
     """Wrap an error in an ExecutionException, like futures in Kafka's clients."""
     return _wrapped(error, "java.util.concurrent.ExecutionException")
 
 
-def runtime_failure(error: Exception) -> Failure:
+def runtime_failure(error: Exception) -> JavaException:
     """Wrap an error in a RuntimeException."""
     return _wrapped(error, "java.lang.RuntimeException")
 
 
-def _wrapped(error: Exception, java_class: str) -> Failure:
-    wrapped = Failure(thrown_text(error), java_class)
+def _wrapped(error: Exception, java_class: str) -> JavaException:
+    wrapped = JavaException(thrown_text(error), java_class)
     wrapped.__cause__ = error
     return wrapped
 
@@ -57,7 +57,7 @@ def stack_trace(error: BaseException) -> str:
     """Return a Java stack trace without frames: class and message of the error and its causes."""
     has_text = error.args and error.args[0] is not None
     text = thrown_class(error) + (f": {error}\n" if has_text else "\n")
-    if isinstance(error, Failure):
+    if isinstance(error, JavaException):
         text += "".join(f"\tSuppressed: {stack_trace(suppressed)}" for suppressed in error.suppressed)
     return text if error.__cause__ is None else f"{text}Caused by: {stack_trace(error.__cause__)}"
 
@@ -73,7 +73,7 @@ def thrown_text(error: BaseException) -> str:
 
 def thrown_class(error: BaseException) -> str:
     """Return the name of the Java class that corresponds to `error`."""
-    if isinstance(error, Failure):
+    if isinstance(error, JavaException):
         return error.thrown
     from ottla.cli.java.exception_names import exception_class
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from ottla import KAFKA_VERSION
-from ottla.cli.java.exceptions import Ended, Failure
+from ottla.cli.java.exceptions import Ended, JavaException
 from ottla.cli.java.number import INT, LONG, is_number
 
 _OPTION = re.compile(
@@ -21,7 +21,7 @@ _OPTION = re.compile(
 _BITS = {"Integer": INT, "Long": LONG}
 
 
-class OptionFailure(Failure):
+class OptionFailure(JavaException):
     """An unknown option or an invalid value."""
 
     java_class = "joptsimple.OptionException"
@@ -82,7 +82,9 @@ class Options:
         if text is None or text.upper() in re.split(r"[,|]", choices.strip("[]")):
             return text and text.upper()
         reason = f"Value [{text}] is not one of [{choices}]"
-        raise _conversion_failure(name, text) from Failure(reason, "joptsimple.ValueConversionException")
+        raise _conversion_failure(name, text) from JavaException(
+            reason, "joptsimple.ValueConversionException"
+        )
 
 
 class Usage:

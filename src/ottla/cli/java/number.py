@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 
 _DIGITS: Final = re.compile(r"[+-]?[0-9]+")
 INT = 32
@@ -17,7 +17,7 @@ def is_number(text: str, bits: int) -> bool:
 
 
 def number(text: str, bits: int = INT) -> int:
-    """Parse an integer. Raises Failure with Java's message."""
+    """Parse an integer. Raises JavaException with Java's message."""
     if not is_number(text, bits):
-        raise Failure(f'For input string: "{text}"', "java.lang.NumberFormatException")
+        raise JavaException(f'For input string: "{text}"', "java.lang.NumberFormatException")
     return int(text)

@@ -2,12 +2,12 @@
 
 import re
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 
 
 def java_pattern(text: str) -> "re.Pattern[str]":
-    """Compile a pattern. Raises Failure."""
+    """Compile a pattern. Raises JavaException."""
     try:
         return re.compile(text)
     except re.error as error:
-        raise Failure(f"{error}: {text}", "java.util.regex.PatternSyntaxException") from None
+        raise JavaException(f"{error}: {text}", "java.util.regex.PatternSyntaxException") from None

@@ -4,7 +4,7 @@ import re
 from datetime import UTC, datetime, timedelta, timezone
 from typing import Final
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.java import duration as durations
 
 _DATE_TIME: Final = re.compile(r"(\d+)-(\d+)-(\d+)T(\d+):(\d+):(\d+)\.(\d{1,3})(Z|[+-]\d{2}(?::?\d{2})?)")
@@ -12,29 +12,29 @@ _PARSE_EXCEPTION: Final = "java.text.ParseException"
 
 
 def date_time_ms(text: str) -> int:
-    """Parse `yyyy-MM-ddTHH:mm:ss.SSS` with an optional time zone (default UTC). Raises Failure."""
+    """Parse `yyyy-MM-ddTHH:mm:ss.SSS` with an optional time zone (default UTC). Raises JavaException."""
     _, separator, time = text.partition("T")
     if not separator:
         message = "Error parsing timestamp. It does not contain a 'T' according to ISO8601 format"
-        raise Failure(message, _PARSE_EXCEPTION)
+        raise JavaException(message, _PARSE_EXCEPTION)
     zoned = text if any(sign in time for sign in "+-Z") else f"{text}Z"
     found = _DATE_TIME.fullmatch(zoned)
     if found is None:
-        raise Failure(f'Unparseable date: "{zoned}"', _PARSE_EXCEPTION)
+        raise JavaException(f'Unparseable date: "{zoned}"', _PARSE_EXCEPTION)
     try:
         year, month, day, hour, minute, second = (int(part) for part in found.groups()[:6])
         at = datetime(year, month, day, hour, minute, second, tzinfo=_zone(found[8]))
     except ValueError:
-        raise Failure(f'Unparseable date: "{zoned}"', _PARSE_EXCEPTION) from None
+        raise JavaException(f'Unparseable date: "{zoned}"', _PARSE_EXCEPTION) from None
     return int(at.timestamp()) * 1000 + int(found[7])
 
 
 def duration_ms(text: str) -> int:
-    """Parse `PnDTnHnMn.nS`. Raises Failure."""
+    """Parse `PnDTnHnMn.nS`. Raises JavaException."""
     try:
         return durations.duration_ms(text)
     except ValueError as error:
-        raise Failure(str(error), "java.time.format.DateTimeParseException") from None
+        raise JavaException(str(error), "java.time.format.DateTimeParseException") from None
 
 
 def _zone(text: str) -> timezone:

@@ -5,7 +5,7 @@ import re
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, suppress
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.client_properties import ClientProperties
 from ottla.cli.shared.cluster_connection import addresses_of, advice_if_silent, notice_logger
 from ottla.cli.shared.consumer_properties import (
@@ -26,13 +26,13 @@ _KAFKA_EXCEPTION = "org.apache.kafka.common.KafkaException"
 
 @asynccontextmanager
 async def producer(given: Mapping[str, str], client_id: str) -> AsyncIterator[Producer]:
-    """Start a producer, and flush and close it at the end. Raises Failure, ConfigException."""
+    """Start a producer, and flush and close it at the end. Raises JavaException, ConfigException."""
     properties = producer_properties(given)
     try:
         arguments = producer_arguments(properties, client_id, idempotent=is_idempotent(properties))
         servers = bootstrap_servers(given.get("bootstrap.servers", ""))
     except ConfigException as error:
-        raise Failure("Failed to construct kafka producer", _KAFKA_EXCEPTION) from error
+        raise JavaException("Failed to construct kafka producer", _KAFKA_EXCEPTION) from error
     client = Producer(bootstrap_servers=servers, **arguments)
     cluster_of(client).notify = notice_logger("Producer", arguments["client_id"])
     await client.start(wait=False)
@@ -51,13 +51,13 @@ async def consumer(
     listener: RebalanceListener | None = None,
     close_timeout_s: float = 30,
 ) -> AsyncIterator[Consumer]:
-    """Start a consumer, and close it at the end. Raises Failure, ConfigException."""
+    """Start a consumer, and close it at the end. Raises JavaException, ConfigException."""
     properties = consumer_properties(dict(given))
     try:
         arguments = consumer_arguments(properties, client_id)
         servers = bootstrap_servers(given.get("bootstrap.servers", ""))
-    except (ConfigException, Failure) as error:
-        raise Failure("Failed to construct kafka consumer", _KAFKA_EXCEPTION) from error
+    except (ConfigException, JavaException) as error:
+        raise JavaException("Failed to construct kafka consumer", _KAFKA_EXCEPTION) from error
     client = Consumer(topics, bootstrap_servers=servers, **arguments)
     client._subscription.keeps_start = False  # noqa: SLF001  # Kafka's tools apply `latest` as Java does
     cluster_of(client).notify = notice_logger(
@@ -80,12 +80,12 @@ async def consumer(
 async def share_consumer(
     given: Mapping[str, str], client_id: str, topic: str
 ) -> AsyncIterator[ShareConsumer[bytes | None, bytes | None]]:
-    """Start a consumer of a share group, and close it at the end. Raises Failure, ConfigException."""
+    """Start a consumer of a share group, and close it at the end. Raises JavaException, ConfigException."""
     arguments = share_consumer_arguments(dict(given), client_id)
     try:
         servers = bootstrap_servers(given.get("bootstrap.servers", ""))
     except ConfigException as error:
-        raise Failure("Failed to construct Kafka share consumer", _KAFKA_EXCEPTION) from error
+        raise JavaException("Failed to construct Kafka share consumer", _KAFKA_EXCEPTION) from error
     client: ShareConsumer[bytes | None, bytes | None] = ShareConsumer(
         topic, bootstrap_servers=servers, **arguments
     )
@@ -104,7 +104,7 @@ def bootstrap_servers(given: str) -> list[str]:
 
 @asynccontextmanager
 async def administrator(given: Mapping[str, str]) -> AsyncIterator[Cluster]:
-    """Create a client, and close it at the end. Raises Failure, ConfigException."""
+    """Create a client, and close it at the end. Raises JavaException, ConfigException."""
     of_client = ClientProperties(given).settings("adminclient-1")
     cluster = Cluster(
         addresses_of(given.get("bootstrap.servers", "")),

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import TypeVar
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.client_properties import ClientProperties
 from ottla.cli.shared.log_line import log
 from ottla.client.connecting.cluster import Address, Cluster
@@ -34,7 +34,7 @@ def with_admin(
     try:
         addresses = addresses_of(bootstrap)
     except ConfigException as error:
-        raise Failure(
+        raise JavaException(
             "Failed to create new KafkaAdminClient", "org.apache.kafka.common.KafkaException"
         ) from error
     notify = notice_logger("AdminClient", settings.client_id)

@@ -3,7 +3,7 @@
 from datetime import timedelta
 from typing import Any, Final
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.java.time import duration_ms
 from ottla.cli.shared.client_properties import ClientProperties, Definition
 from ottla.client.core.consumer.assignors import JAVA_NAMES
@@ -95,7 +95,7 @@ def _reset_to(policy: str) -> str | timedelta:
         duration = (
             duration_ms(policy.removeprefix("by_duration:")) if policy.startswith("by_duration:") else -1
         )
-    except Failure:
+    except JavaException:
         duration = -1
     if duration < 0:
         name = "auto.offset.reset"
@@ -112,8 +112,8 @@ def _assignor(class_name: str) -> str:
     name = JAVA_NAMES.get(class_name)
     if name is None:
         text = f"{class_name} ClassNotFoundException exception occurred"
-        cause = Failure(class_name, "java.lang.ClassNotFoundException")
-        raise Failure(text, "org.apache.kafka.common.KafkaException") from cause
+        cause = JavaException(class_name, "java.lang.ClassNotFoundException")
+        raise JavaException(text, "org.apache.kafka.common.KafkaException") from cause
     return name
 
 

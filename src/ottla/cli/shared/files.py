@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 
 _JAVA_CLASSES: Final = {
     FileNotFoundError: "java.nio.file.NoSuchFileException",
@@ -10,7 +10,7 @@ _JAVA_CLASSES: Final = {
 }
 
 
-class UnreadableFile(Failure):
+class UnreadableFile(JavaException):
     """A file that cannot be read. The message is only the path, as in Java. `sentence` has the reason."""
 
     def __init__(self, path: str, error: OSError) -> None:

@@ -3,7 +3,7 @@
 import json
 from typing import Any, Final, TypeVar
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.files import UnreadableFile, read_text
 from ottla.protocol.ids import TopicPartition
 
@@ -16,11 +16,11 @@ Part = TypeVar("Part", dict[str, Any], list[Any])
 
 
 def file_text(path: str) -> str:
-    """Return the text of a file. Raises Failure."""
+    """Return the text of a file. Raises JavaException."""
     try:
         return read_text(path)
     except UnreadableFile as error:
-        raise Failure(f"Unable to read file {path}", "java.io.IOException") from error
+        raise JavaException(f"Unable to read file {path}", "java.io.IOException") from error
 
 
 def first_value(text: str) -> Any:
@@ -34,15 +34,15 @@ def first_value(text: str) -> Any:
 
 
 def value_of(text: str) -> Any:
-    """Return the first JSON value and ignore the rest. Raises Failure."""
+    """Return the first JSON value and ignore the rest. Raises JavaException."""
     try:
         return first_value(text)
     except ValueError:
-        raise Failure("The input string is not a valid JSON", OPERATION) from None
+        raise JavaException("The input string is not a valid JSON", OPERATION) from None
 
 
 def part(kind: type[Part], value: Any) -> Part:
-    """Return `value` if it is an object or array, as required. Raises Failure."""
+    """Return `value` if it is an object or array, as required. Raises JavaException."""
     if not isinstance(value, kind):
         raise _unexpected(_NAMES[kind], value)
     return value
@@ -50,7 +50,7 @@ def part(kind: type[Part], value: Any) -> Part:
 
 def field(of: dict[str, Any], name: str) -> Any:
     if name not in of:
-        raise Failure(f"No such field exists: `{name}`", MAPPING)
+        raise JavaException(f"No such field exists: `{name}`", MAPPING)
     return of[name]
 
 
@@ -61,7 +61,7 @@ def text(value: Any) -> str:
 
 
 def number(value: Any, kind: str = "Integer") -> int:
-    """Return `value` if it is an integer in the range of Java's `Integer` or `Long`. Raises Failure."""
+    """Return `value` if it is an integer in the range of Java's `Integer` or `Long`. Raises JavaException."""
     whole = isinstance(value, int) and not isinstance(value, bool)
     bits = _BITS[kind]
     if not whole or not -(1 << (bits - 1)) <= value < 1 << (bits - 1):
@@ -74,12 +74,12 @@ def topic_partition(of: dict[str, Any]) -> TopicPartition:
 
 
 def check_version(top: dict[str, Any]) -> None:
-    """Check that the version is 1, which is also the default. Raises Failure."""
+    """Check that the version is 1, which is also the default. Raises JavaException."""
     version = number(top["version"]) if "version" in top else 1
     if version != 1:
-        raise Failure(f"Not supported version field value {version}", OPERATION)
+        raise JavaException(f"Not supported version field value {version}", OPERATION)
 
 
-def _unexpected(expected: str, value: Any) -> Failure:
+def _unexpected(expected: str, value: Any) -> JavaException:
     received = json.dumps(value, separators=(",", ":"), ensure_ascii=False)
-    return Failure(f"Expected {expected}, received {received}", MAPPING)
+    return JavaException(f"Expected {expected}, received {received}", MAPPING)

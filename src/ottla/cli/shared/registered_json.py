@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.client.serdes.serde import RegistryError
 from ottla.schemas.parsed import Kind
 
@@ -26,7 +26,7 @@ def kind_of(class_name: str, role: str) -> Kind | None:
 
 
 class RegisteredJson:
-    """Converts between JSON and data with a registered schema. All methods raise Failure."""
+    """Converts between JSON and data with a registered schema. All methods raise JavaException."""
 
     def __init__(self, properties: Mapping[str, str]) -> None:
         from ottla.client.schemas import SchemaRegistry, as_json  # needs optional packages
@@ -80,4 +80,4 @@ def _as_failure(what: str) -> Iterator[None]:
     try:
         yield
     except (RegistryError, ValueError, OSError) as error:
-        raise Failure(f"{what}: {error}", _SERIALIZATION_EXCEPTION) from None
+        raise JavaException(f"{what}: {error}", _SERIALIZATION_EXCEPTION) from None

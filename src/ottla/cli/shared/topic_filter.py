@@ -2,7 +2,7 @@
 
 import re
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.protocol.topics import is_internal
 
 
@@ -15,7 +15,7 @@ class IncludeList:
         try:
             self._pattern = re.compile(self.regex)
         except re.error:
-            raise Failure(f"{self.regex} is an invalid regex.") from None
+            raise JavaException(f"{self.regex} is an invalid regex.") from None
 
     def allows(self, topic: str, *, exclude_internal: bool) -> bool:
         return self._pattern.fullmatch(topic) is not None and not (exclude_internal and is_internal(topic))

@@ -8,7 +8,7 @@ from argparse import Namespace
 from collections.abc import Awaitable, Iterable
 from typing import TypeVar
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.tool_parser import ToolParser, int32
 from ottla.protocol.ids import TopicPartition
@@ -78,5 +78,5 @@ def command_config(parser: ToolParser, given: Namespace, old: str | None = None)
         path = getattr(given, old)
     try:
         return {} if path is None else read_properties(path)
-    except Failure as failure:
+    except JavaException as failure:
         parser.error(str(failure))

@@ -17,7 +17,7 @@ _user_option = click.option(
 service_url_options = combined(REGISTRY.option, CONNECT.option, _user_option)
 
 
-class Endpoint(NamedTuple):
+class HttpEndpoint(NamedTuple):
     """An HTTP service of a cluster, and how to authenticate to it."""
 
     target: TargetCluster
@@ -38,7 +38,7 @@ class Endpoint(NamedTuple):
 
 
 def endpoint_options(service: Service, *, is_change: bool = False) -> Decorator:
-    """Add the options for an `Endpoint`, which the command receives as its first argument.
+    """Add the options for an `HttpEndpoint`, which the command receives as its first argument.
 
     With `is_change`, the service's address is printed first.
     """
@@ -52,7 +52,7 @@ def endpoint_options(service: Service, *, is_change: bool = False) -> Decorator:
             target = resolve_target(options)
             if is_change:
                 target.announce(service)
-            return callback(Endpoint(target, service, user), **options)
+            return callback(HttpEndpoint(target, service, user), **options)
 
         return with_endpoint
 

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from ottla.client.schemas.references import with_references
-from ottla.client.schemas.rest_client import RestClient, subject_path
+from ottla.client.schemas.rest_client import RegistryClient, subject_path
 from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.client.serdes.serde import RegistryError
 from ottla.schemas.conflicts import Budget
@@ -13,7 +13,7 @@ from ottla.schemas.subjects.config import Config
 
 
 def local_problems(
-    client: RestClient, subject: str, schema: ResolvedSchema, rules: Mapping[str, str]
+    client: RegistryClient, subject: str, schema: ResolvedSchema, rules: Mapping[str, str]
 ) -> list[str]:
     """Return why `schema` can't be the next version. `rules` override the subject's configuration."""
     try:

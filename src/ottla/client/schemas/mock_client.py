@@ -14,7 +14,7 @@ from ottla.schemas.subjects.state import State
 
 
 class MockClient:
-    """An in-memory registry with the methods of `RestClient`.
+    """An in-memory registry with the methods of `RegistryClient`.
 
     Clients with the same URL share their schemas.
     """

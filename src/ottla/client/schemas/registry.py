@@ -6,7 +6,7 @@ from typing import Any, Self
 
 from ottla.client.schemas.mock_client import MockClient
 from ottla.client.schemas.references import with_references
-from ottla.client.schemas.rest_client import Found, Login, RestClient
+from ottla.client.schemas.rest_client import Found, Login, RegistryClient
 from ottla.client.schemas.rules import without_rules
 from ottla.client.schemas.schema import ResolvedSchema, SchemaId
 from ottla.client.schemas.tokens import configured_token
@@ -71,7 +71,7 @@ class SchemaRegistry:
         )
         login = Login(username, password, token)
         is_mock = url.startswith("mock://")
-        self._backend = MockClient(url) if is_mock else RestClient(url, login, tls, timeout_ms / 1000)
+        self._backend = MockClient(url) if is_mock else RegistryClient(url, login, tls, timeout_ms / 1000)
         self._auto_register = auto_register
         self._normalize = normalize
         self._schemas: dict[int | str, ResolvedSchema] = {}

@@ -76,7 +76,7 @@ class _Error(Struct):
     message: str = ""
 
 
-class RestClient:
+class RegistryClient:
     """A client for Ottla's or Confluent's registry, Karapace or Apicurio.
 
     Calls block, and raise RegistryError.

@@ -40,7 +40,7 @@ class BacklogSettings(NamedTuple):
     stall_timeout_ms: int
 
 
-class Failure(NamedTuple):
+class FailedAttempt(NamedTuple):
     """The last failure of a record that will be tried again."""
 
     error: Exception
@@ -67,7 +67,7 @@ class _Queue:
     """The records that an earlier task has finished."""
     begun: set[int] = field(default_factory=set)
     """The records that the progress watch knows."""
-    failures: dict[int, Failure] = field(default_factory=dict)
+    failures: dict[int, FailedAttempt] = field(default_factory=dict)
     skipped: set[int] = field(default_factory=set)
     is_postponed: bool = False
     postponed_max: int = _POSTPONED_MIN
@@ -131,7 +131,7 @@ class SinkBacklog:
             if len(queue.records) >= min(queue.postponed_max if queue.is_postponed else inf, _QUEUE_MAX)
         }
 
-    def failure_of(self, record: RawRecord) -> Failure | None:
+    def failure_of(self, record: RawRecord) -> FailedAttempt | None:
         return self._queues[partition_of(record)].failures.get(record.offset)
 
     def is_skipped(self, record: RawRecord) -> bool:
@@ -236,7 +236,7 @@ class SinkBacklog:
         if decision.outages > 1:  # no other record is written while a call runs into its timeout
             delay_s = max(delay_s, now_s - self._taken_s)
         due_s = now_s + min(delay_s, self._settings.delay_ms_max / 1000)
-        self._queues[partition_of(record)].failures[record.offset] = Failure(
+        self._queues[partition_of(record)].failures[record.offset] = FailedAttempt(
             error, decision, due_s, self._successes, is_in_order
         )
         self._fail([record], error, now_s)
@@ -343,7 +343,7 @@ class SinkBacklog:
                     break
                 earlier_keys.add(record.key)
 
-    def _holds_partition(self, failure: Failure | None) -> bool:
+    def _holds_partition(self, failure: FailedAttempt | None) -> bool:
         return self._settings.keeps_partition_order or (failure is not None and failure.is_in_order)
 
     @property

@@ -19,7 +19,7 @@ Pieces = list[tuple[str, str]]
 """Strings with their CSS classes. The class `match` stands for a `<mark>`."""
 
 
-class Field(NamedTuple):
+class Hl7Field(NamedTuple):
     """An HL7 field with its position (`PID-5`), its name (`names`) and its value (`Doe^Jane`)."""
 
     place: str
@@ -64,7 +64,7 @@ def block(content: Content) -> tuple[Pieces, bool]:
     return _coloured(content, text), is_cut
 
 
-def hl7_fields(content: Content) -> list[Field]:
+def hl7_fields(content: Content) -> list[Hl7Field]:
     """Return the fields that have a value, or nothing for a large message."""
     text, is_cut = in_full(content, _COLOURED_MAX // 2)
     lines = text.lstrip("\ufeff \t\n").split("\n")
@@ -73,7 +73,7 @@ def hl7_fields(content: Content) -> list[Field]:
     for segment, *texts in (segment.split(separator) for segment in ([] if is_cut else lines)):
         names = SEGMENT_NAMES.get(segment, NO_NAMES).by_number
         fields += [
-            Field(
+            Hl7Field(
                 f"{segment}-{number}", names[number].key.replace("_", " ") if number in names else "", value
             )
             for number, value in enumerate(texts, 2 if segment == "MSH" else 1)

@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 from ottla.client.schemas.local_check import local_problems
 from ottla.client.schemas.references import with_references
-from ottla.client.schemas.rest_client import Found, RestClient, subject_path
+from ottla.client.schemas.rest_client import Found, RegistryClient, subject_path
 from ottla.client.schemas.schema import KINDS_BY_SUFFIX, ResolvedSchema, parsed, readable_lines
 from ottla.client.serdes.serde import RegistryError
 from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming
@@ -25,7 +25,7 @@ from ottla.schemas.errors import Code, Refusal
 from ottla.schemas.schema import LATEST, Reference, SchemaDefinition
 
 
-def export_schemas(registry: RestClient) -> tuple[dict[str, SchemaDeclaration], dict[str, str]]:
+def export_schemas(registry: RegistryClient) -> tuple[dict[str, SchemaDeclaration], dict[str, str]]:
     """Return the latest version of each subject, and the content of their files by path."""
     suffixes = {kind: suffix for suffix, kind in KINDS_BY_SUFFIX.items()}
     latest = {subject: registry.version(subject, LATEST) for subject in _subjects(registry)}
@@ -53,7 +53,7 @@ def export_schemas(registry: RestClient) -> tuple[dict[str, SchemaDeclaration], 
 class SchemaPlanner:
     """Plans the changes of subjects. A schema is registered after the schemas that it refers to."""
 
-    def __init__(self, registry: RestClient, wanted: Mapping[str, SchemaDeclaration]) -> None:
+    def __init__(self, registry: RegistryClient, wanted: Mapping[str, SchemaDeclaration]) -> None:
         self._registry = registry
         self._wanted = wanted
         self._schemas: dict[str, ResolvedSchema] = {}
@@ -164,12 +164,12 @@ class SchemaPlanner:
         return SchemaDefinition(kind=schema.kind, text=schema.text, references=tuple(references))
 
 
-def _subjects(registry: RestClient) -> list[str]:
+def _subjects(registry: RegistryClient) -> list[str]:
     subjects = registry.call("GET", "/subjects", list[str])
     return [name for name in sorted(subjects) if not holds_program_state(re.sub("-(key|value)$", "", name))]
 
 
-def _own_rules(registry: RestClient, subject: str) -> dict[str, Any]:
+def _own_rules(registry: RegistryClient, subject: str) -> dict[str, Any]:
     try:
         return dict(registry.call("GET", subject_path(subject, "config"), dict))
     except RegistryError as error:

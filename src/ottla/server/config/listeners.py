@@ -15,7 +15,7 @@ WILDCARD: Final = "0.0.0.0"
 PROTOCOL_MAP: Final = "listener.security.protocol.map"
 
 
-class Endpoint(NamedTuple):
+class ConfiguredEndpoint(NamedTuple):
     """A configured listener. If the host is None, the listener binds to all interfaces."""
 
     listener: str
@@ -27,14 +27,14 @@ class Endpoint(NamedTuple):
 class Listeners(NamedTuple):
     """All listeners in a configuration. `bound` has the addresses to listen on."""
 
-    bound: tuple[Endpoint, ...]
+    bound: tuple[ConfiguredEndpoint, ...]
     controller_names: tuple[str, ...]
-    advertised_brokers: tuple[Endpoint, ...]
-    advertised_controllers: tuple[Endpoint, ...]
+    advertised_brokers: tuple[ConfiguredEndpoint, ...]
+    advertised_controllers: tuple[ConfiguredEndpoint, ...]
     protocols: Mapping[str, SecurityProtocol]
 
     @property
-    def controllers(self) -> list[Endpoint]:
+    def controllers(self) -> list[ConfiguredEndpoint]:
         return [endpoint for endpoint in self.bound if endpoint.listener in self.controller_names]
 
     @property
@@ -64,7 +64,7 @@ def read_listeners(values: BrokerValues) -> Listeners:
 
 def endpoints(
     key: str, values: BrokerValues, protocols: Mapping[str, SecurityProtocol], *, distinct_ports: bool = True
-) -> tuple[Endpoint, ...]:
+) -> tuple[ConfiguredEndpoint, ...]:
     """Parse entries like `NAME://host:port`. Raises ConfigException."""
     texts = values.words(key)
     try:
@@ -77,7 +77,7 @@ def endpoints(
     return found
 
 
-def _endpoint(text: str, protocols: Mapping[str, SecurityProtocol]) -> Endpoint:
+def _endpoint(text: str, protocols: Mapping[str, SecurityProtocol]) -> ConfiguredEndpoint:
     found = re.fullmatch(_ENDPOINT, text)
     if found is None:
         raise ConfigException(f"Unable to parse {text} to a broker endpoint")
@@ -87,7 +87,7 @@ def _endpoint(text: str, protocols: Mapping[str, SecurityProtocol]) -> Endpoint:
         raise ConfigException(f"No security protocol defined for listener {name}")
     if not -1 < port < 65_536:
         raise ConfigException(f"The port of {text} is out of range")
-    return Endpoint(name, protocols[name], found[2] or None, port)
+    return ConfiguredEndpoint(name, protocols[name], found[2] or None, port)
 
 
 def _normalised(name: str) -> str:
@@ -96,7 +96,7 @@ def _normalised(name: str) -> str:
     return name.upper()
 
 
-def _check_distinct(found: Sequence[Endpoint], texts: Sequence[str], distinct_ports: bool) -> None:
+def _check_distinct(found: Sequence[ConfiguredEndpoint], texts: Sequence[str], distinct_ports: bool) -> None:
     shown = f"[{', '.join(texts)}]"
     if len({endpoint.listener for endpoint in found}) != len(found):
         raise ConfigException(f"Each listener must have a different name, listeners: {shown}")
@@ -193,9 +193,9 @@ def inter_broker_listener(values: BrokerValues, protocols: Mapping[str, Security
 def _advertised_controllers(
     values: BrokerValues,
     names: Sequence[str],
-    bound: Sequence[Endpoint],
-    advertised: Sequence[Endpoint],
-) -> tuple[Endpoint, ...]:
+    bound: Sequence[ConfiguredEndpoint],
+    advertised: Sequence[ConfiguredEndpoint],
+) -> tuple[ConfiguredEndpoint, ...]:
     """Return the advertised or bound address of each controller listener.
 
     The address of the first listener may also come from `controller.quorum.voters`.
@@ -217,7 +217,7 @@ def _advertised_controllers(
     return tuple(found)
 
 
-def _reachable(values: BrokerValues, bound: Endpoint, *, is_first: bool) -> Endpoint:
+def _reachable(values: BrokerValues, bound: ConfiguredEndpoint, *, is_first: bool) -> ConfiguredEndpoint:
     if bound.host not in (None, WILDCARD):
         return bound
     voters = quorum_voters(values.words("controller.quorum.voters"))

@@ -10,7 +10,7 @@ from ottla.net.listening import bind_hosts, stop_listening
 from ottla.server.node.system.ports import PortTaken
 
 if TYPE_CHECKING:
-    from ottla.server.node.monitoring.endpoint import Endpoint
+    from ottla.server.node.monitoring.endpoint import MetricsEndpoint
 
 _LINE_BYTES_MAX: Final = 8 * 1024
 _BACKLOG: Final = 16
@@ -19,11 +19,11 @@ _BACKLOG: Final = 16
 class MetricsListener:
     """The port for `/metrics`, `/health` and `/ready`."""
 
-    def __init__(self, address: HostPort, new_endpoint: Callable[[], "Endpoint"]) -> None:
+    def __init__(self, address: HostPort, new_endpoint: Callable[[], "MetricsEndpoint"]) -> None:
         self._address = address
         self._new_endpoint = new_endpoint
         self._server: asyncio.Server | None = None
-        self._endpoint: Endpoint | None = None
+        self._endpoint: MetricsEndpoint | None = None
 
     async def open(self) -> None:
         """Start listening. Raises PortTaken."""

@@ -40,7 +40,7 @@ from ottla.server.runtime.response_memory import ResponseMemory
 
 if TYPE_CHECKING:
     from ottla.net.tls.current_context import CurrentContext
-    from ottla.server.node.monitoring.endpoint import Endpoint
+    from ottla.server.node.monitoring.endpoint import MetricsEndpoint
     from ottla.server.node.monitoring.readiness import Readiness
     from ottla.server.node.monitoring.scrapes import Scrapes
 
@@ -100,10 +100,10 @@ class Node:
 
         return Readiness(self.config.node_id)
 
-    def _endpoint(self, host: str, started: Now) -> "Endpoint":
-        from ottla.server.node.monitoring.endpoint import Endpoint
+    def _endpoint(self, host: str, started: Now) -> "MetricsEndpoint":
+        from ottla.server.node.monitoring.endpoint import MetricsEndpoint
 
-        return Endpoint(host, self.tasks, self.reason_not_ready, partial(self._scrapes, started))
+        return MetricsEndpoint(host, self.tasks, self.reason_not_ready, partial(self._scrapes, started))
 
     def _scrapes(self, started: Now) -> "Scrapes":
         from ottla.server.node.monitoring.scrapes import Scrapes  # probes alone do not need it

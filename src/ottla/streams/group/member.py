@@ -31,7 +31,7 @@ from ottla.streams.group.progress_reports import ProgressReports
 from ottla.streams.group.tasks import (
     NO_TASKS,
     ChangelogProgress,
-    Endpoint,
+    HostInfo,
     TaskId,
     Tasks,
     read_tasks,
@@ -63,7 +63,7 @@ class MemberDescription(NamedTuple):
     """The description of the topology's steps, which admin tools display."""
     rebalance_timeout_ms: int
     """How long the member may take to stop tasks."""
-    endpoint: Endpoint | None = None
+    endpoint: HostInfo | None = None
     """Where the member serves interactive queries."""
     instance_id: str | None = None
     """Set for static members: the name by which the coordinator recognizes the member after a restart."""
@@ -92,9 +92,9 @@ class StreamsMember:
         """The tasks that the member has last reported to the coordinator, or None after a failure."""
         self.problems: Sequence[Problem] = ()
         """Problems of the application that the coordinator has reported."""
-        self.endpoints: Mapping[TopicPartition, Endpoint] = {}
+        self.endpoints: Mapping[TopicPartition, HostInfo] = {}
         """The query endpoint of the member that processes each partition."""
-        self.standby_endpoints: Mapping[TopicPartition, Sequence[Endpoint]] = {}
+        self.standby_endpoints: Mapping[TopicPartition, Sequence[HostInfo]] = {}
         """The query endpoints of the members that have a standby replica of each partition."""
         self._endpoints_epoch = -1
         self.progress_reports = ProgressReports()
@@ -220,10 +220,10 @@ class StreamsMember:
 
     def _update_endpoints(self, members: Sequence[EndpointToPartitions]) -> None:
         """Replace both mappings as a whole, because another thread reads them."""
-        owners: dict[TopicPartition, Endpoint] = {}
-        standbys: dict[TopicPartition, list[Endpoint]] = {}
+        owners: dict[TopicPartition, HostInfo] = {}
+        standbys: dict[TopicPartition, list[HostInfo]] = {}
         for member in members:
-            endpoint = Endpoint(member.user_endpoint.host, member.user_endpoint.port)
+            endpoint = HostInfo(member.user_endpoint.host, member.user_endpoint.port)
             for topic in member.active_partitions:
                 owners |= {TopicPartition(topic.topic, index): endpoint for index in topic.partitions}
             for topic in member.standby_partitions:

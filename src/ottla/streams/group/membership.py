@@ -17,7 +17,7 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.streams.group.member import MemberDescription, StreamsMember
 from ottla.streams.group.problems import PROBLEM_TIMEOUT_MS, Problem, ProblemCode
-from ottla.streams.group.tasks import NO_TASKS, ChangelogProgress, Endpoint, TaskId, Tasks
+from ottla.streams.group.tasks import NO_TASKS, ChangelogProgress, HostInfo, TaskId, Tasks
 from ottla.streams.topology.graph import TopologyError
 
 _LEAVE_TIMEOUT_S = 5
@@ -89,12 +89,12 @@ class Membership:
         return self._member.assigned if self._new_ids is None else NO_TASKS
 
     @property
-    def endpoints(self) -> Mapping[TopicPartition, Endpoint]:
+    def endpoints(self) -> Mapping[TopicPartition, HostInfo]:
         """The query endpoint of the member that processes each partition."""
         return self._member.endpoints
 
     @property
-    def standby_endpoints(self) -> Mapping[TopicPartition, Sequence[Endpoint]]:
+    def standby_endpoints(self) -> Mapping[TopicPartition, Sequence[HostInfo]]:
         """The query endpoints of the members that have a standby replica of each partition."""
         return self._member.standby_endpoints
 

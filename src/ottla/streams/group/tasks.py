@@ -34,7 +34,7 @@ class Tasks(NamedTuple):
         return self.standby | self.warmup
 
 
-class Endpoint(NamedTuple):
+class HostInfo(NamedTuple):
     """Where a process serves interactive queries."""
 
     host: str

@@ -9,7 +9,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.client.topic import Topic
 from ottla.protocol.errors import GroupNotFound
-from ottla.streams.group.tasks import Endpoint
+from ottla.streams.group.tasks import HostInfo
 from ottla.streams.queries.errors import QueryFailed, Unavailable
 from ottla.streams.queries.key_query import KeyQuery, Result
 from ottla.streams.queries.paths import path_of
@@ -40,9 +40,9 @@ class QueryClient:
         self._peers = access.new_peers()
         self._content_type = content_type
         self._timeout_s = timeout_ms / 1000
-        self._unreachable: set[Endpoint] = set()
+        self._unreachable: set[HostInfo] = set()
 
-    async def ask_any(self, endpoints: Sequence[Endpoint], path: str) -> bytes:
+    async def ask_any(self, endpoints: Sequence[HostInfo], path: str) -> bytes:
         """Try the processes in order until one responds. Previously unreachable processes come last.
 
         Raises Unavailable if no process has the result, and QueryFailed if a process refuses the query.
@@ -58,7 +58,7 @@ class QueryClient:
     async def aclose(self) -> None:
         await self._peers.aclose()
 
-    async def _ask(self, endpoint: Endpoint, path: str) -> bytes:
+    async def _ask(self, endpoint: HostInfo, path: str) -> bytes:
         url = self._access.url_of(endpoint)
         try:
             headers = {"Accept": self._content_type, **await self._access.authorization()}
@@ -108,7 +108,7 @@ async def fetch(
             members = (await cluster.call(describe_streams_group(application_id))).members
         except GroupNotFound:  # the application has never run, or was reset
             members = []
-        endpoints = [Endpoint(*member.endpoint) for member in members if member.endpoint is not None]
+        endpoints = [HostInfo(*member.endpoint) for member in members if member.endpoint is not None]
         if not members and not waits_for_start:
             raise QueryFailed(f"{application_id} does not run. Start it, and try again.")
         if members and not endpoints:

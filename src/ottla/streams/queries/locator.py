@@ -3,7 +3,7 @@
 from ottla.client.connecting.cluster import Cluster
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.membership import Membership
-from ottla.streams.group.tasks import Endpoint
+from ottla.streams.group.tasks import HostInfo
 from ottla.streams.queries.errors import Unavailable
 from ottla.streams.topology.graph import Topology
 
@@ -31,7 +31,7 @@ class Locator:
             raise Unavailable(f"The topic {topics[counts.index(0)]} does not exist yet.")
         return max(counts)
 
-    def endpoints(self, store: str, partition: int, *, allow_stale: bool) -> list[Endpoint]:
+    def endpoints(self, store: str, partition: int, *, allow_stale: bool) -> list[HostInfo]:
         """Return the endpoint of a partition's owner, and with `allow_stale` also the standby endpoints."""
         inputs = [TopicPartition(topic, partition) for topic in self._topics[store]]
         owners = self._membership.endpoints

@@ -6,7 +6,7 @@ from typing import Final
 
 from ottla.client.serdes.serde import schema_serde
 from ottla.protocol.murmur2 import partition_for_key
-from ottla.streams.group.tasks import Endpoint
+from ottla.streams.group.tasks import HostInfo
 from ottla.streams.queries.client import QueryClient
 from ottla.streams.queries.errors import Unavailable
 from ottla.streams.queries.key_query import KeyQuery, Result
@@ -33,7 +33,7 @@ class Router:
         topology: Topology,
         settings: StreamsSettings,
         locator: Locator,
-        endpoint: Endpoint | None,
+        endpoint: HostInfo | None,
         find_replicas: Callable[[str, bool], Sequence[Replica]],
     ) -> None:
         """`endpoint` is the address of this process. `find_replicas` is `Runner.replicas`."""

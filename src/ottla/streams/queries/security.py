@@ -11,7 +11,7 @@ from typing import Final
 
 from ottla.client.connecting.security import tls_settings_of
 from ottla.net.tls.settings import TlsError, TlsSettings
-from ottla.streams.group.tasks import Endpoint
+from ottla.streams.group.tasks import HostInfo
 from ottla.streams.settings import StreamsSettings, UnusableSetting
 from ottla.web.cluster_authenticator import (
     ClusterAuthenticator,
@@ -29,7 +29,7 @@ _TOKEN_S: Final = 10
 """How long the queries of a process share an access token."""
 
 
-def query_service(settings: StreamsSettings, endpoint: Endpoint) -> Service:
+def query_service(settings: StreamsSettings, endpoint: HostInfo) -> Service:
     """Return the HTTP service that answers this process's queries. Raises UnusableSetting."""
     listener = _listener(settings, endpoint)
     tls = _tls(settings)
@@ -65,7 +65,7 @@ class QueryAccess:
         self._authorized_until_s = float("-inf")
         self._context: Callable[[], SSLContext] | None = None
 
-    def url_of(self, endpoint: Endpoint) -> str:
+    def url_of(self, endpoint: HostInfo) -> str:
         return _listener(self._settings, endpoint).url
 
     def new_peers(self) -> HttpClient:
@@ -85,7 +85,7 @@ class QueryAccess:
         return self._context()
 
 
-def _listener(settings: StreamsSettings, endpoint: Endpoint) -> Listener:
+def _listener(settings: StreamsSettings, endpoint: HostInfo) -> Listener:
     is_secured = settings.security_protocol != "PLAINTEXT" and not settings.application_server_behind_proxy
     needs_tls = is_secured and (_needs_certificates(settings) or not is_loopback(endpoint.host))
     has_tls = needs_tls or settings.application_server_keystore_location is not None

@@ -11,7 +11,7 @@ from ottla.client.serdes.serde import Serde
 from ottla.config.config_exception import ConfigException
 from ottla.metrics.sensors import MetricName
 from ottla.protocol.authorization import Operation
-from ottla.streams.group.tasks import Endpoint
+from ottla.streams.group.tasks import HostInfo
 from ottla.streams.queries.errors import QueryFailed
 from ottla.streams.queries.key_query import KeyQuery, Result
 from ottla.streams.queries.metrics import families
@@ -52,7 +52,7 @@ class QueryServer:
         self,
         topology: Topology,
         settings: StreamsSettings,
-        endpoint: Endpoint,
+        endpoint: HostInfo,
         router: Router,
         metrics: Callable[[], dict[MetricName, float]],
         health: Callable[[], Health],

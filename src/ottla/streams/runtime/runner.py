@@ -29,7 +29,7 @@ from ottla.protocol.uuid import uuid_text
 from ottla.streams.group.background_thread import run_in_background_thread
 from ottla.streams.group.member import MemberDescription
 from ottla.streams.group.membership import Membership
-from ottla.streams.group.tasks import Endpoint
+from ottla.streams.group.tasks import HostInfo
 from ottla.streams.group.topology_description import describe_steps
 from ottla.streams.group.topology_message import topology_message
 from ottla.streams.queries.locator import Locator
@@ -136,11 +136,11 @@ class Runner:
         self._path = directory.path
         self._process_id = directory.process_id
         self._worker = worker
-        self.endpoint: Endpoint | None = None
+        self.endpoint: HostInfo | None = None
         """Where this process serves interactive queries."""
         if settings.endpoint is not None:
             host, port = settings.endpoint
-            self.endpoint = Endpoint(host, port + worker - 1)
+            self.endpoint = HostInfo(host, port + worker - 1)
         self.router: Router | None = None
         """The router for queries. None until this process is a member of the group."""
         self._retries = Retries(settings.failure_policy, can_skip=settings.can_skip_records)

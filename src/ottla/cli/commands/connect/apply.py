@@ -6,10 +6,10 @@ from pathlib import Path
 
 import click
 
-from ottla.cli.commands.connect.rest_client import RestClient, run_with_client, worker_options
+from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client, worker_options
 from ottla.cli.shared.connect.files import read_connector
 from ottla.cli.toolkit.changes import changes_json, make_changes, show_changes
-from ottla.cli.toolkit.http_access import Endpoint
+from ottla.cli.toolkit.http_access import HttpEndpoint
 from ottla.cli.toolkit.options import check_json_needs_no_prompt, confirm, json_option, yes_option
 from ottla.connect.core.config_state import TargetState
 from ottla.operations.apply.change import ApplyRefused, check_plan
@@ -23,7 +23,7 @@ from ottla.operations.apply.declarations import ConnectorDeclaration
 @yes_option
 @click.option("--dry-run", is_flag=True, help="Only show the difference.")
 @json_option
-def command(endpoint: Endpoint, directory: Path, *, yes: bool, dry_run: bool, as_json: bool) -> int:
+def command(endpoint: HttpEndpoint, directory: Path, *, yes: bool, dry_run: bool, as_json: bool) -> int:
     """Make the connectors equal to the files in a directory.
 
     Connectors are created, changed and deleted to match the .json and .properties files. The difference is
@@ -31,7 +31,7 @@ def command(endpoint: Endpoint, directory: Path, *, yes: bool, dry_run: bool, as
     """
     check_json_needs_no_prompt(as_json=as_json, yes=yes, dry_run=dry_run)
 
-    async def apply(worker: RestClient) -> int:
+    async def apply(worker: WorkerClient) -> int:
         changes = [
             replace(change, resource=change.resource.removeprefix("connector "))
             async for change in plan_connectors(worker, _read_directory(directory))

@@ -7,8 +7,8 @@ from urllib.parse import quote
 
 import click
 
-from ottla.cli.commands.connect.rest_client import RestClient, run_with_client, worker_options
-from ottla.cli.toolkit.http_access import Endpoint
+from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client, worker_options
+from ottla.cli.toolkit.http_access import HttpEndpoint
 from ottla.cli.toolkit.options import check_json_needs_no_prompt, confirm, json_option, yes_option
 from ottla.operations.apply.change import ApplyRefused
 
@@ -25,7 +25,7 @@ class _ConfirmedOffset(TypedDict):
 @worker_options
 @yes_option
 @json_option
-def command(endpoint: Endpoint, connectors: tuple[str, ...], *, yes: bool, as_json: bool) -> int:
+def command(endpoint: HttpEndpoint, connectors: tuple[str, ...], *, yes: bool, as_json: bool) -> int:
     """Let JDBC and S3 sinks continue after a restore.
 
     It lowers the offsets in their targets to the restored ends, so that they skip no new record.
@@ -35,7 +35,7 @@ def command(endpoint: Endpoint, connectors: tuple[str, ...], *, yes: bool, as_js
     if not yes:
         confirm("The targets keep the records that the cluster has lost, and may get them again. Continue?")
 
-    async def confirm_all(worker: RestClient) -> int:
+    async def confirm_all(worker: WorkerClient) -> int:
         confirmed: dict[str, list[_ConfirmedOffset]] = {}
         errors: dict[str, str] = {}
         for name in connectors or sorted(await worker.call("GET", "/connectors")):

@@ -11,16 +11,16 @@ from urllib.parse import urlsplit
 import click
 
 from ottla.cli.toolkit.addresses import CONNECT
-from ottla.cli.toolkit.http_access import Endpoint, endpoint_options
+from ottla.cli.toolkit.http_access import HttpEndpoint, endpoint_options
 from ottla.client import Admin
 from ottla.client.configuring.properties import client_properties
 from ottla.client.connecting.cluster import cluster_of
 from ottla.config.config_exception import ConfigException
 from ottla.operations.apply.change import ApplyRefused
 from ottla.ottla_command import ottla_command
-from ottla.web import rest_client
 from ottla.web.errors import HttpError
 from ottla.web.http_client import HttpClient, PeerUnreachable, own_authorization
+from ottla.web.rest_client import RestClient, UnexpectedResponse
 from ottla.web.tls import peer_context, tls_settings
 from ottla.web.users import Credentials
 
@@ -30,12 +30,12 @@ _TIMEOUT_S = 100
 """The HTTP timeout. It is longer than a worker takes for any request."""
 
 
-class RestClient:
+class WorkerClient:
     """A client for the REST interface of one worker, with the user's credentials."""
 
     def __init__(self, url: str, peers: HttpClient, login: dict[str, str]) -> None:
         self._url = url
-        self._client = rest_client.RestClient([url], peers, login)
+        self._client = RestClient([url], peers, login)
 
     async def call(self, method: str, path: str, body: object = None) -> Any:
         """Return the JSON of the response. Raises ApplyRefused and PeerUnreachable."""
@@ -49,11 +49,11 @@ class RestClient:
             if error.status == HTTPStatus.NOT_FOUND and path == "/ottla/overview":
                 raise ApplyRefused(f"The program at {self._url} is not a worker of Ottla.") from None
             raise ApplyRefused(str(error)) from None
-        except rest_client.UnexpectedResponse:
+        except UnexpectedResponse:
             raise ApplyRefused(f"The program at {self._url} is not a Connect worker.") from None
 
 
-def run_with_client(endpoint: Endpoint, work: Callable[[RestClient], Awaitable[int]]) -> int:
+def run_with_client(endpoint: HttpEndpoint, work: Callable[[WorkerClient], Awaitable[int]]) -> int:
     """Return the exit code of `work`, or 1 after printing why it has failed."""
     try:
         return asyncio.run(_run(endpoint, work))
@@ -65,20 +65,20 @@ def run_with_client(endpoint: Endpoint, work: Callable[[RestClient], Awaitable[i
     return 1
 
 
-async def _run(endpoint: Endpoint, work: Callable[[RestClient], Awaitable[int]]) -> int:
+async def _run(endpoint: HttpEndpoint, work: Callable[[WorkerClient], Awaitable[int]]) -> int:
     async with worker_client(endpoint) as client:
         return await work(client)
 
 
 @asynccontextmanager
-async def worker_client(endpoint: Endpoint) -> AsyncIterator[RestClient]:
+async def worker_client(endpoint: HttpEndpoint) -> AsyncIterator[WorkerClient]:
     properties = endpoint.target.properties()
     login = await _login(endpoint, properties)
     url = _url(endpoint.url)
     async with aclosing(
         HttpClient(peer_context(tls_settings(properties, "")), allows_plain=not login)
     ) as peers:
-        yield RestClient(url, peers, login)
+        yield WorkerClient(url, peers, login)
 
 
 def _url(text: str) -> str:
@@ -91,7 +91,7 @@ def _url(text: str) -> str:
     )
 
 
-async def _login(endpoint: Endpoint, properties: dict[str, str]) -> dict[str, str]:
+async def _login(endpoint: HttpEndpoint, properties: dict[str, str]) -> dict[str, str]:
     if endpoint.user:
         return {"Authorization": Credentials(endpoint.user, endpoint.password()).authorization or ""}
     if "SASL" not in properties.get("security.protocol", "").upper():

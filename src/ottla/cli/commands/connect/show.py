@@ -6,9 +6,9 @@ from typing import Any, Final
 
 import click
 
-from ottla.cli.commands.connect.rest_client import RestClient, run_with_client
+from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client
 from ottla.cli.toolkit.addresses import CONNECT
-from ottla.cli.toolkit.http_access import Endpoint, endpoint_options
+from ottla.cli.toolkit.http_access import HttpEndpoint, endpoint_options
 from ottla.cli.toolkit.output import Screen, number_text, printable, styled, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.core.dead_letter import reader_name
@@ -24,13 +24,13 @@ Json = dict[str, Any]
 @click.command("show")
 @endpoint_options(CONNECT)
 @view_options
-def command(endpoint: Endpoint, **view: Any) -> int:
+def command(endpoint: HttpEndpoint, **view: Any) -> int:
     """Show the rate, lag and last error of connectors (the default)."""
     overview = Overview(screen, lambda state: state, _has_problems)
     return run_with_client(endpoint, lambda client: overview.show(_samples(client).__anext__, **view))
 
 
-async def _samples(client: RestClient) -> AsyncIterator[Json]:
+async def _samples(client: WorkerClient) -> AsyncIterator[Json]:
     """Yield the state of all connectors, with their rates since the previous sample."""
     now_s = asyncio.get_running_loop().time
     before = await client.call("GET", "/ottla/overview")

@@ -5,8 +5,8 @@ from urllib.parse import quote
 
 import click
 
-from ottla.cli.commands.connect.rest_client import RestClient, run_with_client, worker_options
-from ottla.cli.toolkit.http_access import Endpoint
+from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client, worker_options
+from ottla.cli.toolkit.http_access import HttpEndpoint
 from ottla.cli.toolkit.options import check_json_needs_no_prompt, confirm, json_option, yes_option
 from ottla.ottla_command import ottla_command
 
@@ -17,7 +17,9 @@ from ottla.ottla_command import ottla_command
 @worker_options
 @yes_option
 @json_option
-def snapshot(endpoint: Endpoint, connector: str, tables: tuple[str, ...], *, yes: bool, as_json: bool) -> int:
+def snapshot(
+    endpoint: HttpEndpoint, connector: str, tables: tuple[str, ...], *, yes: bool, as_json: bool
+) -> int:
     """Let change data capture send all rows of tables again.
 
     Give each table as SCHEMA.TABLE. The snapshot ends their warnings, and deletes no row of a copy.
@@ -35,7 +37,7 @@ def snapshot(endpoint: Endpoint, connector: str, tables: tuple[str, ...], *, yes
 @click.argument("tables", nargs=-1)
 @worker_options
 @json_option
-def dismiss(endpoint: Endpoint, connector: str, tables: tuple[str, ...], *, as_json: bool) -> int:
+def dismiss(endpoint: HttpEndpoint, connector: str, tables: tuple[str, ...], *, as_json: bool) -> int:
     """Dismiss warnings of change data capture, without a snapshot.
 
     Give each table as SCHEMA.TABLE. Default: all tables.
@@ -45,9 +47,9 @@ def dismiss(endpoint: Endpoint, connector: str, tables: tuple[str, ...], *, as_j
 
 
 def _request(
-    endpoint: Endpoint, connector: str, action: str, tables: tuple[str, ...], *, done: str, as_json: bool
+    endpoint: HttpEndpoint, connector: str, action: str, tables: tuple[str, ...], *, done: str, as_json: bool
 ) -> int:
-    async def send(worker: RestClient) -> int:
+    async def send(worker: WorkerClient) -> int:
         path = f"/ottla/connectors/{quote(connector, safe='')}/requests"
         await worker.call("POST", path, {"action": action, "tables": tables})
         result = {"status": "requested", "connector": connector, "action": action, "tables": tables}

@@ -11,7 +11,7 @@ import click
 from ottla.cli.commands.schemas.commands import problems_of, verdict
 from ottla.cli.commands.schemas.running import Output, with_registry
 from ottla.client.schemas.local_check import local_problems
-from ottla.client.schemas.rest_client import Found, RestClient
+from ottla.client.schemas.rest_client import Found, RegistryClient
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.client.serdes.serde import RegistryError, all_schema_serdes
 from ottla.client.topic import Topic
@@ -22,7 +22,7 @@ from ottla.schemas.schema import Reference, SchemaDefinition
 @click.command()
 @click.argument("topics", nargs=-1, required=True, metavar="MODULE[:TOPIC]...")
 @with_registry
-def check(client: RestClient, topics: tuple[str, ...]) -> Output:
+def check(client: RegistryClient, topics: tuple[str, ...]) -> Output:
     """Check whether the types of topics in your code are compatible."""
     results: dict[str, list[str]] = {}
     for name in topics:
@@ -37,7 +37,7 @@ def check(client: RestClient, topics: tuple[str, ...]) -> Output:
 
 
 def _check(
-    client: RestClient, subject: str, schema: ResolvedSchema, results: dict[str, list[str]]
+    client: RegistryClient, subject: str, schema: ResolvedSchema, results: dict[str, list[str]]
 ) -> Found | None:
     """Add the results for a schema and its references. Returns its version, if it is registered."""
     known = {name: _check(client, name, referenced, results) for name, referenced in schema.references}

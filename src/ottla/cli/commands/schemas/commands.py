@@ -9,7 +9,7 @@ from msgspec import to_builtins
 
 from ottla.cli.commands.schemas.running import Output, with_registry
 from ottla.cli.toolkit.output import Screen, table, wrapped
-from ottla.client.schemas.rest_client import Found, RestClient, subject_path
+from ottla.client.schemas.rest_client import Found, RegistryClient, subject_path
 from ottla.client.schemas.schema import KINDS_BY_SUFFIX, readable_lines
 from ottla.client.serdes.serde import RegistryError
 from ottla.ottla_command import ottla_command
@@ -20,7 +20,7 @@ from ottla.schemas.subjects.config import LEVELS
 
 @click.command("list")
 @with_registry
-def list_subjects(client: RestClient) -> Output:
+def list_subjects(client: RegistryClient) -> Output:
     """List all subjects (the default)."""
     keys = ("subject", "schemaType", "version", "id")
     latest = [{"schemaType": "AVRO", **schema} for schema in client.call("GET", "/schemas?latestOnly=true")]
@@ -36,7 +36,7 @@ def list_subjects(client: RestClient) -> Output:
 @click.argument("subject")
 @click.argument("version", default="latest")
 @with_registry
-def show(client: RestClient, subject: str, version: str) -> Output:
+def show(client: RegistryClient, subject: str, version: str) -> Output:
     """Print a schema."""
     if version != "latest" and not version.isdecimal():
         raise click.UsageError("VERSION must be a number, or `latest`.")
@@ -48,7 +48,7 @@ def show(client: RestClient, subject: str, version: str) -> Output:
 @click.argument("subject")
 @click.argument("versions", nargs=-1, type=int)
 @with_registry
-def diff(client: RestClient, subject: str, versions: tuple[int, ...]) -> Output:
+def diff(client: RegistryClient, subject: str, versions: tuple[int, ...]) -> Output:
     """Compare two versions, by default the last two."""
     known = client.call("GET", f"{subject_path(subject)}/versions", list[int])
     numbers = [*versions, known[-1]][:2] if versions else known[-2:]
@@ -71,7 +71,7 @@ def diff(client: RestClient, subject: str, versions: tuple[int, ...]) -> Output:
 @click.option("--dry-run", is_flag=True, help="Only check whether the schema is compatible.")
 @partial(with_registry, is_change=True)
 def register(
-    client: RestClient, subject: str, path: Path, reference: tuple[str, ...], dry_run: bool
+    client: RegistryClient, subject: str, path: Path, reference: tuple[str, ...], dry_run: bool
 ) -> Output:
     """Register a file: .avsc, .json or .proto."""
     if path.suffix not in KINDS_BY_SUFFIX:
@@ -99,7 +99,7 @@ def register(
     "--policy", type=click.Choice(["STRICT", "LENIENT"], case_sensitive=False), help="For JSON Schemas."
 )
 @partial(with_registry, is_change=True)
-def configure(client: RestClient, subject: str, compatibility: str | None, policy: str | None) -> Output:
+def configure(client: RegistryClient, subject: str, compatibility: str | None, policy: str | None) -> Output:
     """Show or set the compatibility rules of a subject."""
     path = subject_path(subject, "config")
     given = {"compatibility": compatibility, "compatibilityPolicy": policy}
@@ -109,7 +109,7 @@ def configure(client: RestClient, subject: str, compatibility: str | None, polic
     return Output([f"{key}: {value}" for key, value in config.items()], config)
 
 
-def problems_of(client: RestClient, subject: str, schema: SchemaDefinition) -> list[str]:
+def problems_of(client: RegistryClient, subject: str, schema: SchemaDefinition) -> list[str]:
     """Return why a subject would refuse a schema."""
     try:
         result = client.call(
@@ -127,7 +127,7 @@ def verdict(subject: str, problems: list[str]) -> Screen:
     return [f"{subject}: {'not compatible' if problems else 'compatible'}", *lines]
 
 
-def _reference(client: RestClient, text: str) -> Reference:
+def _reference(client: RegistryClient, text: str) -> Reference:
     name, _, target = text.partition("=")
     subject, _, number = (target or name).rpartition(":")
     if subject and number.isdecimal():

@@ -8,11 +8,11 @@ from typing import Any, NamedTuple
 import click
 
 from ottla.cli.toolkit.addresses import REGISTRY
-from ottla.cli.toolkit.http_access import Endpoint, endpoint_options
+from ottla.cli.toolkit.http_access import HttpEndpoint, endpoint_options
 from ottla.cli.toolkit.options import Callback, json_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, printable, render
 from ottla.client.configuring.security_properties import sasl_arguments
-from ottla.client.schemas.rest_client import Login, RestClient
+from ottla.client.schemas.rest_client import Login, RegistryClient
 from ottla.client.serdes.serde import RegistryError
 from ottla.config.config_exception import ConfigException
 from ottla.ottla_command import ottla_command
@@ -35,7 +35,7 @@ def with_registry(work: Callable[..., Output], *, is_change: bool = False) -> Ca
     @endpoint_options(REGISTRY, is_change=is_change)
     @json_option
     @wraps(work)
-    def run(endpoint: Endpoint, as_json: bool, **options: Any) -> int:
+    def run(endpoint: HttpEndpoint, as_json: bool, **options: Any) -> int:
         try:
             output = work(registry_client(endpoint), **options)
         except (RegistryError, ConfigException, ValueError) as error:
@@ -51,7 +51,7 @@ def with_registry(work: Callable[..., Output], *, is_change: bool = False) -> Ca
     return run
 
 
-def registry_client(endpoint: Endpoint) -> RestClient:
+def registry_client(endpoint: HttpEndpoint) -> RegistryClient:
     properties = endpoint.target.properties()
     given = sasl_arguments(properties) if "SASL" in properties.get("security.protocol", "").upper() else {}
     login = Login(given.get("sasl_username"), given.get("sasl_password"), given.get("sasl_oauth_token"))
@@ -60,4 +60,4 @@ def registry_client(endpoint: Endpoint) -> RestClient:
     elif user_info := properties.get("basic.auth.user.info"):
         name, _, password = user_info.strip().partition(":")
         login = Login(name, password)
-    return RestClient(endpoint.url, login, tls_settings(properties, "schema.registry."), _TIMEOUT_S)
+    return RegistryClient(endpoint.url, login, tls_settings(properties, "schema.registry."), _TIMEOUT_S)

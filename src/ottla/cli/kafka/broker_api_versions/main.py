@@ -3,7 +3,7 @@
 import asyncio
 import sys
 
-from ottla.cli.java.exceptions import Ended, Failure, print_error
+from ottla.cli.java.exceptions import Ended, JavaException, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.api_versions import api_versions_text
 from ottla.cli.shared.client_properties import Definition, read_properties
@@ -26,7 +26,7 @@ def run(arguments: list[str]) -> int:
         return asyncio.run(_print_versions(_cluster(options)))
     except Ended as ended:
         return ended.code
-    except (ConfigException, Failure) as failure:
+    except (ConfigException, JavaException) as failure:
         print_error(failure)
         return 1
 
@@ -58,7 +58,7 @@ async def _nodes(cluster: Cluster) -> list[NodeAddress]:
         try:
             cluster.view.update(await cluster.request(ANYONE, metadata_request(None)))
         except Disconnected:
-            raise Failure(f"Request METADATA failed on brokers [{_bootstrap(cluster)}]") from None
+            raise JavaException(f"Request METADATA failed on brokers [{_bootstrap(cluster)}]") from None
         if cluster.view.nodes:
             return list(cluster.view.nodes.values())
         await asyncio.sleep(_PAUSE_S)

@@ -3,7 +3,7 @@
 import sys
 from argparse import Namespace
 
-from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, print_error
+from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, print_error
 from ottla.cli.shared.tool_parser import ToolParser, int32, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -25,7 +25,7 @@ def run(arguments: list[str]) -> int:
         return _run_action(_parse(arguments))
     except Ended as ended:
         return ended.code
-    except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
+    except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         print_error(error)
         return 1
 
@@ -43,7 +43,7 @@ def _parse(arguments: list[str]) -> Namespace:
     )
     given = parser.parse(with_full_command(arguments, commands))
     if given.config is not None and given.command_config is not None:
-        raise Failure(
+        raise JavaException(
             "--config and --command-config cannot be specified together.",
             "net.sourceforge.argparse4j.inf.ArgumentParserException",
         )

@@ -22,7 +22,7 @@ class Changes(NamedTuple):
 
 
 def changes(options: Options) -> Changes:
-    """Return the changes in the command line. Raises IllegalArgument, Failure."""
+    """Return the changes in the command line. Raises IllegalArgument, JavaException."""
     file = options.text("add-config-file")
     text = options.text("add-config")
     added = {} if file is None else read_properties(file)

@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, message_of, stack_trace
+from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, message_of, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.kafka.configs import entities as kinds
 from ottla.cli.kafka.configs.changes import changes
@@ -38,8 +38,8 @@ def run(arguments: list[str]) -> int:
     except (IllegalArgument, OptionFailure, UnsupportedVersion) as error:
         sys.stderr.write(f"{message_of(error)}\n")
         return 1
-    except (ApiError, CallTimedOut, ConfigException, Failure) as error:
-        if isinstance(error, Failure) and error.thrown in _WITHOUT_STACK_TRACE:
+    except (ApiError, CallTimedOut, ConfigException, JavaException) as error:
+        if isinstance(error, JavaException) and error.thrown in _WITHOUT_STACK_TRACE:
             sys.stderr.write(f"{message_of(error)}\n")
         else:
             words = without_passwords(" ".join(arguments))

@@ -3,7 +3,7 @@
 import sys
 from itertools import zip_longest
 
-from ottla.cli.java.exceptions import Failure, IllegalArgument, execution_failure
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, execution_failure
 from ottla.cli.kafka.configs import entities as kinds
 from ottla.cli.kafka.configs.changes import Changes
 from ottla.cli.kafka.configs.credentials import alter_scram, describe_scram
@@ -104,7 +104,7 @@ async def _alter(cluster: Cluster, entities: Entities, changes: Changes) -> None
     present = next(iter(found.values()), {})
     missing = [key for key in changes.deleted if key not in present]
     if missing:
-        raise Failure(
+        raise JavaException(
             f"Invalid config(s): {','.join(missing)}",
             "org.apache.kafka.common.errors.InvalidConfigurationException",
         )

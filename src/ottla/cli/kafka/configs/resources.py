@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Iterable
 
-from ottla.cli.java.exceptions import Failure, execution_failure
+from ottla.cli.java.exceptions import JavaException, execution_failure
 from ottla.cli.kafka.configs import entities as kinds
 from ottla.cli.kafka.configs.changes import Changes
 from ottla.client.administering.groups import all_groups
@@ -62,7 +62,7 @@ async def alter_resource(cluster: Cluster, kind: str, name: str, changes: Change
         known = {entry.name for entry in await _entries(cluster, kind, name, everything=False)}
         unknown = [key for key in (*changes.deleted, *changes.added) if key not in known]
         if unknown:
-            raise Failure(
+            raise JavaException(
                 f"Invalid broker logger(s): {','.join(unknown)}",
                 "org.apache.kafka.common.errors.InvalidConfigurationException",
             )
@@ -142,7 +142,7 @@ async def _entries(cluster: Cluster, kind: str, name: str, *, everything: bool) 
 def _check_topic(name: str) -> None:
     refusal = name_refusal(name)
     if refusal is not None:
-        raise Failure(refusal, "org.apache.kafka.common.errors.InvalidTopicException")
+        raise JavaException(refusal, "org.apache.kafka.common.errors.InvalidTopicException")
 
 
 def _line(entry: ConfigEntry) -> str:

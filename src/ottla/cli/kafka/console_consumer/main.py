@@ -3,7 +3,7 @@
 import re
 import sys
 
-from ottla.cli.java.exceptions import Ended, Failure, stack_trace
+from ottla.cli.java.exceptions import Ended, JavaException, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure
 from ottla.cli.java.regex import java_pattern
 from ottla.cli.kafka.console_consumer.options import ConsumerOptions
@@ -25,7 +25,7 @@ _LOGGER = "org.apache.kafka.tools.consumer.ConsoleConsumer"
 _TERMINATING = (
     ApiError,
     CorruptBatch,
-    Failure,
+    JavaException,
     InvalidRecord,
     NoOffsetForPartition,
     OffsetOutOfRange,
@@ -42,12 +42,12 @@ def run(arguments: list[str]) -> int:
         options = ConsumerOptions(arguments, SystemEntropy())
     except Ended as ended:
         return ended.code
-    except Failure as failure:
+    except JavaException as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
         return 1
     try:
         return _consume(options)
-    except (Failure, ConfigException, OptionFailure) as error:
+    except (JavaException, ConfigException, OptionFailure) as error:
         log("ERROR", "Unknown error when running consumer: ", _LOGGER, error)
         return 1
 
@@ -84,7 +84,7 @@ class _Session:
     def _topics(self) -> str | re.Pattern[str]:
         try:
             return self._options.topic or java_pattern(self._options.include or "")
-        except Failure:
+        except JavaException:
             self._recommend_protocol()  # Kafka's tool parses the pattern later
             raise
 
@@ -108,7 +108,7 @@ class _Session:
             try:
                 records = await client.poll(wanted, self._options.timeout_ms)
                 if not records:
-                    raise Failure(None, _TIMEOUT)
+                    raise JavaException(None, _TIMEOUT)
             except _TERMINATING as error:
                 log("ERROR", "Error processing message, terminating consumer process: ", _LOGGER, error)
                 return
@@ -120,7 +120,7 @@ class _Session:
         """Print a record. Return False if standard output was closed."""
         try:
             return self.printer.print(record)
-        except Failure as error:
+        except JavaException as error:
             if not self._options.skips_errors:
                 raise
             log("ERROR", "Error processing message, skipping this message: ", _LOGGER, error)

@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.java.split import dropped_end
 from ottla.protocol.records.records import Header
 
@@ -20,7 +20,10 @@ class Line(NamedTuple):
 
 
 class LineReader:
-    """Parses lines according to the reader properties. Raises Failure for invalid properties or lines."""
+    """Parses lines according to the reader properties.
+
+    Raises JavaException for invalid properties or lines.
+    """
 
     def __init__(self, properties: Mapping[str, str]) -> None:
         self._parse_key = _is_true(properties.get("parse.key"))
@@ -52,7 +55,7 @@ class LineReader:
             return line[start:end]
         if self._ignore_error:
             return None
-        raise Failure(f"No {name} found on line number {self._line_number}: '{line}'", _KAFKA_EXCEPTION)
+        raise JavaException(f"No {name} found on line number {self._line_number}: '{line}'", _KAFKA_EXCEPTION)
 
     def _bytes(self, text: str | None) -> bytes | None:
         return None if text is None or text == self._null_marker else text.encode("utf-8", "replace")
@@ -67,12 +70,12 @@ class LineReader:
         if not separator:
             if self._ignore_error:
                 return pair, None
-            raise Failure(
+            raise JavaException(
                 f"No header key separator found in pair '{pair}' on line number {self._line_number}",
                 _KAFKA_EXCEPTION,
             )
         if name == self._null_marker:
-            raise Failure(
+            raise JavaException(
                 f"Header keys should not be equal to the null marker '{self._null_marker}' "
                 "as they can't be null",
                 _KAFKA_EXCEPTION,
@@ -94,7 +97,7 @@ class LineReader:
             (key_separator, marker, "null.marker and headers.key.separator"),
         ):
             if one == other:
-                raise Failure(f"{names} may not be equal", _KAFKA_EXCEPTION)
+                raise JavaException(f"{names} may not be equal", _KAFKA_EXCEPTION)
 
 
 def _is_true(text: str | None) -> bool:

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable
 from functools import partial
 
-from ottla.cli.java.exceptions import Ended, Failure, stack_trace
+from ottla.cli.java.exceptions import Ended, JavaException, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure
 from ottla.cli.kafka.console_producer.line_reader import Line, LineReader
 from ottla.cli.kafka.console_producer.options import ProducerOptions
@@ -28,7 +28,7 @@ def run(arguments: list[str]) -> int:
     except OptionFailure as failure:
         sys.stderr.write(f"{failure}\n")
         return 1
-    except (Failure, ConfigException) as failure:
+    except (JavaException, ConfigException) as failure:
         sys.stderr.write(stack_trace(failure))
         return 1
     return 0
@@ -38,7 +38,7 @@ def _produce(options: ProducerOptions) -> None:
     reader = LineReader(options.reader_properties()).read if options.reads_lines else _registered(options)
     properties = options.properties()
     if "transactional.id" in properties.given:
-        raise Failure(
+        raise JavaException(
             "Cannot perform 'send' before completing a call to initTransactions when transactions are "
             "enabled.",
             "java.lang.IllegalStateException",
@@ -55,7 +55,7 @@ def _registered(options: ProducerOptions) -> Callable[[str], Line]:
     from ottla.cli.shared.registered_json import RegisteredJson, kind_of
 
     if (kind := kind_of(options.reader_class, "Reader")) is None:
-        raise Failure(options.reader_class, "java.lang.ClassNotFoundException")
+        raise JavaException(options.reader_class, "java.lang.ClassNotFoundException")
     properties = options.reader_properties()
     reader = LineReader(properties)
     registered = RegisteredJson(properties)
@@ -85,7 +85,7 @@ class _Session:
             try:
                 async for line in lines(self._print_prompt):
                     await self._send(client, self._reader(line))
-            except Failure as failure:
+            except JavaException as failure:
                 # An invalid line is reported before the records of earlier lines are flushed.
                 sys.stderr.write(stack_trace(failure))
                 raise Ended(1) from failure
@@ -108,7 +108,7 @@ class _Session:
         except ApiError as error:
             if self._options.sync:
                 trace = stack_trace(error)
-                raise Failure(trace.rstrip("\n"), "java.util.concurrent.ExecutionException") from error
+                raise JavaException(trace.rstrip("\n"), "java.util.concurrent.ExecutionException") from error
             _complain(topic, line, error)
 
 

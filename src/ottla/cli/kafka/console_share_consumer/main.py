@@ -3,7 +3,7 @@
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import Ended, Failure, stack_trace
+from ottla.cli.java.exceptions import Ended, JavaException, stack_trace
 from ottla.cli.kafka.console_share_consumer.options import ShareConsumerOptions
 from ottla.cli.shared.clients import share_consumer
 from ottla.cli.shared.console_consumers.printer import Printer, run_until_terminated
@@ -18,7 +18,7 @@ from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
 
 _LOGGER: Final = "org.apache.kafka.tools.consumer.ConsoleShareConsumer"
 _TIMEOUT: Final = "org.apache.kafka.common.errors.TimeoutException"
-_TERMINATING: Final = (ApiError, CallTimedOut, CorruptBatch, Failure, InvalidRecord)
+_TERMINATING: Final = (ApiError, CallTimedOut, CorruptBatch, JavaException, InvalidRecord)
 """Errors that are logged and end the tool, but with exit code 0."""
 
 
@@ -27,12 +27,12 @@ def run(arguments: list[str]) -> int:
         options = ShareConsumerOptions(arguments)
     except Ended as ended:
         return ended.code
-    except Failure as failure:
+    except JavaException as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
         return 1
     try:
         return run_until_terminated(_print_all(options, Printer(options.formatter)))
-    except (ConfigException, Failure) as error:
+    except (ConfigException, JavaException) as error:
         log("ERROR", "Unknown error when running consumer: ", _LOGGER, error)
         return 1
 
@@ -46,7 +46,7 @@ async def _print_all(options: ShareConsumerOptions, printer: Printer) -> None:
                 try:
                     records = await client.poll(wanted, timeout_ms)
                     if not records:
-                        raise Failure(None, _TIMEOUT)
+                        raise JavaException(None, _TIMEOUT)
                 except _TERMINATING as error:
                     log("ERROR", "Error processing message, terminating consumer process: ", _LOGGER, error)
                     return
@@ -66,7 +66,7 @@ def _process(
     """Print and acknowledge a record. Return False if standard output was closed."""
     try:
         is_open = printer.print(record)
-    except Failure as error:
+    except JavaException as error:
         if not options.rejects_errors:
             raise
         log("ERROR", "Error processing message, rejecting this message: ", _LOGGER, error)

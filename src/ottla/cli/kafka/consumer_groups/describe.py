@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Failure, execution_failure
+from ottla.cli.java.exceptions import JavaException, execution_failure
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.consumer_groups.listing import chosen_groups
 from ottla.cli.kafka.consumer_groups.members_report import members_report
@@ -59,7 +59,7 @@ def _print_state_note(group: DescribedGroup, *, rows: int) -> bool:
     elif group.state in _REBALANCING:
         sys.stderr.write(f"\nWarning: Consumer group '{group.id}' is rebalancing.\n")
     elif group.state is not GroupState.STABLE:
-        raise Failure(
+        raise JavaException(
             f"Expected a valid consumer group state, but found '{group.state.value}'.",
             "org.apache.kafka.common.KafkaException",
         )

@@ -6,7 +6,7 @@ from binascii import Error as Base64Error
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
-from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, execution_failure, print_error
+from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, execution_failure, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.cluster_connection import with_admin
@@ -51,7 +51,7 @@ def run(arguments: list[str]) -> int:
         with_admin(options.text("bootstrap-server") or "", properties, lambda cluster: _act(cluster, options))
     except Ended as ended:
         return ended.code
-    except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
+    except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         print_error(error)
         return 1
     return 0

@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Ended, Failure, execution_failure, message_of, print_error
+from ottla.cli.java.exceptions import Ended, JavaException, execution_failure, message_of, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared import json_values as values
 from ottla.cli.shared.client_properties import read_properties
@@ -25,7 +25,7 @@ def run(arguments: list[str]) -> int:
         return _delete(options)
     except Ended as ended:
         return ended.code
-    except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
+    except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         print_error(error)
         return 1
 
@@ -64,12 +64,12 @@ async def _report(cluster: Cluster, offsets: dict[TopicPartition, int]) -> None:
 
 
 def _read_offsets(path: str) -> dict[TopicPartition, int]:
-    """Return the offset of each partition. Raises Failure."""
+    """Return the offset of each partition. Raises JavaException."""
     found = _offsets(values.file_text(path))
     twice = [str(name) for name in hash_order(found, partition_hash) if len(found[name]) > 1]
     if twice:
         text = f"Offset json file contains duplicate topic partitions: {','.join(twice)}"
-        raise Failure(text, values.COMMAND)
+        raise JavaException(text, values.COMMAND)
     return {name: offsets[0] for name, offsets in found.items()}
 
 
@@ -77,7 +77,7 @@ def _offsets(text: str) -> dict[TopicPartition, list[int]]:
     top = values.part(dict, values.value_of(text))
     values.check_version(top)
     if "partitions" not in top:
-        raise Failure("Missing partitions field", values.OPERATION)
+        raise JavaException("Missing partitions field", values.OPERATION)
     found: dict[TopicPartition, list[int]] = {}
     for entry in values.part(list, top["partitions"]):
         of = values.part(dict, entry)

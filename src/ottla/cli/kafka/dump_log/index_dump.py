@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from struct import Struct
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.kafka.dump_log.log_dump import BYTES_MAX, base_offset_of
 from ottla.cli.kafka.dump_log.segment_file import SegmentFile
 from ottla.cli.shared.files import read_bytes
@@ -32,7 +32,7 @@ class IndexDump:
     not_found: Pairs = field(default_factory=dict)
 
     def dump_offsets(self, path: str) -> None:
-        """Print or check an index. Raises Failure."""
+        """Print or check an index. Raises JavaException."""
         base = base_offset_of(Path(path).name)
         log = SegmentFile(_sibling(path, ".log"), BYTES_MAX)
         entries = [(base + offset, position) for offset, position in _entries(path, _OFFSET_ENTRY)]
@@ -46,7 +46,7 @@ class IndexDump:
         for offset, position in _used(entries, base, lambda entry: entry[0]):
             found = next(log.batches(position, position + self.max_message_size), None)
             if found is None:
-                raise Failure(None, "java.util.NoSuchElementException")
+                raise JavaException(None, "java.util.NoSuchElementException")
             header = found[1]
             if header.last_offset != offset:
                 self.mismatches.setdefault(_absolute(path), {})[offset] = header.last_offset
@@ -54,7 +54,7 @@ class IndexDump:
                 sys.stdout.write(f"offset: {offset} position: {position}\n")
 
     def dump_times(self, path: str) -> None:
-        """Print or check an index. Raises Failure."""
+        """Print or check an index. Raises JavaException."""
         base = base_offset_of(Path(path).name)
         log = SegmentFile(_sibling(path, ".log"), BYTES_MAX)
         index = [
@@ -154,7 +154,7 @@ def _check(path: str, kind: str, what: str, values: list[int], least: int) -> No
             f"Corrupt {kind} found, {kind} file ({_absolute(path)}) has non-zero size but the last timestamp "
             f"is {values[-1]} which is less than the first timestamp {least}"
         )
-    raise Failure(text, _CORRUPT)
+    raise JavaException(text, _CORRUPT)
 
 
 def _sibling(path: str, suffix: str) -> str:

@@ -5,7 +5,7 @@ import sys
 from dataclasses import dataclass, field
 from pathlib import PurePath
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.kafka.dump_log.parsers import Parser
 from ottla.cli.kafka.dump_log.segment_file import SegmentFile
 from ottla.cli.shared.record_json.message_json import json_text, message_json
@@ -50,7 +50,7 @@ class LogDump:
     gaps: dict[str, dict[int, int]] = field(default_factory=dict)
 
     def dump(self, path: str) -> None:
-        """Print a log file. Raises Failure."""
+        """Print a log file. Raises JavaException."""
         sys.stdout.write(_headline(PurePath(path).name))
         file = SegmentFile(path, self.max_bytes)
         valid = 0
@@ -73,7 +73,7 @@ class LogDump:
                 last = record.offset
                 self._record(header, record, next(checksums, None))
         except (InvalidRecord, CorruptBatch, UnsupportedCompression) as error:
-            raise Failure(str(error), "org.apache.kafka.common.InvalidRecordException") from None
+            raise JavaException(str(error), "org.apache.kafka.common.InvalidRecordException") from None
         return last
 
     def _record(self, header: BatchHeader, record: Record, checksum: tuple[int, bool] | None) -> None:
@@ -95,15 +95,15 @@ def _headline(name: str) -> str:
         return "KRaft bootstrap snapshot\n"
     found = _SNAPSHOT.match(name)
     if found is None:
-        raise Failure("No value present", "java.util.NoSuchElementException")
+        raise JavaException("No value present", "java.util.NoSuchElementException")
     return f"Snapshot end offset: {int(found[1])}, epoch: {int(found[2])}\n"
 
 
 def base_offset_of(name: str) -> int:
-    """Return the base offset in a segment's file name. Raises Failure."""
+    """Return the base offset in a segment's file name. Raises JavaException."""
     stem = name.split(".")[0]
     if not _NUMBER.fullmatch(stem):
-        raise Failure(f'For input string: "{stem}"', "java.lang.NumberFormatException")
+        raise JavaException(f'For input string: "{stem}"', "java.lang.NumberFormatException")
     return int(stem)
 
 
@@ -156,7 +156,7 @@ def _codec(header: BatchHeader) -> str:
     try:
         codec: Codec = codec_of(header.attributes)
     except UnsupportedCompression as error:
-        raise Failure(str(error), "java.lang.IllegalArgumentException") from None
+        raise JavaException(str(error), "java.lang.IllegalArgumentException") from None
     return codec.name.lower()
 
 

@@ -3,7 +3,7 @@
 import sys
 from pathlib import PurePath
 
-from ottla.cli.java.exceptions import Ended, Failure, stack_trace
+from ottla.cli.java.exceptions import Ended, JavaException, stack_trace
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.dump_log.index_dump import IndexDump
 from ottla.cli.kafka.dump_log.log_dump import BYTES_MAX, LogDump
@@ -39,7 +39,7 @@ def run(arguments: list[str]) -> int:
         _dump(options)
     except Ended as ended:
         return ended.code
-    except Failure as failure:
+    except JavaException as failure:
         sys.stdout.flush()
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
         return 1

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from struct import Struct
 from typing import Any, Final
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.record_json.coordinator_record import UnknownType, Unreadable, read_record, value_json
 from ottla.cli.shared.record_json.message_json import json_text, message_json
 from ottla.protocol.records.records import Record
@@ -25,7 +25,10 @@ _LONG = Struct(">q")
 
 
 def decoders(key_class: str, value_class: str) -> Parser:
-    """Return a parser that uses Kafka's decoders. Raises Failure for a class that Ottla does not have."""
+    """Return a parser that uses Kafka's decoders.
+
+    Raises JavaException for a class that Ottla does not have.
+    """
     value = _decoder(value_class)
     key = _decoder(key_class)
 
@@ -43,7 +46,7 @@ def coordinator_records(family: str) -> Parser:
 
     def parse(record: Record) -> tuple[str | None, str | None]:
         if record.key is None:
-            raise Failure(
+            raise JavaException(
                 f"Failed to decode message at offset {record.offset} using the specified decoder "
                 "(message had a missing key)"
             )
@@ -115,7 +118,7 @@ def _replace(member: dict[str, Any], field: str, data: bytes, message: type[Mess
 def _decoder(class_name: str) -> Callable[[bytes], str]:
     found = _BY_CLASS.get(class_name)
     if found is None:
-        raise Failure("Failed to load decoder class") from Failure(
+        raise JavaException("Failed to load decoder class") from JavaException(
             class_name, "java.lang.ClassNotFoundException"
         )
     return found
@@ -124,7 +127,7 @@ def _decoder(class_name: str) -> Callable[[bytes], str]:
 def _number(layout: Struct) -> Callable[[bytes], str]:
     def read(data: bytes) -> str:
         if len(data) < layout.size:
-            raise Failure(None, "java.nio.BufferUnderflowException")
+            raise JavaException(None, "java.nio.BufferUnderflowException")
         return str(layout.unpack_from(data)[0])
 
     return read

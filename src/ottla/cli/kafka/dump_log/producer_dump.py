@@ -11,7 +11,7 @@ _ABORTED = Struct(">hqqqq")
 
 
 def dump_producers(path: str) -> None:
-    """Print the entries of the file. Raises Failure."""
+    """Print the entries of the file. Raises JavaException."""
     try:
         entries = decode(read_bytes(path))
     except SnapshotDamaged as error:
@@ -37,7 +37,7 @@ def dump_producers(path: str) -> None:
 
 
 def dump_transactions(path: str) -> None:
-    """Print the entries of the file. Raises Failure."""
+    """Print the entries of the file. Raises JavaException."""
     data = read_bytes(path)
     for version, producer, first, last, stable in _ABORTED.iter_unpack(
         data[: len(data) // _ABORTED.size * _ABORTED.size]

@@ -3,7 +3,7 @@
 import mmap
 from collections.abc import Iterator
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.files import UnreadableFile
 from ottla.protocol.records.batch import (
     HEADER_SIZE,
@@ -20,7 +20,7 @@ _SIZE_MIN = 14
 
 
 class SegmentFile:
-    """The first `max_bytes` of a `.log` or `.checkpoint` file. Raises Failure."""
+    """The first `max_bytes` of a `.log` or `.checkpoint` file. Raises JavaException."""
 
     def __init__(self, path: str, max_bytes: int) -> None:
         self._path = path
@@ -36,14 +36,14 @@ class SegmentFile:
     def batches(self, start: int = 0, end: int | None = None) -> Iterator[tuple[int, BatchHeader]]:
         """Yield position and header of each complete batch from `start` on.
 
-        Raises Failure for an invalid size.
+        Raises JavaException for an invalid size.
         """
         position = start
         end = self.size if end is None else min(end, self.size)
         while position + MAGIC_AT < end:
             length = int.from_bytes(self.buffer[position + 8 : position + LOG_OVERHEAD], "big", signed=True)
             if length < _SIZE_MIN:
-                raise Failure(
+                raise JavaException(
                     f"Found record size {length} smaller than minimum record overhead ({_SIZE_MIN}) "
                     f"in file {self._path}.",
                     "org.apache.kafka.common.errors.CorruptRecordException",
@@ -55,7 +55,7 @@ class SegmentFile:
 
     def _header_at(self, position: int, length: int) -> BatchHeader:
         if self.buffer[position + MAGIC_AT] == MAGIC and LOG_OVERHEAD + length < HEADER_SIZE:
-            raise Failure(
+            raise JavaException(
                 f"Found record size {length} smaller than minimum record overhead ({HEADER_SIZE}) "
                 f"in file {self._path}.",
                 "org.apache.kafka.common.errors.CorruptRecordException",
@@ -63,4 +63,4 @@ class SegmentFile:
         try:
             return read_any_header(self.buffer, position)
         except CorruptBatch as error:
-            raise Failure(str(error), "org.apache.kafka.common.errors.CorruptRecordException") from None
+            raise JavaException(str(error), "org.apache.kafka.common.errors.CorruptRecordException") from None

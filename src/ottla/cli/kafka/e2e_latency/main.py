@@ -4,7 +4,7 @@ import asyncio
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import Ended, Failure, print_error
+from ottla.cli.java.exceptions import Ended, JavaException, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.client.connecting.attempt import CallTimedOut
@@ -28,7 +28,7 @@ def run(arguments: list[str]) -> int:
         _measure(options)
     except Ended as ended:
         return ended.code
-    except (ApiError, CallTimedOut, ConfigException, Failure) as error:
+    except (ApiError, CallTimedOut, ConfigException, JavaException) as error:
         print_error(error)
         return 1
     return 0

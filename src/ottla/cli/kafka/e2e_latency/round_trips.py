@@ -5,7 +5,7 @@ import sys
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from ottla.cli.java.exceptions import Failure, execution_failure, runtime_failure
+from ottla.cli.java.exceptions import JavaException, execution_failure, runtime_failure
 from ottla.cli.kafka.producer_perf_test.latencies import percentiles
 from ottla.cli.kafka.producer_perf_test.payloads import random_letters
 from ottla.cli.shared.clients import administrator, consumer, producer
@@ -99,20 +99,23 @@ async def _round_trip(
     shape: Shape,
     positions: dict[TopicPartition, int],
 ) -> float:
-    """Send a record, read it and return the time in ms. Raises Failure if it does not arrive unchanged."""
+    """Send a record, read it and return the time in ms.
+
+    Raises JavaException if it does not arrive unchanged.
+    """
     sent = _record(shape)
     clock = asyncio.get_running_loop().time
     began = clock()
     await writer.send(topic, sent.value, key=sent.key, headers=sent.headers)
     records = await reader.poll(timeout_ms=_TIMEOUT_MS)
     if not records:
-        raise Failure(f"poll() timed out before finding a result (timeout:[{_TIMEOUT_MS}ms])")
+        raise JavaException(f"poll() timed out before finding a result (timeout:[{_TIMEOUT_MS}ms])")
     taken_ms = (clock() - began) * 1000
     record = records[0]
     positions[TopicPartition(topic, record.partition)] = record.offset + 1
     _check(sent, record)
     if len(records) > 1:
-        raise Failure(f"Only one result was expected during this test. We found [{len(records)}]")
+        raise JavaException(f"Only one result was expected during this test. We found [{len(records)}]")
     return taken_ms
 
 
@@ -128,17 +131,19 @@ def _record(shape: Shape) -> _Sent:
 def _check(sent: _Sent, record: RawRecord) -> None:
     for what, wanted, read in (("value", sent.value, record.value), ("key", sent.key, record.key)):
         if read is None:
-            raise Failure(f"Expected message {what} but received null")
+            raise JavaException(f"Expected message {what} but received null")
         if read != wanted:
-            raise Failure(
+            raise JavaException(
                 f"The message {what} read [{read.decode(errors='replace')}] did not match the message {what} "
                 f"sent [{wanted.decode()}]"
             )
     if len(record.headers) != len(sent.headers):
-        raise Failure("Header count mismatch between sent and received messages")
+        raise JavaException("Header count mismatch between sent and received messages")
     for was, is_ in zip(sent.headers, record.headers, strict=True):
         if was != is_:
-            raise Failure(f"The message header read [{is_}] did not match the message header sent [{was}]")
+            raise JavaException(
+                f"The message header read [{is_}] did not match the message header sent [{was}]"
+            )
 
 
 def _report(taken_ms: list[float]) -> None:

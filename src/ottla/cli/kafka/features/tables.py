@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.java.number import is_number
 from ottla.cli.kafka.storage.feature_tables import dependencies, version_mapping
 from ottla.server.core.metadata import metadata_version
@@ -14,28 +14,28 @@ _METADATA = metadata_version.FEATURE
 
 
 def mapping_lines(release: str | None) -> list[str]:
-    """Return the output of `version-mapping` for a release, or for the latest. Raises Failure."""
+    """Return the output of `version-mapping` for a release, or for the latest. Raises JavaException."""
     try:
         return list(version_mapping(release))
     except StorageError as error:
-        raise Failure(str(error)) from None
+        raise JavaException(str(error)) from None
 
 
 def default_levels(release: str) -> dict[str, int]:
-    """Return the default level of every feature in a release. Raises Failure."""
+    """Return the default level of every feature in a release. Raises JavaException."""
     pairs = (line.partition("=") for line in mapping_lines(release))
     return {feature: int(level.split()[0]) for feature, _, level in pairs}
 
 
 def dependency_lines(argument: str) -> Iterator[str]:
-    """Yield the output of `feature-dependencies` for `feature=level`. Raises Failure."""
+    """Yield the output of `feature-dependencies` for `feature=level`. Raises JavaException."""
     feature, level = name_and_level(argument)
     if feature != _METADATA and feature in SUPPORTED and level not in SUPPORTED[feature]:
-        raise Failure(f"No feature:{feature} with feature level {level}")
+        raise JavaException(f"No feature:{feature} with feature level {level}")
     try:
         yield from dependencies(f"{feature}={level}")
     except StorageError as error:
-        raise Failure(str(error)) from None
+        raise JavaException(str(error)) from None
 
 
 def shown_level(feature: str, level: int) -> str:
@@ -45,12 +45,12 @@ def shown_level(feature: str, level: int) -> str:
 
 
 def name_and_level(argument: str) -> tuple[str, int]:
-    """Parse `feature=level`. Raises Failure."""
+    """Parse `feature=level`. Raises JavaException."""
     name, equals, level = argument.partition("=")
     if not equals:
-        raise Failure(f"Can't parse feature=level string {argument}: equals sign not found.")
+        raise JavaException(f"Can't parse feature=level string {argument}: equals sign not found.")
     if not is_number(level.strip(), _SHORT):
-        raise Failure(
+        raise JavaException(
             f"Can't parse feature=level string {argument}: unable to parse {level.strip()} as a short."
         )
     return name.strip(), int(level)

@@ -4,7 +4,7 @@ import sys
 from argparse import Namespace
 from collections.abc import Mapping
 
-from ottla.cli.java.exceptions import Failure, message_of
+from ottla.cli.java.exceptions import JavaException, message_of
 from ottla.cli.kafka.features.tables import default_levels, name_and_level
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -18,16 +18,16 @@ Outcome = Mapping[str, ApiError | CallTimedOut | UnsupportedVersion | None]
 
 
 async def update(cluster: Cluster, given: Namespace) -> None:
-    """Change feature levels and print the results. Raises Failure for invalid or refused levels."""
+    """Change feature levels and print the results. Raises JavaException for invalid or refused levels."""
     levels = _levels(given)
     if not levels:
-        raise Failure(f"You must specify at least one feature to {given.command}")
+        raise JavaException(f"You must specify at least one feature to {given.command}")
     outcome = await _outcome(cluster, given, levels)
     for feature in sorted(levels):
         sys.stdout.write(_result_text(given, feature, levels[feature], outcome[feature]))
     failed = sum(error is not None for error in outcome.values())
     if failed:
-        raise Failure(f"{failed} out of {len(levels)} operation(s) failed.")
+        raise JavaException(f"{failed} out of {len(levels)} operation(s) failed.")
 
 
 async def _outcome(cluster: Cluster, given: Namespace, levels: dict[str, int]) -> Outcome:
@@ -54,7 +54,7 @@ def _levels(given: Namespace) -> dict[str, int]:
     metadata = given.metadata
     if release is not None:
         if metadata is not None or features:
-            raise Failure("Can not specify `release-version` with other feature flags.")
+            raise JavaException("Can not specify `release-version` with other feature flags.")
         levels = default_levels(release)
         return levels if given.command != "upgrade" else {feature: at for feature, at in levels.items() if at}
     first = []
@@ -68,7 +68,7 @@ def _distinct(pairs: list[tuple[str, int]]) -> dict[str, int]:
     levels: dict[str, int] = {}
     for feature, level in pairs:
         if feature in levels:
-            raise Failure(f"Feature {feature} was specified more than once.")
+            raise JavaException(f"Feature {feature} was specified more than once.")
         levels[feature] = level
     return levels
 

@@ -39,7 +39,10 @@ class PartitionFilter(NamedTuple):
 
 
 def partition_filter(rules: str | None, topic: str | None, partitions: str | None) -> PartitionFilter:
-    """Create a filter from `--topic-partitions`, or from `--topic` and `--partitions`. Raises Failure."""
+    """Create a filter from `--topic-partitions`, or from `--topic` and `--partitions`.
+
+    Raises JavaException.
+    """
     if rules is not None:
         return PartitionFilter([_rule(text) for text in split(rules, ",")])
     wanted = _numbers(partitions or "")

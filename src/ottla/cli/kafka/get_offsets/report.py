@@ -18,7 +18,7 @@ _NO_SUCH_OFFSET = -1
 async def report_offsets(
     cluster: Cluster, wanted: PartitionFilter, timestamp: int, *, exclude_internal: bool
 ) -> None:
-    """Print the offsets of all matching partitions at `timestamp`. Raises Failure."""
+    """Print the offsets of all matching partitions at `timestamp`. Raises JavaException."""
     try:
         partitions = await _matching(cluster, wanted, exclude_internal=exclude_internal)
     except (ApiError, CallTimedOut) as error:

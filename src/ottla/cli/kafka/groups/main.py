@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Callable
 
-from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, message_of, print_error
+from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, message_of, print_error
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.log_line import log_trace
@@ -26,7 +26,7 @@ def run(arguments: list[str]) -> int:
         return _run_action(options)
     except Ended as ended:
         return ended.code
-    except (Failure, ConfigException) as failure:
+    except (JavaException, ConfigException) as failure:
         print_error(failure)
         return 1
 
@@ -64,7 +64,14 @@ def _run_action(options: Options) -> int:
 
     try:
         return with_admin(options.text("bootstrap-server") or "", properties, run_action)
-    except (ApiError, CallTimedOut, ConfigException, Failure, NodesUnknown, UnsupportedVersion) as error:
+    except (
+        ApiError,
+        CallTimedOut,
+        ConfigException,
+        JavaException,
+        NodesUnknown,
+        UnsupportedVersion,
+    ) as error:
         sys.stdout.write(f"Error while executing groups command : {message_of(error)}\n")
         log_trace(error, _LOGGER)
         return 1

@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Ended, Failure, print_error
+from ottla.cli.java.exceptions import Ended, JavaException, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.json_values import COMMAND
@@ -30,7 +30,7 @@ def run(arguments: list[str]) -> int:
         return _elect(options)
     except Ended as ended:
         return ended.code
-    except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
+    except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         print_error(error)
         return 1
 
@@ -38,15 +38,15 @@ def run(arguments: list[str]) -> int:
 def _check(usage: Usage, options: Options) -> None:
     missing = [name for name in ("bootstrap-server", "election-type") if not options.has(name)]
     if missing:
-        raise Failure(f"Missing required option(s): {', '.join(missing)}", COMMAND)
+        raise JavaException(f"Missing required option(s): {', '.join(missing)}", COMMAND)
     usage.exclude(options, "admin.config", "command-config")
     if sum(options.has(name) for name in _WHICH) != 1:
         text = f"One and only one of the following options is required: {', '.join(_WHICH)}"
-        raise Failure(text, COMMAND)
+        raise JavaException(text, COMMAND)
     if options.has("topic") and not options.has("partition"):
-        raise Failure("Missing required option(s): partition", COMMAND)
+        raise JavaException("Missing required option(s): partition", COMMAND)
     if options.has("partition") and not options.has("topic"):
-        raise Failure("Option partition is only allowed if topic is used", COMMAND)
+        raise JavaException("Option partition is only allowed if topic is used", COMMAND)
 
 
 def _elect(options: Options) -> int:

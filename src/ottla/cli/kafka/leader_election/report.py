@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Iterable, Sequence
 
-from ottla.cli.java.exceptions import Failure, execution_failure, runtime_failure, thrown_text
+from ottla.cli.java.exceptions import JavaException, execution_failure, runtime_failure, thrown_text
 from ottla.cli.shared.json_values import COMMAND
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -18,7 +18,7 @@ Results = dict[TopicPartition, ApiError | None]
 
 
 async def elect(cluster: Cluster, kind: ElectionType, partitions: Sequence[TopicPartition] | None) -> None:
-    """Elect leaders. Raises Failure if any election failed."""
+    """Elect leaders. Raises JavaException if any election failed."""
     results = await _results(cluster, kind, partitions)
     elected = [name for name, error in results.items() if error is None]
     if elected:
@@ -28,7 +28,7 @@ async def elect(cluster: Cluster, kind: ElectionType, partitions: Sequence[Topic
         _print_line(f"Valid replica already elected for partitions {_listed(needless)}")
     failed = {name: error for name, error in results.items() if error and not _is_needless(error)}
     if failed:
-        failure = Failure(f"{len(failed)} replica(s) could not be elected", COMMAND)
+        failure = JavaException(f"{len(failed)} replica(s) could not be elected", COMMAND)
         for name in hash_order(failed, partition_hash):
             reason = thrown_text(failed[name])
             _print_line(f"Error completing leader election ({kind.name}) for partition: {name}: {reason}")
@@ -43,11 +43,11 @@ async def _results(
         return await cluster.call(elect_leaders(kind, partitions, cluster.settings.default_api_timeout_ms))
     except CallTimedOut as error:
         _print_line("Timeout waiting for election results")
-        raise Failure("Timeout waiting for election results", COMMAND) from error
+        raise JavaException("Timeout waiting for election results", COMMAND) from error
     except ApiError as error:
         if error.code is ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
             _print_line("Not authorized to perform leader election")
-            raise Failure("Not authorized to perform leader election", COMMAND) from None
+            raise JavaException("Not authorized to perform leader election", COMMAND) from None
         raise runtime_failure(execution_failure(error)) from error
     except UnsupportedVersion as error:
         raise runtime_failure(execution_failure(error)) from error

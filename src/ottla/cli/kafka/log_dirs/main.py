@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Iterable
 
-from ottla.cli.java.exceptions import Ended, Failure, execution_failure, print_error
+from ottla.cli.java.exceptions import Ended, JavaException, execution_failure, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.java.number import number
 from ottla.cli.shared.client_properties import read_properties
@@ -25,7 +25,7 @@ def run(arguments: list[str]) -> int:
         return _run_action(options)
     except Ended as ended:
         return ended.code
-    except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
+    except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         print_error(error)
         return 1
 

@@ -4,7 +4,7 @@ import sys
 from argparse import Namespace
 from pathlib import Path
 
-from ottla.cli.java.exceptions import Ended, Failure, TerseFailure, execution_failure, print_error
+from ottla.cli.java.exceptions import Ended, JavaException, TerseFailure, execution_failure, print_error
 from ottla.cli.shared.tool_parser import ToolParser, int32, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -21,7 +21,7 @@ def run(arguments: list[str]) -> int:
     except TerseFailure as refusal:
         sys.stderr.write(f"{refusal}\n")
         return 1
-    except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
+    except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         print_error(error)
         return 1
     return 0

@@ -4,7 +4,7 @@ import sys
 import time
 from collections.abc import Iterable, Sequence
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.pretty_table import pretty_table
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import BROKERS, CONTROLLERS, describe_cluster
@@ -62,7 +62,7 @@ def _leader(quorum: DescribedQuorum) -> ReplicaState:
     for voter in quorum.voters:
         if voter.replica_id == quorum.leader_id:
             return voter
-    raise Failure("No value present", "java.util.NoSuchElementException")
+    raise JavaException("No value present", "java.util.NoSuchElementException")
 
 
 def _lag_ms(leader: ReplicaState, last: ReplicaState) -> int:
@@ -104,7 +104,7 @@ def _row(leader: ReplicaState, replica: ReplicaState, status: str, *, human_read
 def _ago(at_ms: int, what: str) -> str:
     now_ms = time.time_ns() // 1_000_000
     if not 0 < at_ms <= now_ms:
-        raise Failure(
+        raise JavaException(
             "Error while computing relative time, possible drift in system clock.\n"
             f"Current timestamp is {now_ms}, {what} timestamp is {at_ms}",
             "org.apache.kafka.common.KafkaException",

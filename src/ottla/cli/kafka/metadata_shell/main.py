@@ -3,7 +3,7 @@
 import sys
 from argparse import Namespace
 
-from ottla.cli.java.exceptions import Ended, Failure, execution_failure, message_of, stack_trace
+from ottla.cli.java.exceptions import Ended, JavaException, execution_failure, message_of, stack_trace
 from ottla.cli.shared.tool_parser import ToolParser
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
 from ottla.protocol.wire.primitives import ProtocolError
@@ -16,7 +16,7 @@ def run(arguments: list[str]) -> int:
         _show(given)
     except Ended as ended:
         return ended.code
-    except (CorruptBatch, Failure, InvalidRecord, ProtocolError, ReplayError) as error:
+    except (CorruptBatch, JavaException, InvalidRecord, ProtocolError, ReplayError) as error:
         failure = execution_failure(error)
         sys.stderr.write(f"Unexpected error: {message_of(failure)}\n{stack_trace(failure)}")
         return 1

@@ -25,7 +25,7 @@ _KNOWN = {
 
 
 def read_image(path: str) -> MetadataImage:
-    """Return the image. Raises Failure, and ReplayError for invalid records."""
+    """Return the image. Raises JavaException, and ReplayError for invalid records."""
     file = SegmentFile(path, _UNLIMITED)
     loader = MetadataLoader()
     for position, header in file.batches():

@@ -6,7 +6,7 @@ from argparse import Namespace
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
-from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, stack_trace
+from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, stack_trace
 from ottla.cli.shared.tool_parser import ToolParser, int32, int64
 from ottla.config.config_exception import ConfigException
 from ottla.host.entropy import SystemEntropy
@@ -41,7 +41,7 @@ def run(arguments: list[str]) -> int:
         asyncio.run(measure(_test(given)))
     except Ended as ended:
         return ended.code
-    except (ConfigException, Failure) as failure:
+    except (ConfigException, JavaException) as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
         return 1
     return 0

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from ottla.cli.java.exceptions import Failure, TerseFailure, execution_failure
+from ottla.cli.java.exceptions import JavaException, TerseFailure, execution_failure
 from ottla.cli.kafka.reassign_partitions.plan_file import TopicPartitionReplica
 from ottla.cli.shared.json_values import COMMAND
 from ottla.client.connecting.cluster import Cluster
@@ -94,7 +94,9 @@ async def _start_moves(
             if error is None:
                 begun.append(replica)
             elif error.code is not ErrorCode.REPLICA_NOT_AVAILABLE:
-                raise Failure(f"Failed to alter dir for {replica}", COMMAND) from execution_failure(error)
+                raise JavaException(f"Failed to alter dir for {replica}", COMMAND) from execution_failure(
+                    error
+                )
     return begun
 
 

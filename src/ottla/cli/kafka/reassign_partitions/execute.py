@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Iterable
 
-from ottla.cli.java.exceptions import Failure, TerseFailure
+from ottla.cli.java.exceptions import JavaException, TerseFailure
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.reassign_partitions.current import directories_of, living_brokers, replicas_of
 from ottla.cli.kafka.reassign_partitions.directory_moves import move
@@ -64,7 +64,7 @@ async def _check_brokers(cluster: Cluster, wanted: Iterable[int]) -> None:
     living = await living_brokers(cluster)
     unknown = [broker for broker in hash_order(wanted, integer_hash) if broker not in living]
     if unknown:
-        raise Failure(f"Unknown broker id {unknown[0]}", COMMAND)
+        raise JavaException(f"Unknown broker id {unknown[0]}", COMMAND)
 
 
 def _number(options: Options, name: str, default: int) -> int:

@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Sequence
 
-from ottla.cli.java.exceptions import Failure, thrown_class
+from ottla.cli.java.exceptions import JavaException, thrown_class
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.java.number import number
 from ottla.cli.kafka.reassign_partitions.current import (
@@ -32,7 +32,7 @@ async def generate(cluster: Cluster, options: Options) -> None:
     try:
         proposed = _proposal(current, usable)
     except ApiError as refusal:
-        raise Failure(str(refusal), thrown_class(refusal)) from None
+        raise JavaException(str(refusal), thrown_class(refusal)) from None
     sys.stdout.write(f"Current partition replica assignment\n{plan_text(current, directories)}\n\n")
     sys.stdout.write(f"Proposed partition reassignment configuration\n{plan_text(proposed, {})}\n")
 
@@ -40,7 +40,7 @@ async def generate(cluster: Cluster, options: Options) -> None:
 def _check_distinct(what: str, given: Sequence[object]) -> None:
     twice = list(dict.fromkeys(str(broker_id) for broker_id in given if given.count(broker_id) > 1))
     if twice:
-        raise Failure(f"{what} contains duplicate entries: [{', '.join(twice)}]", COMMAND)
+        raise JavaException(f"{what} contains duplicate entries: [{', '.join(twice)}]", COMMAND)
 
 
 async def _usable_brokers(cluster: Cluster, wanted: list[int], *, racks: bool) -> list[UsableBroker]:
@@ -48,7 +48,7 @@ async def _usable_brokers(cluster: Cluster, wanted: list[int], *, racks: bool) -
     found = [UsableBroker(id_, living[id_].rack if racks else None, False) for id_ in wanted if id_ in living]
     with_rack = sum(broker.rack is not None for broker in found)
     if with_rack not in (0, len(found)):
-        raise Failure(
+        raise JavaException(
             "Not all brokers have rack information. Add --disable-rack-aware in command line to make "
             "replica assignment without rack information.",
             OPERATION,

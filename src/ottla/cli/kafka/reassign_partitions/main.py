@@ -3,7 +3,14 @@
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import Ended, Failure, TerseFailure, execution_failure, message_of, stack_trace
+from ottla.cli.java.exceptions import (
+    Ended,
+    JavaException,
+    TerseFailure,
+    execution_failure,
+    message_of,
+    stack_trace,
+)
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.client.connecting.attempt import CallTimedOut
@@ -51,7 +58,7 @@ def run(arguments: list[str]) -> int:
     except OptionFailure as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
         return 1
-    except (ConfigException, Failure) as error:
+    except (ConfigException, JavaException) as error:
         terse = isinstance(error, TerseFailure)
         sys.stdout.write(f"{error}\n" if terse else f"Error: {message_of(error)}\n{stack_trace(error)}\n")
         return 1
@@ -86,7 +93,7 @@ def _run_action(options: Options, action: str) -> int:
     controllers = options.has("bootstrap-controller")
     bootstrap = options.text("bootstrap-controller" if controllers else "bootstrap-server")
     if bootstrap is None:
-        raise Failure(None, "java.lang.NullPointerException")
+        raise JavaException(None, "java.lang.NullPointerException")
 
     async def run_action(cluster: Cluster) -> int:
         try:

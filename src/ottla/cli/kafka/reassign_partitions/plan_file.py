@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared import json_values as values
 from ottla.java.hash_order import hash_order, partition_hash
 from ottla.protocol.ids import TopicPartition
@@ -35,12 +35,12 @@ class Plan(NamedTuple):
 
 
 def read_plan(path: str) -> Plan:
-    """Read the plan in a JSON file. Raises Failure."""
+    """Read the plan in a JSON file. Raises JavaException."""
     text = values.file_text(path)
     try:
         whole = values.first_value(text)
     except ValueError as error:
-        raise Failure(str(error), values.OPERATION) from None
+        raise JavaException(str(error), values.OPERATION) from None
     top = values.part(dict, whole)
     values.check_version(top)
     plan = Plan([], {})
@@ -56,7 +56,7 @@ def _add(entry: dict[str, Any], plan: Plan) -> None:
     if "log_dirs" in entry:
         directories = [values.text(log_dir) for log_dir in values.part(list, entry["log_dirs"])]
     if len(replicas) != len(directories):
-        raise Failure(
+        raise JavaException(
             f"Size of replicas list {replicas} is different from size of log dirs list "
             f"[{', '.join(directories)}] for partition {name}",
             values.COMMAND,
@@ -68,15 +68,15 @@ def _add(entry: dict[str, Any], plan: Plan) -> None:
 
 
 def check_executable(plan: Plan) -> None:
-    """Raise Failure for an invalid plan."""
+    """Raise JavaException for an invalid plan."""
     if not plan.targets:
-        raise Failure("Partition reassignment list cannot be empty", values.COMMAND)
+        raise JavaException("Partition reassignment list cannot be empty", values.COMMAND)
     if not all(replicas for _, replicas in plan.targets):
-        raise Failure("Partition replica list cannot be empty", values.COMMAND)
+        raise JavaException("Partition replica list cannot be empty", values.COMMAND)
     names = [name for name, _ in plan.targets]
     twice = hash_order((name for name in names if names.count(name) > 1), partition_hash)
     if twice:
-        raise Failure(
+        raise JavaException(
             f"Partition reassignment contains duplicate topic partitions: {_joined(twice)}", values.COMMAND
         )
     repeated = [
@@ -86,11 +86,13 @@ def check_executable(plan: Plan) -> None:
     ]
     if repeated:
         text = ". ".join(repeated)
-        raise Failure(f"Partition replica lists may not contain duplicate entries: {text}", values.COMMAND)
+        raise JavaException(
+            f"Partition replica lists may not contain duplicate entries: {text}", values.COMMAND
+        )
 
 
 def read_topics(path: str) -> list[str]:
-    """Return the topics in the file for `--generate`. Raises Failure."""
+    """Return the topics in the file for `--generate`. Raises JavaException."""
     top = values.part(dict, values.value_of(values.file_text(path)))
     values.check_version(top)
     return [

@@ -4,7 +4,7 @@ import asyncio
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, print_error
+from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import key_values, read_properties
 from ottla.config.config_exception import ConfigException
@@ -26,7 +26,7 @@ def run(arguments: list[str]) -> int:
         _measure(options)
     except Ended as ended:
         return ended.code
-    except (ApiError, ConfigException, Failure) as error:
+    except (ApiError, ConfigException, JavaException) as error:
         sys.stdout.flush()
         print_error(error)
         return 1

@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Failure, message_of, thrown_text
+from ottla.cli.java.exceptions import JavaException, message_of, thrown_text
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.shared.group_tools.deletion import delete_all
 from ottla.cli.shared.group_tools.listing import chosen_groups, groups_of_type
@@ -32,14 +32,14 @@ async def delete_groups(cluster: Cluster, options: Options, timeout_ms: int) -> 
     await delete_all(cluster, "share", groups, refused, timeout_ms)
 
 
-def _refusal(group: str, state: GroupState | None) -> Failure | None:
+def _refusal(group: str, state: GroupState | None) -> JavaException | None:
     """Return why the group can't be deleted, or None."""
     if state is None:
-        return Failure(f"Group '{group}' is not a share group.", f"{_ERRORS}.GroupIdNotFoundException")
+        return JavaException(f"Group '{group}' is not a share group.", f"{_ERRORS}.GroupIdNotFoundException")
     if state is GroupState.DEAD:
-        return Failure(f"Share group '{group}' group state is DEAD.", "java.lang.IllegalStateException")
+        return JavaException(f"Share group '{group}' group state is DEAD.", "java.lang.IllegalStateException")
     if state is not GroupState.EMPTY:
-        return Failure(f"Share group '{group}' is not EMPTY.", f"{_ERRORS}.GroupNotEmptyException")
+        return JavaException(f"Share group '{group}' is not EMPTY.", f"{_ERRORS}.GroupNotEmptyException")
     return None
 
 

@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.java.joptsimple import Options
 from ottla.client.administering.groups import described_group
 from ottla.client.connecting.cluster import Cluster
@@ -13,7 +13,7 @@ _TIMEOUT_MS = 10_000
 
 
 async def require_no_members(cluster: Cluster, options: Options) -> None:
-    """Raise Failure if the group has members. With --force, remove the members instead."""
+    """Raise JavaException if the group has members. With --force, remove the members instead."""
     group = options.text("application-id") or ""
     try:
         members = (await described_group(cluster, group, _TIMEOUT_MS)).members
@@ -27,7 +27,7 @@ async def require_no_members(cluster: Cluster, options: Options) -> None:
         names = ", ".join(
             f"(memberId={member.id}, clientId={member.client_id}, host={member.host})" for member in members
         )
-        raise Failure(
+        raise JavaException(
             f"Consumer group '{group}' is still active and has following members: [{names}]. Make sure to "
             "stop all running application instances before running the reset tool. You can use option "
             "'--force' to remove active members from the group.",

@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Iterable, Mapping, Sequence
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.java.time import date_time_ms, duration_ms
 from ottla.cli.shared.group_tools.csv_plan import read_plan
@@ -31,7 +31,7 @@ def listed(names: Iterable[str]) -> str:
 async def reset_offsets(cluster: Cluster, options: Options, topics: Sequence[str]) -> bool:
     """Reset the offsets of input topics, and skip the records of intermediate topics.
 
-    Returns whether all topics in the command line exist. Raises ApiError, CallTimedOut, Failure.
+    Returns whether all topics in the command line exist. Raises ApiError, CallTimedOut, JavaException.
     """
     inputs = names_in(options, "input-topics")
     intermediate = names_in(options, "intermediate-topics")
@@ -95,7 +95,7 @@ def _report_missing(kind: str, names: Sequence[str], topics: Sequence[str]) -> l
 
 
 async def _new_offsets(cluster: Cluster, options: Options, partitions: Sequence[TopicPartition]) -> Offsets:
-    """Return the offsets that the scenario in the command line asks for. Raises Failure."""
+    """Return the offsets that the scenario in the command line asks for. Raises JavaException."""
     if options.has("to-offset"):
         return await _in_range(cluster, dict.fromkeys(partitions, options.number("to-offset") or 0))
     if options.has("to-latest"):
@@ -120,7 +120,7 @@ def _planned(path: str, partitions: Sequence[TopicPartition]) -> Offsets:
     plan = read_plan(path, "").get("", {})
     missing = [name for name in partitions if name not in plan]
     if missing:
-        raise Failure(
+        raise JavaException(
             f"The reset plan {path} has no offset for {missing[0]}. Add a line TOPIC,PARTITION,OFFSET."
         )
     return {name: plan[name] for name in partitions}

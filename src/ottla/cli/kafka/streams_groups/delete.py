@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Failure, IllegalArgument, thrown_text
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, thrown_text
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.kafka.streams_groups.internal_topics import internal_topics
 from ottla.cli.shared.group_tools.deletion import delete_all, quoted
@@ -35,14 +35,14 @@ async def delete_groups(cluster: Cluster, options: Options, timeout_ms: int) -> 
         await _delete_topics(cluster, with_topics, timeout_ms)
 
 
-def _refusal(group: str, state: GroupState | None) -> Failure | None:
+def _refusal(group: str, state: GroupState | None) -> JavaException | None:
     """Return why the group can't be deleted, or None."""
     if state is None:
         return IllegalArgument(f"Group '{group}' does not exist or is not a streams group.")
     if state is GroupState.EMPTY:
         return None
     thrown = "org.apache.kafka.common.errors.GroupNotEmptyException"
-    return Failure(f"Streams group '{group}' is not EMPTY.", thrown)
+    return JavaException(f"Streams group '{group}' is not EMPTY.", thrown)
 
 
 async def _delete_topics(cluster: Cluster, topics: dict[str, list[str]], timeout_ms: int) -> None:

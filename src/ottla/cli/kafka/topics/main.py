@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Ended, Failure, IllegalArgument, message_of, print_error
+from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, message_of, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.log_line import log_trace
@@ -31,7 +31,7 @@ def run(arguments: list[str]) -> int:
         return _run_action(options)
     except Ended as ended:
         return ended.code
-    except (Failure, ConfigException) as failure:
+    except (JavaException, ConfigException) as failure:
         print_error(failure)
         return 1
 
@@ -45,7 +45,7 @@ def _run_action(options: Options) -> int:
     async def run_action(cluster: Cluster) -> int:
         try:
             await _execute(cluster, options)
-        except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
+        except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
             sys.stdout.write(f"Error while executing topic command : {message_of(error)}\n")
             log_trace(error, _LOGGER)
             return 1

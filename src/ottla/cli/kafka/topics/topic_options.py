@@ -3,7 +3,7 @@
 import re
 from dataclasses import dataclass
 
-from ottla.cli.java.exceptions import Failure, IllegalArgument
+from ottla.cli.java.exceptions import IllegalArgument, JavaException
 from ottla.cli.java.joptsimple import Options
 from ottla.cli.java.number import number
 from ottla.cli.java.split import split
@@ -24,7 +24,7 @@ class TopicOptions:
 
 
 def parse_topic_options(options: Options) -> TopicOptions:
-    """Parse the options. Raises Failure, ConfigException."""
+    """Parse the options. Raises JavaException, ConfigException."""
     name = options.text("topic")
     assert name is not None, "checked before"
     partitions = options.number("partitions")
@@ -40,7 +40,7 @@ def _assignment(text: str) -> dict[int, list[int]]:
         brokers = [number(word.strip()) for word in split(part, ":")]
         twice = {broker for broker in brokers if brokers.count(broker) > 1}
         if twice:
-            raise Failure(
+            raise JavaException(
                 "Partition replica lists may not contain duplicate entries: "
                 + ",".join(str(broker_id) for broker_id in sorted(twice)),
                 "org.apache.kafka.tools.AdminCommandFailedException",
@@ -48,7 +48,7 @@ def _assignment(text: str) -> dict[int, list[int]]:
         found[index] = brokers
         if len(brokers) != len(found[0]):
             listed = ", ".join(str(broker) for broker in brokers)
-            raise Failure(
+            raise JavaException(
                 f"Partition {index} has different replication factor: [{listed}]",
                 "org.apache.kafka.tools.AdminOperationException",
             )
@@ -65,7 +65,7 @@ def _configs(options: Options) -> dict[str, str]:
     configs = {key.strip(): value.strip() for key, value in pairs}
     for name in configs:
         if name not in TOPIC:
-            raise Failure(
+            raise JavaException(
                 f"Unknown topic config name: {name}",
                 "org.apache.kafka.common.errors.InvalidConfigurationException",
             )

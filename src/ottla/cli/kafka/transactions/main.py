@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final, NoReturn
 
 from ottla import KAFKA_VERSION
-from ottla.cli.java.exceptions import Ended, Failure, print_error
+from ottla.cli.java.exceptions import Ended, JavaException, print_error
 from ottla.cli.shared.tool_parser import ToolParser, int32, int64, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -42,7 +42,7 @@ def run(arguments: list[str]) -> int:
     except TransactionCommandRefused as refusal:
         sys.stderr.write(f"{refusal}\n")
         return 1
-    except (ApiError, CallTimedOut, ConfigException, Failure, UnsupportedVersion) as error:
+    except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         print_error(error)
         return 1
     return 0

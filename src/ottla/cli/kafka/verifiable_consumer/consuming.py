@@ -44,7 +44,7 @@ class _Partitions(RebalanceListener):
 
 
 async def consume(task: ConsumerParameters, properties: dict[str, str]) -> None:
-    """Read until all records have arrived or the process gets a stop signal. Raises Failure."""
+    """Read until all records have arrived or the process gets a stop signal. Raises JavaException."""
     partitions = _Partitions()
     stop = stop_event()
     async with consumer(

@@ -34,7 +34,7 @@ class _Tally:
 
 
 async def send_numbers(task: ProducerParameters, properties: dict[str, str]) -> None:
-    """Send until all records are sent or the process gets a stop signal. Raises Failure."""
+    """Send until all records are sent or the process gets a stop signal. Raises JavaException."""
     clock = Clock()
     tally = _Tally()
     began_ms = clock.mono_ms()

@@ -39,7 +39,7 @@ class ShareConsumerParameters(NamedTuple):
 
 
 async def consume(task: ShareConsumerParameters, properties: dict[str, str]) -> None:
-    """Read until enough records are acknowledged or the process gets a stop signal. Raises Failure."""
+    """Read until enough records are acknowledged or the process gets a stop signal. Raises JavaException."""
     stop = stop_event()
     async with share_consumer(properties, "consumer-1", task.topic) as client:
         emit("startup_complete")

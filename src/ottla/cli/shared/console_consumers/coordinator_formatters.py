@@ -4,7 +4,7 @@ from collections.abc import Container
 from dataclasses import dataclass
 from typing import Final
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.record_json.coordinator_record import UnknownType, Unreadable, read_record, value_json
 from ottla.cli.shared.record_json.message_json import json_text, message_json
 from ottla.client.core.consumer.record import RawRecord
@@ -35,7 +35,7 @@ class CoordinatorFormatter:
         except UnknownType:
             return b""
         except Unreadable as error:
-            raise Failure(f"Could not read record at offset {record.offset} due to: {error}") from error
+            raise JavaException(f"Could not read record at offset {record.offset} due to: {error}") from error
         if self.types is not None and key.KEY not in self.types:
             return b""
         shown = {"key": {"type": key.KEY, "data": message_json(key, 0)}, "value": None}

@@ -5,7 +5,7 @@ from struct import Struct
 from typing import Final
 from uuid import UUID
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 
 Deserializer = Callable[[bytes], str]
 _PACKAGE: Final = "org.apache.kafka.common.serialization."
@@ -33,7 +33,9 @@ def _number(name: str, layout: Struct) -> Deserializer:
 def _boolean(data: bytes) -> str:
     _check_size("BooleanDeserializer", data, 1)
     if data[0] > 1:
-        raise Failure(f"Unexpected byte received by BooleanDeserializer: {data[0]}", _SERIALIZATION_EXCEPTION)
+        raise JavaException(
+            f"Unexpected byte received by BooleanDeserializer: {data[0]}", _SERIALIZATION_EXCEPTION
+        )
     return "true" if data[0] else "false"
 
 
@@ -62,7 +64,7 @@ def _uuid(data: bytes) -> str:
     try:
         return str(UUID(text))
     except ValueError:
-        raise Failure(f"Error parsing data into UUID: {text}", _SERIALIZATION_EXCEPTION) from None
+        raise JavaException(f"Error parsing data into UUID: {text}", _SERIALIZATION_EXCEPTION) from None
 
 
 def _bytes(data: bytes) -> str:
@@ -72,7 +74,7 @@ def _bytes(data: bytes) -> str:
 
 def _check_size(name: str, data: bytes, size: int) -> None:
     if len(data) != size:
-        raise Failure(f"Size of data received by {name} is not {size}", _SERIALIZATION_EXCEPTION)
+        raise JavaException(f"Size of data received by {name} is not {size}", _SERIALIZATION_EXCEPTION)
 
 
 _BY_CLASS: Final[dict[str, Deserializer]] = {

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.console_consumers.deserializers import Deserializer, deserializer
 from ottla.cli.shared.log_line import log
 from ottla.client.core.consumer.record import RawRecord
@@ -120,6 +120,6 @@ def _deserializer(properties: Mapping[str, str], name: str) -> Deserializer | No
     found = deserializer(class_name)
     if found is None:
         text = f"Unable to instantiate a deserializer from {class_name}"
-        missing = Failure(class_name, "java.lang.ClassNotFoundException")
+        missing = JavaException(class_name, "java.lang.ClassNotFoundException")
         log("ERROR", text, f"{_PACKAGE}DefaultMessageFormatter", missing)
     return found

@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Mapping
 
-from ottla.cli.java.exceptions import Failure
+from ottla.cli.java.exceptions import JavaException
 from ottla.cli.java.joptsimple import Usage
 from ottla.cli.shared.client_properties import key_values, read_properties
 from ottla.cli.shared.console_consumers.formatters import DEFAULT_FORMATTER, Formatter, formatter
@@ -11,7 +11,7 @@ from ottla.java.hash_order import hash_order
 
 
 class ConsoleConsumerOptions:
-    """A parsed command line. Exits or raises Failure for the same errors as Kafka's tools."""
+    """A parsed command line. Exits or raises JavaException for the same errors as Kafka's tools."""
 
     def __init__(self, usage: Usage, arguments: list[str], about: str) -> None:
         self._usage = usage
@@ -79,7 +79,7 @@ class ConsoleConsumerOptions:
         config = options.text("formatter-config")
         try:
             properties = {} if config is None else read_properties(config)
-        except Failure as failure:
+        except JavaException as failure:
             self._usage.end(str(failure))
         for name in ("key", "value"):
             class_given = options.text(f"{name}-deserializer")
@@ -88,7 +88,7 @@ class ConsoleConsumerOptions:
         properties |= key_values(self._texts("formatter-property", "property"))
         try:
             found = formatter(class_name, properties)
-        except Failure as failure:
+        except JavaException as failure:
             self._usage.end(str(failure))
         if found is None:
             self._usage.end(class_name)

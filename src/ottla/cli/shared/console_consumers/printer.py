@@ -31,7 +31,10 @@ class Printer:
         return _POLL_RECORDS if max_messages == -1 else min(_POLL_RECORDS, max(max_messages - self._count, 0))
 
     def print(self, record: RawRecord) -> bool:
-        """Print a record. Return False if standard output was closed. Raises Failure of the formatter."""
+        """Print a record. Return False if standard output was closed.
+
+        Raises JavaException of the formatter.
+        """
         self._count += 1
         try:
             self._out.write(self._formatter(record))

@@ -4,7 +4,7 @@ import sys
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
-from ottla.cli.java.exceptions import Failure, IllegalArgument, message_of, runtime_failure, stack_trace
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, message_of, runtime_failure, stack_trace
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.files import UnreadableFile
@@ -42,7 +42,14 @@ def run_group_command(
         return with_admin(options.text("bootstrap-server") or "", properties, act)
     except (IllegalArgument, NotAConsumerGroup) as error:
         usage.end(message_of(error))
-    except (ApiError, CallTimedOut, ConfigException, Failure, NodesUnknown, UnsupportedVersion) as error:
+    except (
+        ApiError,
+        CallTimedOut,
+        ConfigException,
+        JavaException,
+        NodesUnknown,
+        UnsupportedVersion,
+    ) as error:
         sys.stdout.write(f"\nError: Executing {kind} group command failed due to {message_of(error)}\n")
         sys.stdout.flush()
         sys.stderr.write(stack_trace(error))

@@ -4,7 +4,7 @@ import csv
 import io
 from collections.abc import Mapping
 
-from ottla.cli.java.exceptions import Failure, thrown_text
+from ottla.cli.java.exceptions import JavaException, thrown_text
 from ottla.cli.java.number import LONG, number
 from ottla.cli.shared.files import UnreadableFile, read_text
 from ottla.protocol.ids import TopicPartition
@@ -24,12 +24,12 @@ def plan_text(plan: Mapping[str, Mapping[TopicPartition, int]], *, with_group: b
 
 
 def read_plan(path: str, group: str | None) -> Plan:
-    """Read the plan in a file. Rows without a group belong to `group`. Raises Failure."""
+    """Read the plan in a file. Rows without a group belong to `group`. Raises JavaException."""
     try:
         text = read_text(path)
     except UnreadableFile as error:
         advice = "--from-file needs a plan that --reset-offsets has printed with --export."
-        raise Failure(f"{thrown_text(error)}. {error.sentence} {advice}") from error
+        raise JavaException(f"{thrown_text(error)}. {error.sentence} {advice}") from error
     plan: Plan = {}
     for row in filter(None, csv.reader(io.StringIO(text, newline=""))):
         owner, fields = (group, row) if group is not None and len(row) == 3 else (row[0], row[1:])
@@ -37,8 +37,8 @@ def read_plan(path: str, group: str | None) -> Plan:
             topic, partition, offset = fields
             name = TopicPartition(topic, number(partition.strip()))
             plan.setdefault(owner, {})[name] = number(offset.strip(), LONG)
-        except (Failure, ValueError):
-            raise Failure(
+        except (JavaException, ValueError):
+            raise JavaException(
                 f"Invalid line in the reset plan: {','.join(row)}. Write TOPIC,PARTITION,OFFSET, or "
                 "GROUP,TOPIC,PARTITION,OFFSET if the command names several groups."
             ) from None

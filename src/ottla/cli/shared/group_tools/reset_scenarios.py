@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Mapping, Sequence
 
-from ottla.cli.java.exceptions import Failure, IllegalArgument, execution_failure, runtime_failure
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, execution_failure, runtime_failure
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.java.time import date_time_ms, duration_ms
 from ottla.cli.shared.group_tools.command import print_error
@@ -27,7 +27,7 @@ Offsets = dict[TopicPartition, int]
 
 
 class Scenarios:
-    """The scenario in the command line, such as `--to-earliest`. Raises Failure, IllegalArgument."""
+    """The scenario in the command line, such as `--to-earliest`. Raises JavaException, IllegalArgument."""
 
     def __init__(self, cluster: Cluster, usage: Usage, options: Options, timeout_ms: int) -> None:
         self._cluster = cluster
@@ -69,7 +69,7 @@ class Scenarios:
     def _date_time(self) -> int:
         try:
             return date_time_ms(self._options.text("to-datetime") or "")
-        except Failure as failure:
+        except JavaException as failure:
             raise runtime_failure(failure) from failure
 
     async def _shifted(self, group: str, partitions: Sequence[TopicPartition], shift: int) -> Offsets:

@@ -10,7 +10,7 @@ from ottla.connect.connectors.postgres.config import CaptureConfig, matches
 from ottla.connect.connectors.postgres.inventory import PARENTS, Inventory, former_parents
 from ottla.connect.connectors.postgres.pgoutput import Relation
 from ottla.connect.connectors.postgres.session import Session
-from ottla.connect.connectors.postgres.tables import Column, Field, Table, field_of
+from ottla.connect.connectors.postgres.tables import Column, EventField, Table, field_of
 from ottla.connect.connectors.postgres.types import PgType
 
 _log: Final = logging.getLogger("ottla.connect")
@@ -95,7 +95,7 @@ class Catalog:
             placeholder=config.unavailable_value_placeholder,
         )
 
-    def _field(self, names: list[str], at: int, column: Column, *, is_key: bool) -> Field | None:
+    def _field(self, names: list[str], at: int, column: Column, *, is_key: bool) -> EventField | None:
         if (codec := self._codecs.of(column.type)) is not None:
             field = structs.replace(field_of(at, column, codec), name=self._config.field_name(column.name))
             if (mask := self._config.mask_of(*names)) is None:

@@ -13,7 +13,7 @@ from msgspec import structs
 from ottla.config.config_exception import ConfigException
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.schema import Schema, Type
-from ottla.connect.connectors.postgres.tables import Field
+from ottla.connect.connectors.postgres.tables import EventField
 from ottla.connect.connectors.postgres.types import PgType
 from ottla.connect.transforms.shared.checks import is_regex
 
@@ -36,10 +36,10 @@ class ColumnMask(ABC):
     columns: list[str]
 
     @abstractmethod
-    def in_value(self, field: Field, type_: PgType) -> Field:
+    def in_value(self, field: EventField, type_: PgType) -> EventField:
         """Return the field as it appears in the rows of events."""
 
-    def in_key(self, field: Field, type_: PgType) -> Field:
+    def in_key(self, field: EventField, type_: PgType) -> EventField:
         """Return the field as it appears in keys. Raises ConnectError if keys would not be unique."""
         del type_
         raise ConnectError(
@@ -53,7 +53,7 @@ class ColumnMask(ABC):
 class _Asterisks(ColumnMask):
     length: int
 
-    def in_value(self, field: Field, type_: PgType) -> Field:
+    def in_value(self, field: EventField, type_: PgType) -> EventField:
         del type_
         return _masked(field, lambda _: "*" * self.length)
 
@@ -64,11 +64,11 @@ class _Hash(ColumnMask):
     salt: bytes
     encode: Callable[[str], bytes]
 
-    def in_value(self, field: Field, type_: PgType) -> Field:
+    def in_value(self, field: EventField, type_: PgType) -> EventField:
         length = _length_max(type_)
         return _masked(field, lambda text: None if text is None else self._digest(text)[:length])
 
-    def in_key(self, field: Field, type_: PgType) -> Field:
+    def in_key(self, field: EventField, type_: PgType) -> EventField:
         is_unique = (_length_max(type_) or _KEY_DIGITS_MIN) >= _KEY_DIGITS_MIN
         return self.in_value(field, type_) if is_unique else super().in_key(field, type_)
 
@@ -80,7 +80,7 @@ class _Hash(ColumnMask):
 class _Truncation(ColumnMask):
     length: int
 
-    def in_value(self, field: Field, type_: PgType) -> Field:
+    def in_value(self, field: EventField, type_: PgType) -> EventField:
         is_longer = (_length_max(type_) or self.length + 1) > self.length
         if type_.name not in ("text", "varchar", "bpchar", "citext", "bytea") or not is_longer:
             return field
@@ -88,7 +88,7 @@ class _Truncation(ColumnMask):
         schema = replace(field.schema, parameters={"truncateLength": str(self.length)})
         return structs.replace(field, schema=schema, mask=lambda text: text and text[:end])
 
-    def in_key(self, field: Field, type_: PgType) -> Field:
+    def in_key(self, field: EventField, type_: PgType) -> EventField:
         del type_
         return field
 
@@ -124,7 +124,7 @@ def _parse(key: str, columns: list[str]) -> ColumnMask:
     return _Hash(columns, algorithm=_ALGORITHMS[found[2].upper()], salt=found[3].encode(), encode=encode)
 
 
-def _masked(field: Field, mask: Callable[[str | None], str | None]) -> Field:
+def _masked(field: EventField, mask: Callable[[str | None], str | None]) -> EventField:
     """Return a field of masked strings, whatever the type of the column is."""
     default = None if field.schema.default is None else ""  # the real default is the value of many rows
     schema = Schema(

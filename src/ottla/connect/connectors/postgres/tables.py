@@ -59,7 +59,7 @@ class Column(NamedTuple):
     """The column's default, as an SQL expression."""
 
 
-class Field(Struct, frozen=True):
+class EventField(Struct, frozen=True):
     """A column that appears in events."""
 
     at: int
@@ -76,19 +76,19 @@ class Field(Struct, frozen=True):
         return text if self.mask is None or text is UNCHANGED else self.mask(text)
 
 
-def field_of(at: int, column: Column, codec: Codec) -> Field:
+def field_of(at: int, column: Column, codec: Codec) -> EventField:
     """Return the field for a column.
 
     An optional field gets no default, because converters would write the default instead of null.
     """
     if not column.is_required:
-        return Field(at, column.name, codec.schema.as_optional(), codec.decode, None)
+        return EventField(at, column.name, codec.schema.as_optional(), codec.decode, None)
     value = codec.decode(codec.zero)
     if literal := _LITERAL.fullmatch(column.default or ""):
         with suppress(ValueError, ArithmeticError, IndexError):
             value = _rounded(codec.decode(literal[2] or literal[1].replace("''", "'")), codec.schema)
     has_default = column.default is not None and not isinstance(value, list | dict)
-    return Field(
+    return EventField(
         at, column.name, replace(codec.schema, default=value if has_default else None), codec.decode, value
     )
 
@@ -112,8 +112,8 @@ class Table:
         relation: Relation,
         *,
         prefix: str,
-        fields: Sequence[Field],
-        key: Sequence[Field],
+        fields: Sequence[EventField],
+        key: Sequence[EventField],
         identity: Sequence[int],
         placeholder: str,
     ) -> None:
@@ -151,7 +151,7 @@ class Table:
             {field.name: replace(field.schema, optional=True, default=None) for field in self.fields}
         )
 
-    def values(self, row: Row, fields: Sequence[Field], *, is_partial: bool = False) -> dict[str, Any]:
+    def values(self, row: Row, fields: Sequence[EventField], *, is_partial: bool = False) -> dict[str, Any]:
         """Decode these fields of a row. Raises DataError."""
         values = {}
         for field in fields:

@@ -17,7 +17,7 @@ from ottla.connect.connectors.typed_fields.logical_types import BITS, MICRO_INST
 _DIGITS: Final = ((2, Type.INT8), (4, Type.INT16), (9, Type.INT32), (18, Type.INT64))
 
 
-class Field(NamedTuple):
+class ColumnField(NamedTuple):
     """How a column appears in records."""
 
     schema: Schema
@@ -34,13 +34,13 @@ class Fields:
     numeric_mapping: str
     timestamp_granularity: str
 
-    def of(self, column: Any) -> Field:
+    def of(self, column: Any) -> ColumnField:
         """Return the field for a SQLAlchemy type. A type that Connect does not have becomes a string."""
         match kind := kind_of(column, self.dialect):
             case "array":
                 schema, convert = self.of(column.item_type)
                 array = Schema(Type.ARRAY, value_schema=schema.as_optional())
-                return Field(
+                return ColumnField(
                     array, convert and (lambda values: [None if v is None else convert(v) for v in values])
                 )
             case "integer":
@@ -48,7 +48,7 @@ class Fields:
             case "decimal":
                 return self._numeric(column.precision, column.scale)
             case "bits" if self.dialect == "mysql":
-                return Field(Schema(Type.BOOLEAN), any) if column.length == 1 else _BITS
+                return ColumnField(Schema(Type.BOOLEAN), any) if column.length == 1 else _BITS
             case "date" | "timestamp":
                 field = _DATE if kind == "date" else self._timestamp(UTC if column.timezone else self.zone)
                 return _with_zero_as_null(field) if self.dialect == "mysql" else field
@@ -56,43 +56,43 @@ class Fields:
                 return _TEXT
         return _SIMPLE.get(kind, _TEXT)
 
-    def _integer(self, column: Any) -> Field:
+    def _integer(self, column: Any) -> ColumnField:
         is_unsigned = getattr(column, "unsigned", False)
         if is_unsigned and isinstance(column, sa.BigInteger):
-            return Field(decimal_schema(0), Decimal)
+            return ColumnField(decimal_schema(0), Decimal)
         if is_unsigned or self.dialect == "sqlite" or isinstance(column, sa.BigInteger | postgresql.OID):
-            return Field(Schema(Type.INT64))
-        return Field(Schema(Type.INT16 if isinstance(column, sa.SmallInteger) else Type.INT32))
+            return ColumnField(Schema(Type.INT64))
+        return ColumnField(Schema(Type.INT16 if isinstance(column, sa.SmallInteger) else Type.INT32))
 
-    def _numeric(self, precision: int | None, scale: int | None) -> Field:
+    def _numeric(self, precision: int | None, scale: int | None) -> ColumnField:
         mapping = self.numeric_mapping
         if precision is None:  # each value has its own scale, which a schema can't express
-            return Field(Schema(Type.FLOAT64), float) if mapping == "best_fit_eager_double" else _TEXT
+            return ColumnField(Schema(Type.FLOAT64), float) if mapping == "best_fit_eager_double" else _TEXT
         fitting = next((kind for digits, kind in _DIGITS if precision <= digits), None)
         if mapping != "none" and fitting and not scale:
-            return Field(Schema(fitting), int)
+            return ColumnField(Schema(fitting), int)
         if scale and (mapping == "best_fit_eager_double" or (mapping == "best_fit" and fitting)):
-            return Field(Schema(Type.FLOAT64), float)
-        return Field(decimal_schema(scale or 0), lambda value: Decimal(str(value)))
+            return ColumnField(Schema(Type.FLOAT64), float)
+        return ColumnField(decimal_schema(scale or 0), lambda value: Decimal(str(value)))
 
-    def _timestamp(self, zone: tzinfo) -> Field:
+    def _timestamp(self, zone: tzinfo) -> ColumnField:
         def instant(value: Any) -> datetime:
             moment = value if isinstance(value, datetime) else datetime.fromisoformat(value)
             return (moment if moment.tzinfo else moment.replace(tzinfo=zone)).astimezone(UTC)
 
         if self.timestamp_granularity == "connect_logical":
-            return Field(TIMESTAMP_SCHEMA, instant)
+            return ColumnField(TIMESTAMP_SCHEMA, instant)
         schema, factor = (
             (NANO_INSTANT, 1000) if self.timestamp_granularity == "nanos_long" else (MICRO_INSTANT, 1)
         )
         epoch = EPOCH.replace(tzinfo=UTC)
-        return Field(schema, lambda value: (instant(value) - epoch) // timedelta.resolution * factor)
+        return ColumnField(schema, lambda value: (instant(value) - epoch) // timedelta.resolution * factor)
 
 
-def _with_zero_as_null(field: Field) -> Field:
+def _with_zero_as_null(field: ColumnField) -> ColumnField:
     """Read 0000-00-00 as null. It is MariaDB's value for a missing date, also in a NOT NULL column."""
     convert = field.convert or unchanged
-    return Field(
+    return ColumnField(
         field.schema.as_optional(),
         lambda value: None if isinstance(value, str) and not value.strip("0-:. ") else convert(value),
     )
@@ -110,15 +110,15 @@ def _text(value: Any) -> Any:
     return format(value, "f") if isinstance(value, Decimal) else str(value)
 
 
-_TEXT: Final = Field(Schema(Type.STRING), _text)
-_DATE: Final = Field(DATE_SCHEMA, lambda value: date.fromisoformat(str(value)))
-_BITS: Final = Field(BITS, lambda data: data[::-1])
-_SIMPLE: Final[dict[Kind, Field]] = {
-    "boolean": Field(Schema(Type.BOOLEAN), {0: False, 1: True}.__getitem__),
-    "year": Field(Schema(Type.INT16)),
-    "float32": Field(Schema(Type.FLOAT32)),
-    "float64": Field(Schema(Type.FLOAT64)),
-    "text": Field(Schema(Type.STRING)),
-    "binary": Field(Schema(Type.BYTES)),
-    "time": Field(TIME_SCHEMA, _time),
+_TEXT: Final = ColumnField(Schema(Type.STRING), _text)
+_DATE: Final = ColumnField(DATE_SCHEMA, lambda value: date.fromisoformat(str(value)))
+_BITS: Final = ColumnField(BITS, lambda data: data[::-1])
+_SIMPLE: Final[dict[Kind, ColumnField]] = {
+    "boolean": ColumnField(Schema(Type.BOOLEAN), {0: False, 1: True}.__getitem__),
+    "year": ColumnField(Schema(Type.INT16)),
+    "float32": ColumnField(Schema(Type.FLOAT32)),
+    "float64": ColumnField(Schema(Type.FLOAT64)),
+    "text": ColumnField(Schema(Type.STRING)),
+    "binary": ColumnField(Schema(Type.BYTES)),
+    "time": ColumnField(TIME_SCHEMA, _time),
 }

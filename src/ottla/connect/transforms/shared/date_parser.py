@@ -6,7 +6,7 @@ from datetime import date
 from typing import Final
 
 from ottla.connect.converters.values.times import DAY_MS, to_ms
-from ottla.java.date_format import MONTHS, WEEKDAYS, Field
+from ottla.java.date_format import MONTHS, WEEKDAYS, PatternField
 
 _NUMBER: Final = re.compile(r"-?\d{1,18}")
 _BLANKS: Final = re.compile(r"[ \t]*")
@@ -52,7 +52,7 @@ _ISO_OFFSETS: Final = [
 _SAME_AS: Final = {"L": "M", "u": "E", "k": "H", "K": "h", "Z": "z", "X": "z"}
 
 
-def parse_date(pattern: Sequence[Field | str], text: str, this_year: int) -> int:
+def parse_date(pattern: Sequence[PatternField | str], text: str, this_year: int) -> int:
     """Return the milliseconds since 1970.
 
     A two-digit year is placed in the century that began 80 years ago. Raises ValueError.
@@ -67,7 +67,7 @@ def parse_date(pattern: Sequence[Field | str], text: str, this_year: int) -> int
             continue
         start = _BLANKS.match(text, position).end()  # type: ignore[union-attr]  # it matches the empty text
         if part.is_number:
-            is_adjacent = isinstance(following, Field) and following.is_number
+            is_adjacent = isinstance(following, PatternField) and following.is_number
             number, position = _number(text, start, position + part.width if is_adjacent else None)
             if part.letter in "yY" and part.width <= 2 and position - start == 2 and number >= 0:
                 number = this_year - 80 + (number - this_year + 80) % 100
@@ -88,7 +88,7 @@ def _number(text: str, start: int, end: int | None) -> tuple[int, int]:
     return int(found[0]), found.end()
 
 
-def _word(field: Field, text: str, start: int) -> tuple[int, int]:
+def _word(field: PatternField, text: str, start: int) -> tuple[int, int]:
     """Return the number that a name stands for, or the minutes of a time zone, and the end of the text."""
     letter = _SAME_AS.get(field.letter, field.letter)
     offset = _ISO_OFFSETS[field.width - 1] if field.letter == "X" else _OFFSET

@@ -10,7 +10,7 @@ from ottla.protocol.security_protocol import SecurityProtocol
 from ottla.server.config.broker_checks import check_values, log_dirs
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.definitions import BROKER, OWN_BROKER
-from ottla.server.config.listeners import Endpoint, Listeners, read_listeners
+from ottla.server.config.listeners import ConfiguredEndpoint, Listeners, read_listeners
 from ottla.server.config.misspelt import unknown_names
 from ottla.server.core.raft.voters import Address
 from ottla.server.network.listener import Listener
@@ -116,8 +116,8 @@ def _with_synonyms(properties: Mapping[str, str]) -> dict[str, str]:
     return given
 
 
-def _listeners(endpoints: Iterable[Endpoint], listeners: Listeners) -> tuple[Listener, ...]:
-    def kind(endpoint: Endpoint) -> Literal["broker", "controller"]:
+def _listeners(endpoints: Iterable[ConfiguredEndpoint], listeners: Listeners) -> tuple[Listener, ...]:
+    def kind(endpoint: ConfiguredEndpoint) -> Literal["broker", "controller"]:
         return "controller" if endpoint.listener in listeners.controller_names else "broker"
 
     return tuple(

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ottla.server.node.monitoring.scrapes import Scrapes
 
 
-class Endpoint:
+class MetricsEndpoint:
     """The pages at `ottla.metrics.listener`."""
 
     def __init__(

@@ -16,7 +16,7 @@ from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.current_leader import leader_endpoints, set_leaders
 from ottla.server.requests.permissions import check_group
-from ottla.server.runtime.shares.share_partition_leader import Failure
+from ottla.server.runtime.shares.share_partition_leader import PartitionFailure
 
 _MEMBER_ID_MAX: Final = 36
 _RENEWAL_FROM: Final = 2
@@ -24,7 +24,7 @@ _NOT_LEADER: Final[frozenset[int]] = frozenset(
     {ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH}
 )
 MemberRequest = ShareFetchRequest | ShareAcknowledgeRequest
-Results = Mapping[SharePartitionKey, Failure | None]
+Results = Mapping[SharePartitionKey, PartitionFailure | None]
 
 
 def check_member(request: MemberRequest, context: RequestContext) -> tuple[str, str]:
@@ -55,7 +55,7 @@ def acknowledge(
     """Accept the acknowledgements in a request. Return the failures of all partitions in the request."""
     types = len(AcknowledgeType) if context.version >= _RENEWAL_FROM else AcknowledgeType.RENEW.value
     allowed = frozenset(range(types)) - (frozenset() if request.is_renew_ack else {AcknowledgeType.RENEW})
-    results: dict[SharePartitionKey, Deferred[Failure | None]] = {}
+    results: dict[SharePartitionKey, Deferred[PartitionFailure | None]] = {}
     for topic in request.topics:
         for data in topic.partitions:
             key = SharePartitionKey(group_id, topic.topic_id, data.partition_index)
@@ -67,7 +67,7 @@ def acknowledge(
     return all_of(list(results.values())).then(partial(_by_key, list(results)))
 
 
-def _by_key(keys: list[SharePartitionKey], failures: list[Failure | None]) -> Results:
+def _by_key(keys: list[SharePartitionKey], failures: list[PartitionFailure | None]) -> Results:
     return dict(zip(keys, failures, strict=True))
 
 
@@ -77,16 +77,16 @@ def _acknowledge(
     batches: list[Acknowledgement],
     allowed: frozenset[int],
     context: RequestContext,
-) -> Deferred[Failure | None]:
+) -> Deferred[PartitionFailure | None]:
     error = partition_error(key, context)
     if error is not ErrorCode.UNKNOWN_TOPIC_ID and not _are_valid(batches, allowed):
         error = ErrorCode.INVALID_REQUEST
     if error or not batches:
-        return settled(Failure(error) if error else None)
+        return settled(PartitionFailure(error) if error else None)
     leader = context.broker.share_partitions().find(key)
     if leader is None:
         error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        return settled(Failure(error, error.text))
+        return settled(PartitionFailure(error, error.text))
     return leader.acknowledge(member_id, batches)
 
 

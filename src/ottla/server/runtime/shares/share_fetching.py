@@ -9,7 +9,7 @@ from ottla.server.core.shares.partition_key import SharePartitionKey
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 from ottla.server.runtime.shares.found_records import FoundRecords
-from ottla.server.runtime.shares.share_partition_leader import Failure, SharePartitionLeader
+from ottla.server.runtime.shares.share_partition_leader import PartitionFailure, SharePartitionLeader
 
 
 class ShareFetchParams(NamedTuple):
@@ -29,7 +29,7 @@ class ShareFetched(NamedTuple):
     """The result for one partition."""
 
     key: SharePartitionKey
-    failure: Failure | None = None
+    failure: PartitionFailure | None = None
     found: FoundRecords | None = None
 
 
@@ -134,4 +134,4 @@ class PendingShareFetch:
 
 
 def refused(key: SharePartitionKey, error: ErrorCode) -> ShareFetched:
-    return ShareFetched(key, Failure(error))
+    return ShareFetched(key, PartitionFailure(error))

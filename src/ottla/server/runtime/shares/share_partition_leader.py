@@ -55,7 +55,7 @@ _UNAVAILABLE: Final = frozenset(
 )
 
 
-class Failure(NamedTuple):
+class PartitionFailure(NamedTuple):
     """The error of a partition, for the client."""
 
     error: ErrorCode
@@ -89,7 +89,7 @@ class SharePartitionLeader:
         self._clock = clock
         self._deadlines = deadlines
         self._workers = workers
-        self.failure: Failure | None = None
+        self.failure: PartitionFailure | None = None
         """Why this object is closed, or None while it is in use."""
         self._state: SharePartition | None = None
         """The delivery state, or None until it is loaded from the share coordinator."""
@@ -118,7 +118,7 @@ class SharePartitionLeader:
     def close(self, error: ErrorCode, message: str | None = None) -> None:
         """Stop deliveries. The next request loads the state again."""
         if self.failure is None:
-            self.failure = Failure(error, message)
+            self.failure = PartitionFailure(error, message)
             self.partition.unwatch(self)
             if self._deadline is not None:
                 self._deadline.cancel()
@@ -203,18 +203,18 @@ class SharePartitionLeader:
 
     def acknowledge(
         self, member_id: str, acknowledgements: Sequence[Acknowledgement]
-    ) -> Deferred[Failure | None]:
+    ) -> Deferred[PartitionFailure | None]:
         """Accept the acknowledgements of a member. The result is available when they are stored."""
         if self._state is None:
-            return settled(Failure(ErrorCode.INVALID_RECORD_STATE))
+            return settled(PartitionFailure(ErrorCode.INVALID_RECORD_STATE))
         self._state.settings = self._settings().delivery
         try:
             write = self._state.acknowledge(member_id, acknowledgements, self._clock.mono_ms())
         except ApiError as error:
-            return settled(Failure(error.code, str(error)))
+            return settled(PartitionFailure(error.code, str(error)))
         return self._store(write)
 
-    def release(self, member_id: str) -> Deferred[Failure | None]:
+    def release(self, member_id: str) -> Deferred[PartitionFailure | None]:
         """Make the records of a member that has left available to the other members."""
         return self._store(None if self._state is None else self._state.release(member_id))
 
@@ -263,12 +263,12 @@ class SharePartitionLeader:
                 return found.offset
         return self.partition.high_watermark
 
-    def _store(self, write: StateWrite | None) -> Deferred[Failure | None]:
+    def _store(self, write: StateWrite | None) -> Deferred[PartitionFailure | None]:
         """Write a state change to the share coordinator. Without a change, the result is immediate."""
         self._schedule_expiry()
         if write is None:
             return settled(None)
-        stored: Deferred[Failure | None] = Deferred()
+        stored: Deferred[PartitionFailure | None] = Deferred()
 
         def on_result(result: write_share_group_state_response.PartitionResult) -> None:
             self._open_writes -= 1
@@ -286,7 +286,7 @@ class SharePartitionLeader:
         self._states.submit(WriteState(self.key, data)).read(on_result)
         return stored
 
-    def _on_stored(self, write: StateWrite, error: ErrorCode, message: str | None) -> Failure | None:
+    def _on_stored(self, write: StateWrite, error: ErrorCode, message: str | None) -> PartitionFailure | None:
         if self._state is not None and write.id != NO_WRITE:
             self._state.finish_write(write.id, is_stored=not error)
         failure = _failure(error, message) if error else None
@@ -359,10 +359,10 @@ class SharePartitionLeader:
         self._wake()
 
 
-def _failure(error: ErrorCode, message: str | None) -> Failure:
+def _failure(error: ErrorCode, message: str | None) -> PartitionFailure:
     """Return the error for clients after an error of the share coordinator."""
     if error in _UNAVAILABLE:
-        return Failure(ErrorCode.COORDINATOR_NOT_AVAILABLE, message)
+        return PartitionFailure(ErrorCode.COORDINATOR_NOT_AVAILABLE, message)
     if error in _FENCED:
-        return Failure(ErrorCode.NOT_LEADER_OR_FOLLOWER, message)
-    return Failure(error if error in _GONE else ErrorCode.UNKNOWN_SERVER_ERROR, message)
+        return PartitionFailure(ErrorCode.NOT_LEADER_OR_FOLLOWER, message)
+    return PartitionFailure(error if error in _GONE else ErrorCode.UNKNOWN_SERVER_ERROR, message)

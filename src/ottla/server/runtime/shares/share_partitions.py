@@ -18,7 +18,7 @@ from ottla.server.runtime.loop.workers import Workers
 from ottla.server.runtime.partitions.partitions import Partitions
 from ottla.server.runtime.peers.dead_letter_queues import DeadLetterQueues
 from ottla.server.runtime.peers.share_states import ShareStates
-from ottla.server.runtime.shares.share_partition_leader import Failure, SharePartitionLeader
+from ottla.server.runtime.shares.share_partition_leader import PartitionFailure, SharePartitionLeader
 
 _WITH_DEAD_LETTERS: Final = 2
 """The level of `share.version` that enables dead-letter queues."""
@@ -98,7 +98,7 @@ class SharePartitions:
         for session in self.sessions.of_connection(connection):
             self.leave(session)
 
-    def _drop_unused(self, group_id: str, failures: list[Failure | None]) -> None:
+    def _drop_unused(self, group_id: str, failures: list[PartitionFailure | None]) -> None:
         """Forget the state of a group that has no member on this broker.
 
         The share coordinator still stores the state.

@@ -35,7 +35,7 @@ from ottla.server.requests.data.share_requests import (
 )
 from ottla.server.runtime.shares.found_records import FoundRecords
 from ottla.server.runtime.shares.share_fetching import PendingShareFetch, ShareFetched, ShareFetchParams
-from ottla.server.runtime.shares.share_partition_leader import Failure, SharePartitionLeader
+from ottla.server.runtime.shares.share_partition_leader import PartitionFailure, SharePartitionLeader
 
 _STRICT_MODE: Final = 1
 """The value on the wire for `share.acquire.mode=record_limit`."""
@@ -138,13 +138,13 @@ def _fetch(
     errors = {key: partition_error(key, context) for key in keys[start:] + keys[:start]}
     if sum(map(bool, errors.values())) > _USELESS_MAX:
         context.broker.share_partitions().leave(session)
-        return settled([ShareFetched(key, Failure(error)) for key, error in errors.items() if error])
+        return settled([ShareFetched(key, PartitionFailure(error)) for key, error in errors.items() if error])
     for key, error in errors.items():
         found = error or context.broker.share_partitions().open(key)
         if isinstance(found, SharePartitionLeader):
             leaders.append(found)
         else:
-            refused.append(ShareFetched(key, Failure(found)))
+            refused.append(ShareFetched(key, PartitionFailure(found)))
     max_bytes = min(request.max_bytes, context.broker.settings.fetch_max_bytes)
     quotas = context.quotas
     max_bytes = min(max_bytes, context.response_memory.fetch_bytes_max)
@@ -208,7 +208,9 @@ def _response(results: Results, fetched: list[ShareFetched], *, is_complete: boo
     )
 
 
-def _partition(key: SharePartitionKey, failure: Failure | None, found: FoundRecords | None) -> PartitionData:
+def _partition(
+    key: SharePartitionKey, failure: PartitionFailure | None, found: FoundRecords | None
+) -> PartitionData:
     data = PartitionData(partition_index=key.partition, records=b"")
     if failure is not None:
         data.error_code, data.error_message = failure
