@@ -27,11 +27,11 @@ from ottla.client.core.consumer.protocol import decode_subscription
 from ottla.overview.brokers import FAILURES, call_once
 from ottla.protocol.errors import ApiError, KafkaError
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.member_epochs import LEAVING_FOR_RESTART
 from ottla.protocol.wire.primitives import ProtocolError
 
 Result = TypeVar("Result")
 _GROUPS_PER_REQUEST: Final = 200
-_STOPPED_EPOCH: Final = -2
 
 
 class Member(NamedTuple):
@@ -160,7 +160,7 @@ def _consumers(group: DescribedGroup, topics: Iterable[Iterable[str]]) -> tuple[
             tuple(its),
             member.instance_id,
             member.target,
-            has_stopped=member.epoch == _STOPPED_EPOCH,
+            has_stopped=member.epoch == LEAVING_FOR_RESTART,
         )
         for member, its in zip(group.members, topics, strict=True)
     )
@@ -219,7 +219,7 @@ def _streams_members(group: DescribedStreamsGroup, part: Any) -> tuple[Member, .
             assignment=partitions(member.tasks.active),
             topics=topics,
             target=partitions(member.target.active),
-            has_stopped=member.epoch == _STOPPED_EPOCH,
+            has_stopped=member.epoch == LEAVING_FOR_RESTART,
         )
         for member in group.members
     )

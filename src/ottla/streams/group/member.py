@@ -12,6 +12,7 @@ from ottla.client.core.call import COORDINATOR_RETRIABLE, error_code
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.member_epochs import JOINING, LEAVING, LEAVING_FOR_RESTART
 from ottla.protocol.wire.messages import streams_group_heartbeat_request as messages
 from ottla.protocol.wire.messages.streams_group_heartbeat_request import (
     StreamsGroupHeartbeatRequest,
@@ -38,9 +39,6 @@ from ottla.streams.group.tasks import (
     write_tasks,
 )
 
-_JOIN: Final = 0
-_LEAVE: Final = -1
-_LEAVE_FOR_RESTART: Final = -2
 _MEMBERSHIP_LOST: Final = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH})
 _FIRST_INTERVAL_MS: Final = 100
 _COPYING_INTERVAL_MS: Final = 250
@@ -74,7 +72,7 @@ class StreamsMember:
 
     def __init__(self, description: MemberDescription) -> None:
         self._description = description
-        self._epoch = _JOIN
+        self._epoch = JOINING
         self.assigned: Tasks | None = None
         """The tasks to run, or None before the first assignment. An assignment can be empty."""
         self.owned = NO_TASKS
@@ -139,7 +137,7 @@ class StreamsMember:
             instance_id=own.instance_id,
             endpoint_information_epoch=self._endpoints_epoch,
         )
-        if self._epoch == _JOIN:
+        if self._epoch == JOINING:
             request.rebalance_timeout_ms = own.rebalance_timeout_ms
             request.topology = own.topology
             request.process_id = own.process_id
@@ -173,7 +171,7 @@ class StreamsMember:
         times out.
         """
         own = self._description
-        epoch = _LEAVE_FOR_RESTART if returns and own.instance_id is not None else _LEAVE
+        epoch = LEAVING_FOR_RESTART if returns and own.instance_id is not None else LEAVING
         return StreamsGroupHeartbeatRequest(
             group_id=own.group_id, member_id=own.member_id, instance_id=own.instance_id, member_epoch=epoch
         )
@@ -234,7 +232,7 @@ class StreamsMember:
 
     def lose_tasks(self) -> None:
         """Called when the member has left the group or was removed. It stops all tasks and joins again."""
-        self._epoch = _JOIN
+        self._epoch = JOINING
         self.assigned = NO_TASKS
         self._confirmed = None
         self._unchanged_heartbeats = 0

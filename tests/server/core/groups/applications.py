@@ -3,8 +3,8 @@
 from typing import Any
 
 from ottla.protocol.config_resource import ConfigResourceType
+from ottla.protocol.member_epochs import JOINING, LEAVING
 from ottla.protocol.wire.messages.config_record import ConfigRecord
-from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING
 from ottla.server.core.groups.streams.heartbeat import HeartbeatResponse, StreamsHeartbeat
 from ottla.server.core.groups.tasks.task import NO_TASKS, TaskId, TaskIds, Tasks
 from ottla.server.core.groups.tasks.topology import InternalTopic, Subtopology, Topology

@@ -11,6 +11,7 @@ from typing import Any
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Ticket, TopicIdPartition, TopicPartition
+from ottla.protocol.member_epochs import JOINING, LEAVING, LEAVING_FOR_RESTART
 from ottla.protocol.wire.messages.consumer_protocol_subscription import ConsumerProtocolSubscription
 from ottla.protocol.wire.messages.consumer_protocol_subscription import TopicPartition as Owned
 from ottla.server.core.groups.classic.leave import LeavingMember
@@ -18,7 +19,6 @@ from ottla.server.core.groups.classic.responses import Joined, Synced
 from ottla.server.core.groups.config import GroupsConfig
 from ottla.server.core.groups.consumer.heartbeat import HeartbeatResponse
 from ottla.server.core.groups.consumer_protocol import decode_assignment, encode_assignment
-from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING, LEAVING_FOR_RESTART
 from ottla.server.core.groups.types.classic import Protocol
 from ottla.server.core.groups.types.consumer import ConsumerGroup
 from ottla.server.core.state_machine.decision import CommandRefused

@@ -3,11 +3,12 @@
 from typing import Any
 
 from ottla.protocol.ids import TopicIdPartition
+from ottla.protocol.member_epochs import JOINING, LEAVING
 from ottla.protocol.wire.messages.partition_record import PartitionRecord
 from ottla.protocol.wire.messages.register_broker_record import RegisterBrokerRecord
 from ottla.protocol.wire.messages.topic_record import TopicRecord
 from ottla.server.core.groups.consumer.heartbeat import ConsumerHeartbeat, HeartbeatResponse
-from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING, Partitions
+from ottla.server.core.groups.modern.member_assignment import Partitions
 from ottla.server.core.groups.types.consumer import ConsumerGroup
 from ottla.server.core.metadata.image import EMPTY, MetadataImage, Provenance
 from ottla.server.core.metadata.replay import apply

@@ -12,9 +12,9 @@ from random import Random
 from typing import Any
 
 from ottla.protocol.errors import ErrorCode
+from ottla.protocol.member_epochs import JOINING, LEAVING, LEAVING_FOR_RESTART
 from ottla.server.core.groups.config import GroupsConfig
 from ottla.server.core.groups.delete_group import DeleteGroup
-from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING, LEAVING_FOR_RESTART
 from ottla.server.core.groups.offsets.commit import CommitOffsets
 from ottla.server.core.groups.records import encode_record
 from ottla.server.core.groups.streams.heartbeat import HeartbeatResponse, StreamsHeartbeat

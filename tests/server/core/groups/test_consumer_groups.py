@@ -3,10 +3,11 @@
 import pytest
 
 from ottla.protocol.errors import ErrorCode
+from ottla.protocol.member_epochs import LEAVING_FOR_RESTART
 from ottla.protocol.wire.messages.partition_record import PartitionRecord
 from ottla.server.core.groups.consumer.heartbeat import HeartbeatResponse
 from ottla.server.core.groups.delete_group import DeleteGroup
-from ottla.server.core.groups.modern.member_assignment import LEAVING_FOR_RESTART, MemberState
+from ottla.server.core.groups.modern.member_assignment import MemberState
 from ottla.server.core.groups.offsets.delete import DeleteOffsets
 from ottla.server.core.metadata.replay import apply
 from tests.server.core.groups.consumers import (

@@ -2,9 +2,9 @@
 
 import pytest
 
+from ottla.protocol.member_epochs import LEAVING
 from ottla.server.core.groups.classic.leave import LeavingMember
 from ottla.server.core.groups.list_groups import ListGroups
-from ottla.server.core.groups.modern.member_assignment import LEAVING
 from tests.server.core.groups.consumers import heartbeat, join, with_topics
 from tests.server.core.groups.coordinator import Coordinator
 from tests.server.core.groups.members import a_stable_group, leaves

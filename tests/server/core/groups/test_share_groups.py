@@ -5,11 +5,12 @@ from typing import Any
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicIdPartition
+from ottla.protocol.member_epochs import JOINING, LEAVING
 from ottla.server.core.groups.classic.responses import Joined
 from ottla.server.core.groups.config import SHARE_DEFAULTS, GroupSetting
 from ottla.server.core.groups.delete_group import DeleteGroup
 from ottla.server.core.groups.modern.assignor import Subscriber
-from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING, Partitions
+from ottla.server.core.groups.modern.member_assignment import Partitions
 from ottla.server.core.groups.share.heartbeat import ShareHeartbeat, ShareHeartbeatResponse
 from ottla.server.core.groups.share.initialize import PartitionsInitialized
 from ottla.server.core.groups.share.simple import assign_shared

@@ -8,10 +8,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ottla.protocol.errors import ErrorCode
+from ottla.protocol.member_epochs import LEAVING_FOR_RESTART
 from ottla.server.core.groups.classic.responses import Joined
 from ottla.server.core.groups.config import GroupSetting
 from ottla.server.core.groups.delete_group import DeleteGroup
-from ottla.server.core.groups.modern.member_assignment import LEAVING_FOR_RESTART
 from ottla.server.core.groups.offsets.delete import DeleteOffsets
 from ottla.server.core.groups.tasks.task import Tasks
 from ottla.server.core.groups.tasks.topic_plan import StreamsStatusCode

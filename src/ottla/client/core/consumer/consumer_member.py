@@ -14,16 +14,13 @@ from ottla.client.core.consumer.protocol import by_topic
 from ottla.client.core.consumer.settings import ConsumerSettings
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.member_epochs import JOINING, LEAVING, LEAVING_FOR_RESTART
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages import consumer_group_heartbeat_request as requests
 from ottla.protocol.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest
 from ottla.protocol.wire.messages.consumer_group_heartbeat_response import ConsumerGroupHeartbeatResponse
 from ottla.protocol.wire.messages.leave_group_request import LeaveGroupRequest, MemberIdentity
 
-_JOIN = 0
-_LEAVE = -1
-_LEAVE_STATIC = -2
-"""Special member epochs of a heartbeat. The group keeps the partitions of a static member for a while."""
 _COORDINATOR_LOST = frozenset(
     {
         ErrorCode.NOT_COORDINATOR,
@@ -53,7 +50,7 @@ class ConsumerMember:
         self._topic_id = topic_id
         self._topic_name = topic_name
         self.member_id = member_id
-        self.generation = _JOIN
+        self.generation = JOINING
         """The member epoch."""
         self.owned: tuple[TopicPartition, ...] = ()
         self._topics: tuple[str, ...] = ()
@@ -81,7 +78,7 @@ class ConsumerMember:
     @property
     def needs_description(self) -> bool:
         """Whether to describe the group: heartbeats do not tell if another member holds back partitions."""
-        return self.generation != _JOIN and not self.owned and self._spare_epoch != self.generation
+        return self.generation != JOINING and not self.owned and self._spare_epoch != self.generation
 
     def mark_spare(self) -> None:
         """Called when the description of the group shows that no partition is on its way to this member."""
@@ -95,7 +92,7 @@ class ConsumerMember:
     @property
     def _is_needed(self) -> bool:
         """Whether to send heartbeats. A member whose pattern matches no topic does not join, but stays."""
-        return bool(self._topics) or self.generation != _JOIN
+        return bool(self._topics) or self.generation != JOINING
 
     def classic_member_after(self, code: ErrorCode) -> ClassicMember | None:
         """Return the member that replaces this one after a fatal error, if the classic protocol may work."""
@@ -200,9 +197,9 @@ class ConsumerMember:
     def leave(self, reason: str = "") -> Message | None:
         """Return the heartbeat that leaves the group."""
         request = self.heartbeat()
-        request.member_epoch = _LEAVE if self._settings.group_instance_id is None else _LEAVE_STATIC
+        request.member_epoch = LEAVING if self._settings.group_instance_id is None else LEAVING_FOR_RESTART
         self.owned = ()
-        self.generation = _JOIN
+        self.generation = JOINING
         self._sends_all = True
         self._target = None
         return request
@@ -237,12 +234,12 @@ class ConsumerMember:
             self._is_starting = False
             return []
         # Without this member, the group may have been deleted, or have become a classic group again.
-        is_group_gone = code is ErrorCode.GROUP_ID_NOT_FOUND and self.generation != _JOIN
+        is_group_gone = code is ErrorCode.GROUP_ID_NOT_FOUND and self.generation != JOINING
         if code not in _MEMBERSHIP_LOST and not is_group_gone:
             raise ApiError(code, message)
         lost = self.owned
         self.owned = ()
-        self.generation = _JOIN
+        self.generation = JOINING
         self._sends_all = True
         self._target = None
         return [Lost(lost)] if lost else []

@@ -8,11 +8,10 @@ from collections.abc import Iterable
 from ottla.client.core.call import COORDINATOR_RETRIABLE, error_code
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicIdPartition
+from ottla.protocol.member_epochs import JOINING, LEAVING
 from ottla.protocol.wire.messages.share_group_heartbeat_request import ShareGroupHeartbeatRequest
 from ottla.protocol.wire.messages.share_group_heartbeat_response import ShareGroupHeartbeatResponse
 
-_JOIN = 0
-_LEAVE = -1
 _MEMBERSHIP_LOST = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH})
 
 
@@ -23,7 +22,7 @@ class ShareMember:
         self.group_id = group_id
         self.member_id = member_id
         self._rack = rack
-        self._epoch = _JOIN
+        self._epoch = JOINING
         self._topics = tuple[str, ...]()
         self._sends_topics = True
         self.assigned: set[TopicIdPartition] = set()
@@ -49,7 +48,7 @@ class ShareMember:
     def leave(self) -> ShareGroupHeartbeatRequest:
         """Return the heartbeat that leaves the group."""
         return ShareGroupHeartbeatRequest(
-            group_id=self.group_id, member_id=self.member_id, member_epoch=_LEAVE
+            group_id=self.group_id, member_id=self.member_id, member_epoch=LEAVING
         )
 
     def handle_response(self, response: ShareGroupHeartbeatResponse) -> bool:
@@ -58,7 +57,7 @@ class ShareMember:
         if code in COORDINATOR_RETRIABLE:
             return False
         if code in _MEMBERSHIP_LOST:
-            self._epoch = _JOIN
+            self._epoch = JOINING
             self._sends_topics = True
             self.assigned = set()
             return True

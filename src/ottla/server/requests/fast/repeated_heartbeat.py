@@ -11,8 +11,8 @@ from functools import partial
 from struct import Struct
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
+from ottla.protocol.member_epochs import JOINING
 from ottla.protocol.wire.primitives import Bytes, Reader
-from ottla.server.core.groups.modern.member_assignment import JOINING
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.network.receive_buffers import SIZE_BYTES
 from ottla.server.network.waiting_responses import ResponseFrame

@@ -5,6 +5,7 @@ JoinGroup and SyncGroup.
 """
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.member_epochs import JOINING
 from ottla.protocol.wire.primitives import ProtocolError
 from ottla.server.core.groups.classic.heartbeat import Heartbeat
 from ottla.server.core.groups.classic.join import JoinGroup
@@ -32,7 +33,7 @@ from ottla.server.core.groups.consumer_protocol import (
 )
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.modern.checks import check_instance
-from ottla.server.core.groups.modern.member_assignment import JOINING, MemberState
+from ottla.server.core.groups.modern.member_assignment import MemberState
 from ottla.server.core.groups.types.classic import CONSUMER_PROTOCOL_TYPE
 from ottla.server.core.groups.types.consumer import ClassicMetadata, ConsumerGroup
 

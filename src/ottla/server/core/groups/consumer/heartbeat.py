@@ -5,6 +5,7 @@ from typing import NamedTuple
 from ottla.protocol.authorization import PermissionCheck, allow_all
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicIdPartition
+from ottla.protocol.member_epochs import JOINING, LEAVING_FOR_RESTART
 from ottla.protocol.wire.messages.consumer_group_partition_metadata_key import (
     ConsumerGroupPartitionMetadataKey,
 )
@@ -26,13 +27,7 @@ from ottla.server.core.groups.consumer.upgrade import upgrade
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.last_rebalance import new_topics
 from ottla.server.core.groups.modern.checks import check_epoch, check_instance, check_size, check_topic_count
-from ottla.server.core.groups.modern.member_assignment import (
-    JOINING,
-    LEAVING_FOR_RESTART,
-    MemberAssignment,
-    MemberState,
-    Partitions,
-)
+from ottla.server.core.groups.modern.member_assignment import MemberAssignment, MemberState, Partitions
 from ottla.server.core.groups.modern.reconcile import Heartbeat, TargetAssignment, reconcile
 from ottla.server.core.groups.modern.topic_hash import hash_of_topics
 from ottla.server.core.groups.records import tombstone

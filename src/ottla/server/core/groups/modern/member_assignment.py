@@ -13,13 +13,6 @@ PartitionEpochs = Mapping[TopicIdPartition, int]
 """Partitions with the member epoch in which the member got each of them."""
 NO_PARTITIONS: Final[Partitions] = frozenset()
 
-JOINING: Final = 0
-"""The member epoch in the first heartbeat."""
-LEAVING: Final = -1
-"""The member epoch in the last heartbeat."""
-LEAVING_FOR_RESTART: Final = -2
-"""The member epoch in the last heartbeat of a static member that will return."""
-
 
 class MemberState(IntEnum):
     """A member's reconciliation state. The values are the numbers in Kafka's records."""

@@ -3,17 +3,12 @@
 from typing import NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.member_epochs import JOINING, LEAVING
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.last_rebalance import new_topics
 from ottla.server.core.groups.modern.assignor import Subscriber
 from ottla.server.core.groups.modern.checks import check_size, check_topic_count, has_recent_target
-from ottla.server.core.groups.modern.member_assignment import (
-    JOINING,
-    LEAVING,
-    MemberAssignment,
-    MemberState,
-    Partitions,
-)
+from ottla.server.core.groups.modern.member_assignment import MemberAssignment, MemberState, Partitions
 from ottla.server.core.groups.modern.topic_hash import hash_of_topics
 from ottla.server.core.groups.share.initialize import UninitializedPartition, uninitialized_partitions
 from ottla.server.core.groups.share.members import (

@@ -4,9 +4,9 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.member_epochs import JOINING, LEAVING_FOR_RESTART
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.modern.checks import check_epoch, check_instance, check_size
-from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING_FOR_RESTART
 from ottla.server.core.groups.modern.topic_hash import hash_of_topics
 from ottla.server.core.groups.streams.assignment import update_assignment
 from ottla.server.core.groups.streams.endpoints import EndpointTasks, endpoint_tasks

@@ -14,6 +14,7 @@ from functools import partial
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicIdPartition
+from ottla.protocol.member_epochs import JOINING, LEAVING, LEAVING_FOR_RESTART
 from ottla.protocol.uuid import uuid_text
 from ottla.protocol.wire.messages import consumer_group_heartbeat_request
 from ottla.protocol.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest
@@ -23,13 +24,7 @@ from ottla.protocol.wire.messages.consumer_group_heartbeat_response import (
     TopicPartitions,
 )
 from ottla.server.core.groups.consumer.heartbeat import ConsumerHeartbeat, HeartbeatResponse
-from ottla.server.core.groups.modern.member_assignment import (
-    JOINING,
-    LEAVING,
-    LEAVING_FOR_RESTART,
-    Partitions,
-    by_topic,
-)
+from ottla.server.core.groups.modern.member_assignment import Partitions, by_topic
 from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext

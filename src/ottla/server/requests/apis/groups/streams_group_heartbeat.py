@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from ottla.protocol.authorization import CLUSTER, Operation
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.member_epochs import JOINING, LEAVING_FOR_RESTART
 from ottla.protocol.topics import is_internal, name_refusal
 from ottla.protocol.wire.messages import streams_group_heartbeat_response
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreatableTopicConfig
@@ -24,7 +25,6 @@ from ottla.protocol.wire.messages.streams_group_heartbeat_response import (
     StreamsGroupHeartbeatResponse,
     TopicPartition,
 )
-from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING_FOR_RESTART
 from ottla.server.core.groups.streams.endpoints import TopicPartitions
 from ottla.server.core.groups.streams.heartbeat import HeartbeatResponse, StreamsHeartbeat
 from ottla.server.core.groups.tasks.task import TaskId, TaskIds, by_subtopology

@@ -11,13 +11,14 @@ from functools import partial
 
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.member_epochs import JOINING, LEAVING
 from ottla.protocol.wire.messages.share_group_heartbeat_request import ShareGroupHeartbeatRequest
 from ottla.protocol.wire.messages.share_group_heartbeat_response import (
     Assignment,
     ShareGroupHeartbeatResponse,
     TopicPartitions,
 )
-from ottla.server.core.groups.modern.member_assignment import JOINING, LEAVING, by_topic
+from ottla.server.core.groups.modern.member_assignment import by_topic
 from ottla.server.core.groups.share.heartbeat import ShareHeartbeat, ShareHeartbeatResponse
 from ottla.server.core.groups.share.initialize import PartitionsInitialized
 from ottla.server.core.metadata.features import SHARE_VERSION
