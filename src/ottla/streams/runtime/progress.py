@@ -159,7 +159,7 @@ class Progress:
         first = self._first.pop(task.id, None)
         if first is not None and first not in self._failed:
             self._finish(first)
-        for position in (*map(position_of, replayed), *task.repeats.passed):
+        for position in (*map(position_of, replayed), *task.memo.passed):
             self._finish(position)
 
     def update(self, tasks: Collection[StreamTask], assigned: Container[str], held: Container[str]) -> None:

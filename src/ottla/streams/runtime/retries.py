@@ -28,7 +28,7 @@ from ottla.client.core.failure_policy import (
 from ottla.client.core.shared_backoff import SharedBackoff
 from ottla.client.dead_letters.requests import Requests
 from ottla.client.serdes.serde import RegistryError
-from ottla.streams.tasks.repeats import Successes
+from ottla.streams.tasks.call_memo import Successes
 from ottla.streams.topology.failures import Failure, is_fatal
 from ottla.streams.topology.work import (
     HeldResult,

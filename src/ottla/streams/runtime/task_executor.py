@@ -245,11 +245,11 @@ class TaskExecutor:
         for task, feeder in self._feeders.items():
             if task.pipeline.is_halted:
                 continue
-            if (feeder.uncommitted or task.repeats.passed) and task not in self._failed_tasks:
+            if (feeder.uncommitted or task.memo.passed) and task not in self._failed_tasks:
                 self._progress.commit(task, (replay.record for replay in self._replays.started.get(task, ())))
                 self._retries.commit(task.id, feeder.uncommitted, self._now_s())
             feeder.uncommitted = 0
-            task.repeats.after_commit()
+            task.memo.after_commit()
         self._replays.after_commit()
         if self._changed_tasks:
             self._deferring_transactions = max(0, self._deferring_transactions - 1)
@@ -355,7 +355,7 @@ class TaskExecutor:
         if isinstance(work, CacheFlush):
             _log.warning(_CACHED_CHANGE_FAILED, type(error).__name__)
             return True
-        task.repeats.forget_unused()
+        task.memo.forget_unused()
         discarded = self._feeders[task].uncommitted
         decision = self._retries.count_attempt(
             task.id, failure, discarded, self._now_s(), has_progressed=task.pipeline.has_progressed
@@ -363,7 +363,7 @@ class TaskExecutor:
         if decision.action is Action.GIVE_UP:
             return False
         if isinstance(work, TimerCall):
-            self._retries.successes[position_of(work)].timer_call = task.repeats.timer_calls.get(work.step)
+            self._retries.successes[position_of(work)].timer_call = task.memo.timer_calls.get(work.step)
         self._progress.fail(task, failure)
         _log.warning(_RETRYING, type(error).__name__, place_of(work), task.id, decision.delay_ms)
         return True
@@ -403,7 +403,7 @@ class TaskExecutor:
         if records:
             self._reader.after_batch(task)
             if failed := self._retries.successes.keys():  # a lane can pass them before the task's offset does
-                task.repeats.passed |= failed & map(position_of, records)
+                task.memo.passed |= failed & map(position_of, records)
             self._metrics.measure("process", self._now_s() - began_s, len(records))
         _warn_of_drops(task, dropped)
         has_closed_windows = task.advance(self._now_ms(), self._idle_checks.pop_result(task))

@@ -17,8 +17,8 @@ from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.disk import DiskState
 from ottla.streams.state.rocksdb import RocksState
 from ottla.streams.state.task_state import MemoryState, TaskState
+from ottla.streams.tasks.call_memo import Successes
 from ottla.streams.tasks.lanes import Lanes
-from ottla.streams.tasks.repeats import Successes
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.start_offsets import TaskStart
 from ottla.streams.topology.graph import Subtopology, Topology

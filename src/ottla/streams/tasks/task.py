@@ -14,12 +14,12 @@ from ottla.streams.processors.idling import CaughtUp
 from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.journal import Journal
 from ottla.streams.state.task_state import TaskState
+from ottla.streams.tasks.call_memo import CallMemo, Successes
 from ottla.streams.tasks.clock import TaskClock
 from ottla.streams.tasks.effects import Effects
 from ottla.streams.tasks.lanes import Lanes
 from ottla.streams.tasks.pipeline import Pipeline
 from ottla.streams.tasks.record_cache import RecordCache
-from ottla.streams.tasks.repeats import Repeats, Successes
 from ottla.streams.tasks.sources import (
     NO_TIMESTAMP,
     decoded_timestamp,
@@ -73,7 +73,7 @@ class StreamTask:
         self.current = Current(partition, CacheFlush(partition))
         self.pipeline = Pipeline(topology, subtopology, self.current)
         self.cache = RecordCache(self.current)
-        self.repeats = Repeats({} if successes is None else successes)
+        self.memo = CallMemo({} if successes is None else successes)
         self.effects = Effects(
             state if skipper is None else Journal(state), self.clock, self.pipeline, self.cache
         )

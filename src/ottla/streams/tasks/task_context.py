@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from ottla.protocol.records.records import Header
 from ottla.streams.processors.copying import with_copies
-from ottla.streams.tasks.repeats import WallTimerCall
+from ottla.streams.tasks.call_memo import WallTimerCall
 from ottla.streams.tasks.sinks import start_sink
 from ottla.streams.topology.graph import (
     ChoosingSink,
@@ -71,7 +71,7 @@ class TaskContext:
         if serdes := task.topology.cached_serdes(node.name):
             self.forward = task.cache.holding_back(self.forward, *serdes)
         if node.name in task.topology.timed_steps:
-            self.forward = self._without_repeats(self.forward)
+            self.forward = self._memoized(self.forward)
         self.only_writes = all(map(partial(_is_plain_sink, task, node), children))
         self.shared_stores = [name for name in node.stores if name in task.topology.stores_after(node.name)]
         is_reported = node.name in task.topology.reports_late
@@ -86,7 +86,7 @@ class TaskContext:
         self._task.runner.report_late(self._task.topology.reports_late[self._node.name])
 
     def isolate(self, release: ReleaseHandler) -> ReleaseHandler:
-        release = self._without_repeats(release)
+        release = self._memoized(release)
 
         def isolated(key: bytes, value: bytes | None, *others: Any) -> None:
             result = HeldResult(self._name, self.partition, key, value, self._task.current.headers)
@@ -96,10 +96,10 @@ class TaskContext:
 
     def _run_alone(self, work: TimerCall | HeldResult, steps: Callable[[], object]) -> None:
         """Run work that is retried and skipped on its own, whichever record has caused it."""
-        self._task.repeats.passed.add(position_of(work))
+        self._task.memo.passed.add(position_of(work))
         self._task.runner.begin(work, steps)
 
-    def _without_repeats(self, forward: Callable[..., None]) -> Callable[..., None]:
+    def _memoized(self, forward: Callable[..., None]) -> Callable[..., None]:
         """Wrap `forward`, so that a retry writes its earlier results instead of calling the later steps.
 
         This needs steps that have no other effect in the task. The steps can read tables, so their results
@@ -108,14 +108,14 @@ class TaskContext:
         task = self._task
         if _has_later_processor(task.topology, self._node):  # it can keep state in its attributes
             return forward
-        repeats = task.repeats
+        memo = task.memo
         effects = task.effects
 
         def forward_once(*arguments: Any) -> None:
             slot = None
-            if repeats.successes:
+            if memo.successes:
                 offsets = repr(sorted(task.offsets.items()))
-                slot = repeats.slot(
+                slot = memo.slot(
                     task.current.work, self._node.name, offsets, task.current.headers, *arguments
                 )
             if slot is None:
@@ -168,13 +168,13 @@ class TaskContext:
     def _add_wall_timer(self, interval_ms: int, function: TimerCallback) -> Timer:
         """Add a timer. If its last call has failed, it first repeats that call, with the same time."""
         task = self._task
-        successes = task.repeats.successes.get(position_of(TimerCall(self._name, task.partition)))
+        successes = task.memo.successes.get(position_of(TimerCall(self._name, task.partition)))
         failed = successes.timer_call if successes else None
         repeated_ms = [failed.now_ms] if failed and failed.interval_ms == interval_ms else []
 
         def call(now_ms: int) -> None:
             now_ms = repeated_ms.pop() if repeated_ms else now_ms
-            task.repeats.timer_calls[self._name] = WallTimerCall(interval_ms, now_ms)
+            task.memo.timer_calls[self._name] = WallTimerCall(interval_ms, now_ms)
             function(now_ms)
 
         return task.clock.wall_timers.add(

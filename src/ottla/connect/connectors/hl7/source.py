@@ -20,10 +20,10 @@ from ottla.connect.api.errors import ConnectError, DataError, TaskStopped
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.connectors.hl7.acknowledgements import Mode, acknowledge, codes_for, header_of
 from ottla.connect.connectors.hl7.dead_letters import with_dead_letters
+from ottla.connect.connectors.hl7.duplicates import DuplicateDetector, digest_of, is_offset, position_of
 from ottla.connect.connectors.hl7.frames import Frame, FrameDecoder
 from ottla.connect.connectors.hl7.inbound import Inbound, inbound_protocol
 from ottla.connect.connectors.hl7.patient_key import PatientKey
-from ottla.connect.connectors.hl7.repeats import Repeats, digest_of, is_offset, position_of
 from ottla.connect.connectors.hl7.type_header import type_header
 from ottla.connect.connectors.tls_config import ACCESS_KEYS, JAVA_TLS_KEYS, TlsServerConfig
 from ottla.schemas.hl7.batches import is_batch, parse_single, split_messages
@@ -110,7 +110,9 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
             raise ConnectError("The offsets only identify the last messages. You can delete them.")
 
     async def open(self) -> None:
-        self._repeats = Repeats(self.duplicates_window_ms, (offset for _, offset in self.task.offsets()))
+        self._duplicates = DuplicateDetector(
+            self.duplicates_window_ms, (offset for _, offset in self.task.offsets())
+        )
         self._writing: dict[str, asyncio.Event] = {}
         self._reading_large = asyncio.Lock()
         self._handlers: dict[asyncio.Task[None], Inbound] = {}
@@ -300,7 +302,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     async def _write_once(self, record: SourceRecord, digest: str) -> None:
         while digest in self._writing:  # the sender has timed out, and has connected again
             await self._writing[digest].wait()
-        if self._repeats.is_repeat(digest, now_ms := wall_ms()):
+        if self._duplicates.is_duplicate(digest, now_ms := wall_ms()):
             self.task.count_duplicate()
             return
         if self.duplicates_window_ms:
@@ -309,7 +311,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         self._writing[digest] = asyncio.Event()
         try:
             if await self.task.offer(record):
-                self._repeats.add(digest, wall_ms())
+                self._duplicates.add(digest, wall_ms())
         finally:
             self._writing.pop(digest).set()
 

@@ -49,7 +49,7 @@ class Slot(NamedTuple):
     id: _CallId
 
 
-class Repeats:
+class CallMemo:
     """One task's view of the successes of earlier attempts."""
 
     def __init__(self, successes: Mapping[Position, Successes]) -> None:

@@ -20,7 +20,7 @@ def position_of(digest: str, now_ms: int) -> tuple[Position, Position]:
     return {"slot": digest[:2]}, {"digest": digest, "time": now_ms}
 
 
-class Repeats:
+class DuplicateDetector:
     """The digests of the messages written to Kafka within the deduplication window."""
 
     def __init__(self, window_ms: int, offsets: Iterable[Position]) -> None:
@@ -28,7 +28,7 @@ class Repeats:
         stored = [(offset["digest"], offset["time"]) for offset in offsets if is_offset(offset)]
         self._written_ms = OrderedDict(sorted(stored, key=lambda entry: entry[1]))
 
-    def is_repeat(self, digest: str, now_ms: int) -> bool:
+    def is_duplicate(self, digest: str, now_ms: int) -> bool:
         return digest in self._written_ms and abs(now_ms - self._written_ms[digest]) < self._window_ms
 
     def add(self, digest: str, now_ms: int) -> None:
