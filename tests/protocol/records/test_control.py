@@ -7,14 +7,13 @@ from ottla.protocol.records.batch_builder import build_batch, empty_batch
 from ottla.protocol.records.control import (
     ControlType,
     EndTransactionMarker,
-    build_control_batch,
     build_end_transaction,
     control_key,
     control_type,
     end_transaction,
 )
 from ottla.protocol.records.invalid_record import InvalidRecord
-from ottla.protocol.records.records import Record, records
+from ottla.protocol.records.records import Record
 
 
 def a_control_batch(key: bytes, value: bytes) -> bytearray:
@@ -67,13 +66,3 @@ def test_an_invalid_marker_is_refused(key: bytes, value: bytes, message: str) ->
 
 def test_unknown_control_types_are_unknown() -> None:
     assert control_type(Record(0, 0, b"\0\0\0\x63", b"")) is ControlType.UNKNOWN
-
-
-def test_a_batch_of_the_quorum_has_its_offset_and_epoch() -> None:
-    batch = build_control_batch(
-        ControlType.LEADER_CHANGE, b"body", base_offset=9, leader_epoch=4, timestamp=1
-    )
-    header = read_header(batch)
-    (record,) = records(batch, 0, header)
-    assert (header.base_offset, header.leader_epoch, header.is_control) == (9, 4, True)
-    assert (control_type(record), record.value) == (ControlType.LEADER_CHANGE, b"body")

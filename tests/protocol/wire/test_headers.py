@@ -6,7 +6,6 @@ from hypothesis import strategies as st
 
 from ottla.protocol.wire.headers import (
     put_request_header,
-    put_response_header,
     read_header,
     read_response_header,
     request_header_version,
@@ -47,11 +46,9 @@ def test_a_request_header_matches_the_definition_of_kafka(version: int) -> None:
 
 @pytest.mark.parametrize("version", [0, 1])
 def test_a_response_header_matches_the_definition_of_kafka(version: int) -> None:
-    ours, generated = bytearray(), bytearray()
-    put_response_header(ours, 7, version)
+    generated = bytearray()
     ResponseHeader(correlation_id=7).write(generated, version)
-    assert ours == generated
-    assert read_response_header(bytes(ours), version) == (7, len(ours))
+    assert read_response_header(bytes(generated), version) == (7, len(generated))
 
 
 def test_header_versions_follow_the_flexibility_of_the_api() -> None:

@@ -8,6 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from ottla.protocol.records.invalid_record import InvalidRecord
+from ottla.protocol.records.varints import read_varint, read_varlong
 from ottla.protocol.wire.primitives import (
     ProtocolError,
     Reader,
@@ -46,13 +48,15 @@ def test_an_unsigned_varint_survives_encoding_and_decoding(value: int) -> None:
 @settings(deadline=None)
 @given(int32s)
 def test_a_varint_survives_encoding_and_decoding(value: int) -> None:
-    assert Reader(put(put_varint, value)).varint() == value
+    data = bytes(put(put_varint, value))
+    assert read_varint(data, 0) == (value, len(data))
 
 
 @settings(deadline=None)
 @given(st.integers(-(2**63), 2**63 - 1))
 def test_a_varlong_survives_encoding_and_decoding(value: int) -> None:
-    assert Reader(put(put_varlong, value)).varlong() == value
+    data = bytes(put(put_varlong, value))
+    assert read_varlong(data, 0) == (value, len(data))
 
 
 def test_varints_match_the_protocol_guide() -> None:
@@ -68,8 +72,8 @@ def test_a_varint_of_more_than_32_bits_or_without_an_end_is_refused(data: bytes)
 
 
 def test_a_varlong_of_more_than_64_bits_is_refused() -> None:
-    with pytest.raises(ProtocolError, match="longer than 10 bytes"):
-        Reader(b"\xff" * 10 + b"\x01").varlong()
+    with pytest.raises(InvalidRecord):
+        read_varlong(b"\xff" * 10 + b"\x01", 0)
 
 
 @settings(deadline=None)

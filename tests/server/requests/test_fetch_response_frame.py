@@ -7,13 +7,14 @@ import pytest
 
 from ottla.protocol.ids import Offset
 from ottla.protocol.wire.frame_memory import FrameMemory
-from ottla.protocol.wire.headers import RequestHeader, put_response_header, response_header_version
+from ottla.protocol.wire.headers import RequestHeader, response_header_version
 from ottla.protocol.wire.messages.fetch_response import (
     AbortedTransaction,
     FetchableTopicResponse,
     FetchResponse,
     PartitionData,
 )
+from ottla.protocol.wire.messages.response_header import ResponseHeader
 from ottla.server.core.log.partition_log import Slice
 from ottla.server.requests.data.fetch_response_frame import COPIED_MAX, FileBackedResponse
 
@@ -80,7 +81,7 @@ def a_response(version: int, records: list[bytes]) -> FetchResponse:
 )
 def test_both_encodings_give_the_same_bytes(version: int, records: list[bytes]) -> None:
     expected = bytearray(4)
-    put_response_header(expected, 77, response_header_version(1, version))
+    ResponseHeader(correlation_id=77).write(expected, response_header_version(1, version))
     a_response(version, records).write(expected, version)
     Struct(">i").pack_into(expected, 0, len(expected) - 4)
     slices = [a_slice(each) if each else None for each in records]

@@ -57,17 +57,6 @@ def control_type(record: Record) -> ControlType:
     return _TYPES.get(kind, ControlType.UNKNOWN)
 
 
-def build_control_batch(
-    kind: ControlType, body: bytes, *, base_offset: int, leader_epoch: int, timestamp: int
-) -> bytearray:
-    """Return a batch with one control record of the quorum.
-
-    `body` is the encoded message without a version.
-    """
-    record = Record(base_offset, timestamp, control_key(kind), body)
-    return build_batch([record], base_offset=base_offset, leader_epoch=leader_epoch, control=True)
-
-
 class EndTransactionMarker(NamedTuple):
     """A transaction marker (EndTxnMarker.json v0)."""
 

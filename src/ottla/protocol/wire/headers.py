@@ -18,7 +18,6 @@ from ottla.protocol.wire.primitives import (
 )
 
 _START = Struct(">hhih")
-_CORRELATION = Struct(">i")
 _API_VERSIONS = REQUESTS["api_versions"].key
 
 
@@ -80,12 +79,6 @@ def read_response_header(frame: bytes | bytearray | memoryview, version: int) ->
     if version >= 1:
         source.skip_tags()
     return correlation_id, source.at
-
-
-def put_response_header(out: bytearray, correlation_id: int, version: int) -> None:
-    out += _CORRELATION.pack(correlation_id)
-    if version >= 1:
-        out.append(0)
 
 
 def _client_id(frame: bytes | bytearray | memoryview, size: int) -> tuple[str | None, int]:

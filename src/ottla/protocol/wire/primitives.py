@@ -34,6 +34,7 @@ Bytes: TypeAlias = bytes | bytearray | memoryview
 
 ZERO_UUID = bytes(16)
 ELEMENTS_MAX = 200_000
+_VARINT_BYTES_MAX = 5
 _UNKNOWN_TAG = 20
 """Weight of an unknown tagged field in the limit for elements. Normal messages have few or none."""
 _SHORT_STRING_MAX = 100
@@ -186,17 +187,7 @@ class Reader:
         if byte < 0x80:
             self.at = at + 1
             return byte
-        return self._long_varint(5, 0xFFFFFFFF)
-
-    def varint(self) -> int:
-        """Decode a signed 32-bit varint (zigzag encoding)."""
-        value = self.unsigned_varint()
-        return (value >> 1) ^ -(value & 1)
-
-    def varlong(self) -> int:
-        """Decode a signed 64-bit varint (zigzag encoding)."""
-        value = self._long_varint(10, 0xFFFFFFFFFFFFFFFF)
-        return (value >> 1) ^ -(value & 1)
+        return self._long_varint()
 
     # Strings and bytes
 
@@ -364,18 +355,18 @@ class Reader:
         if self.elements_left < 0:
             raise TooManyElements("one frame has too many elements")
 
-    def _long_varint(self, bytes_max: int, value_max: int) -> int:
+    def _long_varint(self) -> int:
         value = 0
-        for place in range(bytes_max):
+        for place in range(_VARINT_BYTES_MAX):
             try:
                 byte = self.frame[self.at]
             except IndexError:
                 raise self._short(1) from None
             self.at += 1
             value |= (byte & 0x7F) << (7 * place)
-            if byte < 0x80 and value <= value_max:
+            if byte < 0x80 and value <= 0xFFFFFFFF:
                 return value
-        raise ProtocolError(f"a varint is longer than {bytes_max} bytes")
+        raise ProtocolError(f"a varint is longer than {_VARINT_BYTES_MAX} bytes")
 
     def _short(self, size: int) -> ProtocolError:
         return ProtocolError(f"{size} bytes announced, {max(self.remaining, 0)} left")

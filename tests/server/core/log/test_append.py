@@ -17,7 +17,7 @@ from ottla.protocol.records.batch import (
 )
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.compression import Codec
-from ottla.protocol.records.control import ControlType, build_control_batch
+from ottla.protocol.records.control import ControlType, control_key
 from ottla.protocol.records.records import Record, records
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.partition_log import Appended
@@ -251,7 +251,8 @@ def test_the_response_has_a_message_only_with_record_errors() -> None:
 
 def test_the_raft_leader_sets_offsets_and_epochs() -> None:
     log = a_log()
-    batch = build_control_batch(ControlType.LEADER_CHANGE, b"x", base_offset=0, leader_epoch=2, timestamp=1)
+    leader_change = Record(0, 1, control_key(ControlType.LEADER_CHANGE), b"x")
+    batch = build_batch([leader_change], base_offset=0, leader_epoch=2, control=True)
     more = build_batch([Record(1, 5, None, b"a"), Record(2, 5, None, b"b")], base_offset=1, leader_epoch=2)
     appended = log.append_as_raft_leader(batch + more, LeaderEpoch(2), at())
     assert appended is not None

@@ -11,7 +11,6 @@ from ottla.protocol.uuid import Uuid
 from ottla.protocol.wire.catalogue import request_class, response_class
 from ottla.protocol.wire.headers import (
     put_request_header,
-    put_response_header,
     read_header,
     read_response_header,
     response_header_version,
@@ -19,6 +18,7 @@ from ottla.protocol.wire.headers import (
 from ottla.protocol.wire.index import BY_KEY
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages import api_versions_response
+from ottla.protocol.wire.messages.response_header import ResponseHeader
 from ottla.protocol.wire.primitives import Reader
 from ottla.server.core.raft.batches import BatchView, read_batches
 from ottla.server.core.raft.config import QuorumConfig
@@ -251,7 +251,7 @@ class LiveVoter:
     def _reply(self, ticket: Ticket, response: Message) -> None:
         writer, correlation_id, key, version = self._tickets.pop(ticket)
         out = bytearray()
-        put_response_header(out, correlation_id, response_header_version(key, version))
+        ResponseHeader(correlation_id=correlation_id).write(out, response_header_version(key, version))
         response.write(out, version)
         writer.write(len(out).to_bytes(4, "big") + out)
 
