@@ -43,6 +43,7 @@ integration: $(VENV)/integration compiled $(VENV)/kerberos peers
 nightly: export OTTLA_EFFORT = $(EFFORT)
 nightly: export OTTLA_ENGINE = $(ENGINE)
 nightly: export OTTLA_KUBERNETES = $(KUBERNETES)
+nightly: export OTTLA_IMAGES = $(if $(ENGINE)$(KUBERNETES),$(or $(IMAGES),of unknown origin))
 nightly: $(VENV)/integration $(VENV)/release compiled $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS)
 ifdef ARGS
 	$(RUN) $(PYTEST) --slow $(ARGS)

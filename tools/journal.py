@@ -20,6 +20,8 @@ class Result(NamedTuple):
     python: str
     figures: dict[str, object]
     """Measurements of the test, from pytest's `record_property`."""
+    images: str = ""
+    """The kind of container images that the run was given, or empty if it had no containers."""
 
 
 def append_result(journal: Path, result: Result) -> None:

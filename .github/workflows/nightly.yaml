@@ -29,6 +29,7 @@ jobs:
       - run: .ci/run tools nightly
         env:
           ENGINE: unix:///var/run/docker.sock
+          IMAGES: built in this run, on the official base images
           KUBERNETES: ${{ runner.temp }}/kubeconfig
       - if: always()
         uses: actions/upload-artifact@v4

@@ -4,6 +4,7 @@ With `--journal FILE`, tests that have already passed are not run again, except 
 `--again` that passed on another commit. `tools/docs/results.py` generates the page of results from the file.
 """
 
+import os
 import platform
 import subprocess
 import time
@@ -105,6 +106,7 @@ class _Recorder:
             commit=self._commit,
             python=platform.python_version(),
             figures=dict(reports[-1].user_properties),
+            images=os.environ.get("OTTLA_IMAGES", ""),
         )
 
     def _print(self, text: str) -> None:

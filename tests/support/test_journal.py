@@ -45,9 +45,10 @@ def directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
     subprocess.run(["git", "init"], cwd=directory, check=True)
     command = [sys.executable, "-m", "pytest", "-n1", "-p", "tests.support.journal", "--journal=journal"]
     command.append("--again=tests/test_it.py::test_is_affected")
+    environment = {"PYTHONPATH": str(ROOT), "PATH": os.environ["PATH"], "OTTLA_IMAGES": "substitutes"}
     for message in ("start", "a file was missing\n\nFixes: tests/test_it.py::test_is_fixed"):
         commit(directory, message)
-        subprocess.run(command, cwd=directory, env={"PYTHONPATH": str(ROOT), "PATH": os.environ["PATH"]})
+        subprocess.run(command, cwd=directory, env=environment)
         (directory / "fix").touch()
         with (directory / "journal").open("a") as journal:
             journal.write('\n{"test": "cut by a power lo')
@@ -85,6 +86,22 @@ def test_the_page_has_the_result_of_each_test(
     attempts: list[Result], changes: list[Change], expected: str
 ) -> None:
     assert expected in page(attempts, changes)
+
+
+def test_the_page_names_the_range_of_commits(attempts: list[Result], changes: list[Change]) -> None:
+    assert f"**Commits:** `{attempts[0].commit}` to `{changes[-1].commit}`\n" in page(attempts, changes)
+
+
+def test_the_page_of_a_run_on_one_commit_names_no_range(attempts: list[Result]) -> None:
+    assert f"**Commit:** `{attempts[0].commit}`\n" in page(attempts[:1], [])
+
+
+def test_the_page_names_the_kind_of_images(attempts: list[Result]) -> None:
+    assert "**Container images:** substitutes\n" in page(attempts, [])
+
+
+def test_the_page_of_a_run_without_containers_says_so(attempts: list[Result]) -> None:
+    assert "**Container images:** none\n" in page([attempts[0]._replace(images="")], [])
 
 
 def test_the_page_names_a_failed_test_that_its_fix_has_renamed(attempts: list[Result]) -> None:

@@ -1,6 +1,6 @@
 """`python -m tools.docs.results JOURNAL START`: write the page of test results.
 
-The page is about the commit on which the run began. It names each failed test, and its fix.
+The page names the commits on which the run began and ended, and each failed test with its fix.
 Fails if a test has failed, unless a later commit has fixed it. START is a file that was touched when the run
 last started or continued.
 """
@@ -108,13 +108,16 @@ def without_removed(attempts: Sequence[Result], changes: Iterable[Change], start
 
 def _summary(attempts: Sequence[Result], final: Sequence[Result]) -> Iterator[str]:
     outcomes = Counter(result.outcome for result in final)
+    first, last = attempts[0].commit, attempts[-1].commit
+    images = sorted({result.images for result in final if result.images})
     yield "# Test results\n"
     yield "`make nightly` runs all tests and generates this page.\n"
     yield "- **Result:** " + ", ".join(
         f"{outcomes[name]:,} {name}" for name in ("passed", "failed", "skipped")
     )
     yield f"- **Date:** {datetime.fromtimestamp(attempts[0].ended_s, UTC):%Y-%m-%d}"
-    yield f"- **Commit:** `{attempts[0].commit}`"
+    yield f"- **Commit:** `{first}`" if first == last else f"- **Commits:** `{first}` to `{last}`"
+    yield f"- **Container images:** {'; '.join(images) or 'none'}"
     yield f"- **Python:** {', '.join(sorted({result.python for result in final}))}"
     yield f"- **Machine:** {platform.system()} on {platform.machine()}, {os.cpu_count()} cores"
     yield f"- **Duration:** {_running_time_s(attempts) / 60:.0f} minutes"
