@@ -4,9 +4,11 @@ VENV := .venv
 PYTHON ?= $(or $(realpath $(VENV)/bin/python),python3)
 RUN := $(VENV)/bin/python
 INSTALL := "$(PYTHON)" -m tools.environment
-KAFKA := build/kafka/4.4.0
-KAFKA_PREVIOUS := build/kafka/4.3.1
-KAFKA_OLDEST := build/kafka/4.0.2
+# $(call constant,NAME,FILE) is the value of a string constant in a Python file.
+constant = $(shell sed -n 's/^$(1) = "\(.*\)"$$/\1/p' $(2))
+KAFKA := build/kafka/$(call constant,KAFKA_VERSION,src/ottla/__init__.py)
+KAFKA_PREVIOUS := build/kafka/$(call constant,PREVIOUS,tests/support/oracle/apache_kafka.py)
+KAFKA_OLDEST := build/kafka/$(call constant,OLDEST,tests/support/oracle/apache_kafka.py)
 NODE_MODULES := tests/system/clients/node/node_modules
 GO_CLIENTS := tests/system/clients/go
 FRAMEWORKS := build/frameworks

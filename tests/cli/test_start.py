@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.main import run
+from ottla.server.config.definitions import KAFKA_SERIES
 from tests.support.nodes.start_command import STARTED, environment, properties, refused, started, stop
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
@@ -232,7 +233,7 @@ def test_configurations_without_effect_are_logged_once(tmp_path: Path) -> None:
     with started(arguments, tmp_path):
         output = (tmp_path / "out").read_text()
     assert output.count("Ignored num.io.threads: Ottla uses one event loop instead of thread pools") == 1
-    assert output.count("Ignored made.up: Kafka 4.4 knows no such configuration") == 1
+    assert output.count(f"Ignored made.up: Kafka {KAFKA_SERIES} knows no such configuration") == 1
 
 
 def test_an_interrupted_log_recovery_is_not_a_clean_shutdown(tmp_path: Path) -> None:

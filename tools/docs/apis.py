@@ -9,12 +9,14 @@ from typing import Final
 
 import ottla.server.requests.apis
 from ottla.protocol.wire.index import REQUESTS
+from ottla.server.config.definitions import KAFKA_SERIES
 from ottla.server.requests.api import Api, served_apis
 
-_HEAD: Final = """\
+_HEAD: Final = f"""\
 # APIs
 
-This page lists the APIs of Kafka's protocol that Ottla serves, at all versions that Apache Kafka 4.4 serves.
+This page lists the APIs of Kafka's protocol that Ottla serves, at all versions that \
+Apache Kafka {KAFKA_SERIES} serves.
 The linked file of each API says what its versions add and which errors it returns. APIs that are not listed
 are not advertised to clients. [Compatibility](../compatibility.md) lists the differences.
 """

@@ -15,6 +15,7 @@ from ottla.server.config.definitions import (
     CLIENT_METRICS,
     DYNAMIC_BROKER,
     GROUP,
+    KAFKA_SERIES,
     OWN_BROKER,
     TOPIC,
     ConfigKey,
@@ -79,6 +80,7 @@ def _head() -> str:
     names_by_variable = {name: next(iter(environment_properties({name: ""}))) for name in _VARIABLES}
     template = (_HERE / "configuration.head.md").read_text(encoding="utf-8")
     return template.format(
+        kafka_series=KAFKA_SERIES,
         usage=click.Context(
             start.command,
             info_name="bin/ottla start",

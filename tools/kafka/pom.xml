@@ -5,8 +5,7 @@
   <artifactId>kafka-oracle</artifactId>
   <version>1</version>
   <properties>
-    <!-- Set by `make`. -->
-    <kafka.version>4.4.0</kafka.version>
+    <!-- `make` sets kafka.version. -->
     <log4j.version>2.25.3</log4j.version>
   </properties>
   <dependencies>

@@ -87,7 +87,7 @@ class Definition:
 
 
 def load(jars: Path) -> list[Definition]:
-    """Return all messages that Kafka 4.4 supports, by name.
+    """Return all messages that the release in `jars` supports, by name.
 
     Raises `FileNotFoundError` if a jar is missing.
     """

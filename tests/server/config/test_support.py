@@ -8,7 +8,7 @@ import pytest
 from ottla.config.config_exception import ConfigException
 from ottla.server.config import support
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
-from ottla.server.config.definitions import BROKER, CLIENT_METRICS, DYNAMIC_BROKER, GROUP, TOPIC
+from ottla.server.config.definitions import BROKER, CLIENT_METRICS, DYNAMIC_BROKER, GROUP, KAFKA_SERIES, TOPIC
 from ottla.server.config.support import Reasons
 from ottla.server.config.support_checks import check_supported, ignored_keys
 
@@ -78,7 +78,7 @@ def test_ignored_keys_are_returned_with_the_reason() -> None:
     given = {"num.io.threads": "8", "num.network.threads": "3", "num.partitions": "1", "made.up": "x"}
     assert list(ignored_keys(given)) == [
         (["num.io.threads", "num.network.threads"], "Ottla uses one event loop instead of thread pools"),
-        (["made.up"], "Kafka 4.4 knows no such configuration"),
+        (["made.up"], f"Kafka {KAFKA_SERIES} knows no such configuration"),
     ]
 
 
@@ -94,6 +94,6 @@ def test_the_right_name_is_suggested_for_a_misspelt_key() -> None:
     assert list(ignored_keys({"log.retenton.hours": "1"})) == [
         (
             ["log.retenton.hours"],
-            "Kafka 4.4 knows no such configuration (did you mean log.retention.hours?)",
+            f"Kafka {KAFKA_SERIES} knows no such configuration (did you mean log.retention.hours?)",
         )
     ]

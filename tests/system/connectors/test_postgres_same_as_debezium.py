@@ -11,6 +11,7 @@ import pytest
 
 from ottla.client.blocking import Admin
 from ottla.testing import Kafka
+from tests.support.oracle.apache_kafka import PREVIOUS
 from tests.support.paths import ROOT
 from tests.support.postgres import Database, Postgres
 from tests.system.connect.worker_process import WorkerProcess, distributed
@@ -18,7 +19,7 @@ from tests.system.connectors.debezium_cases import BEFORE, CASES, CHANGES, CONNE
 from tests.system.connectors.deployment import deployed
 from tests.system.connectors.test_postgres import drop_slots
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("postgres", "kafka-4.3.1", "peer-debezium")]
+pytestmark = [pytest.mark.slow, pytest.mark.needs("postgres", f"kafka-{PREVIOUS}", "peer-debezium")]
 Topics = dict[str, list[dict[str, Any]]]
 _JSON = "org.apache.kafka.connect.json.JsonConverter"
 _STREAMING = "select count(*) from pg_stat_replication where state = 'streaming'"

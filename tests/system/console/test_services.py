@@ -10,6 +10,7 @@ from ottla.client import Producer
 from ottla.testing import Kafka
 from tests.support.console import console
 from tests.support.http_calls import call
+from tests.support.oracle.apache_kafka import PREVIOUS
 from tests.system.connect.worker_process import WorkerProcess, distributed
 from tests.system.console.browser import check_page
 
@@ -21,7 +22,7 @@ def click(page: Page, name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "is_java", [False, pytest.param(True, marks=[pytest.mark.slow, pytest.mark.needs("kafka-4.3.1")])]
+    "is_java", [False, pytest.param(True, marks=[pytest.mark.slow, pytest.mark.needs(f"kafka-{PREVIOUS}")])]
 )
 def test_a_connector_is_managed_and_its_dead_letters_are_found(
     page: Page, kafka: Kafka, tmp_path: Path, is_java: bool

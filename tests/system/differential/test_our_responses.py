@@ -1,4 +1,4 @@
-"""Ottla returns the same responses as Apache Kafka 4.4.0 for every API and version.
+"""Ottla returns the same responses as Apache Kafka for every API and version.
 
 `kafka_responses` has the recorded responses of Apache Kafka. `test_against_kafka` updates them.
 """

@@ -1,4 +1,4 @@
-"""Members of Kafka Streams applications get the same responses as from Apache Kafka 4.4.0 (KIP-1071)."""
+"""Members of Kafka Streams applications get the same responses as from Apache Kafka (KIP-1071)."""
 
 import os
 from pathlib import Path

@@ -3,12 +3,15 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
+from ottla import KAFKA_VERSION
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.validators import ensure_valid
 from ottla.config.value_types import Value, parse_type, value_text
 from ottla.server.config import authorizer_keys, kafka_definitions
 from ottla.server.config.kafka_definitions import INTERNAL, REQUIRED, Row
 
+KAFKA_SERIES: Final = KAFKA_VERSION.rpartition(".")[0]
+"""The major and minor version of the Apache Kafka release that the definitions come from."""
 TOPOLOGY_DESCRIPTIONS: Final = "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
 _CLASSES: Final = {"group.streams.topology.description.plugin.class": TOPOLOGY_DESCRIPTIONS}
 """Java class names that a setting accepts besides its default, because Ottla implements them."""

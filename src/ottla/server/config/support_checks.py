@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.value_types import parse_type
-from ottla.server.config.definitions import AUTHORIZER, BROKER
+from ottla.server.config.definitions import AUTHORIZER, BROKER, KAFKA_SERIES
 from ottla.server.config.misspelt import unknown_names
 from ottla.server.config.support import BROKER_IGNORED, BROKER_UNSUPPORTED
 from ottla.server.config.synonyms import without_listener
@@ -80,5 +80,5 @@ def ignored_keys(properties: Mapping[str, str]) -> Iterator[tuple[list[str], str
     if tuning := [name for name in properties if is_plugin_setting(name) and not is_applied(name)]:
         yield tuning, "Ottla's tiered storage has no such settings"
     for name, meant in unknown_names(properties).items():
-        reason = "Kafka 4.4 knows no such configuration"
+        reason = f"Kafka {KAFKA_SERIES} knows no such configuration"
         yield [name], reason if meant is None else f"{reason} (did you mean {meant}?)"

@@ -1,4 +1,4 @@
-"""Requests about configurations get the same responses as from Apache Kafka 4.4.0 with the same properties.
+"""Requests about configurations get the same responses as from Apache Kafka with the same properties.
 
 `kafka_responses.json` has Kafka's responses. `test_against_kafka` records them.
 """

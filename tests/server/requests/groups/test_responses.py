@@ -1,4 +1,4 @@
-"""All requests about groups get the same responses as from Apache Kafka 4.4.0, in every version.
+"""All requests about groups get the same responses as from Apache Kafka, in every version.
 
 `kafka_responses.json` has Kafka's responses. `test_against_kafka` records them.
 """

@@ -21,7 +21,7 @@ class Case(NamedTuple):
 
     sent: bytes
     kafka: str
-    """Outcome with Apache Kafka 4.4.0."""
+    """Outcome with Apache Kafka."""
     ours: str = ""
     """Outcome with Ottla if it differs. docs/compatibility.md has the reason."""
 

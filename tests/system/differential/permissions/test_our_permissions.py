@@ -1,4 +1,4 @@
-"""Ottla's authorizer is asked, decides and logs like that of Apache Kafka 4.4.0. Clients get the same errors.
+"""Ottla's authorizer is asked, decides and logs like that of Apache Kafka. Clients get the same errors.
 
 `kafka_responses/permissions.json` has Kafka's decisions and responses. `test_against_kafka` records them.
 """

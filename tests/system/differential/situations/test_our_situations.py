@@ -1,4 +1,4 @@
-"""With several log directories and with missing brokers, Ottla responds like Apache Kafka 4.4.0."""
+"""With several log directories and with missing brokers, Ottla responds like Apache Kafka."""
 
 from typing import Any
 

@@ -9,6 +9,7 @@ from zipfile import ZipFile
 
 import pytest
 
+from tests.support.oracle.apache_kafka import LATEST, OLDEST, PREVIOUS
 from tests.support.paths import ROOT
 
 _INSTALLING = "Installing the packages of `run`"
@@ -26,7 +27,7 @@ run = ["{package}"]
 @pytest.fixture
 def clone(tmp_path: Path) -> Path:
     """A checkout whose group `run` has no package but uv."""
-    for name in ("Makefile", "constraints.txt", "src", "tools"):
+    for name in ("Makefile", "constraints.txt", "src", "tests", "tools"):
         (tmp_path / name).symlink_to(ROOT / name)
     (tmp_path / "pyproject.toml").write_text(_PROJECT.format(package="uv"))
     return tmp_path
@@ -88,3 +89,9 @@ def test_packages_come_from_the_mirror_that_is_configured_for_pip(
 @pytest.mark.parametrize("target", ["start", "test", "hospital"])
 def test_without_a_recent_python_make_says_what_to_install(clone: Path, target: str) -> None:
     assert "sudo apt install python3-venv" in make(clone, target, python="python2.1")
+
+
+@pytest.mark.parametrize("release", [LATEST, PREVIOUS, OLDEST])
+def test_make_downloads_each_release_of_apache_kafka_that_tests_use(clone: Path, release: str) -> None:
+    commands = subprocess.check_output(["make", "--dry-run", "nightly"], cwd=clone, text=True)
+    assert f"-Dkafka.version={release} " in commands
