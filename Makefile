@@ -99,7 +99,7 @@ screenshots: $(VENV)/integration compiled
 	$(RUN) -m tests.system.hospital.screenshots $(ARGS)
 
 simulate: $(VENV)/run
-	$(RUN) -m ottla.sim $(if $(SECONDS),--last $(SECONDS)) $(ARGS)
+	$(RUN) -m tests.sim $(if $(SECONDS),--last $(SECONDS)) $(ARGS)
 
 # Kill, pause and disconnect nodes and let their disks fail, while clients write and read.
 chaos: $(VENV)/integration compiled $(KAFKA)/complete

@@ -19,9 +19,9 @@ from ottla.server.node.configuration.node_config import node_config
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.sim.machine import SimMachine
 from ottla.sim.mount import Mount
-from ottla.sim.object_store import SimStore
-from ottla.sim.single_node import CONTROLLER_PORT, DATA, HOST, PORT, single_node
 from ottla.sim.world import SimWorld
+from tests.sim.scenarios.object_store import SimStore
+from tests.sim.scenarios.single_node import CONTROLLER_PORT, DATA, HOST, PORT, single_node
 
 ADDRESS: dict[str, Any] = {"bootstrap_servers": f"{HOST}:{PORT}"}
 VITALS = TopicPartition("vitals", 0)

@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from ottla.sim.object_store import SimStore
 from tests.backup.site import VITALS, Site, on_site
 from tests.backup.test_mirror import TieredSite, with_history
 from tests.backup.test_standby import SecondSite, follow_after
+from tests.sim.scenarios.object_store import SimStore
 
 pytestmark = pytest.mark.integration
 

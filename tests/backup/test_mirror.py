@@ -23,11 +23,11 @@ from ottla.protocol.errors import KafkaError
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.server.config.tiering import store_settings
 from ottla.server.core.controller import delete_topics as topic_deletion
-from ottla.sim.object_store import SimStore
-from ottla.sim.recovery.second_site import CountingStore
 from ottla.sim.world import SimWorld
 from tests.backup.site import ADDRESS, VITALS, Site
 from tests.backup.test_standby import SecondSite
+from tests.sim.scenarios.object_store import SimStore
+from tests.sim.scenarios.recovery.second_site import CountingStore
 
 pytestmark = pytest.mark.integration
 

@@ -19,12 +19,12 @@ from ottla.connect.hosts.host import InlineHost
 from ottla.connect.storage.file_log import encode
 from ottla.registry.config import RegistryConfig
 from ottla.registry.topic_reader import TopicReader
-from ottla.sim.object_store import SimStore
 from ottla.streams import App
 from ottla.streams.runtime.runner import Runner
 from ottla.streams.runtime.state_directory import StateDirectory
 from tests.backup.site import ADDRESS, VITALS, Site, on_site
 from tests.connect.tasks.running import exactly_once, runner, worker_config
+from tests.sim.scenarios.object_store import SimStore
 
 SERVERS = ADDRESS["bootstrap_servers"]
 REFUSED = r"not stored with the id of the cluster restored\S+: vitals-0 at 2\."

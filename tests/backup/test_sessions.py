@@ -18,8 +18,8 @@ from ottla.protocol.wire.messages.streams_group_heartbeat_request import (
     Topology,
 )
 from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest
-from ottla.sim.object_store import SimStore
 from tests.backup.site import ADDRESS, Site, on_site
+from tests.sim.scenarios.object_store import SimStore
 
 _KINDS = {"classic", "consumer", "share", "streams"}
 

@@ -21,8 +21,8 @@ from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.sim.machine import SimMachine
 from ottla.sim.mount import Mount
-from ottla.sim.object_store import SimStore
 from tests.backup.site import ADDRESS, VITALS, Site, on_site
+from tests.sim.scenarios.object_store import SimStore
 
 
 class SecondSite:

@@ -23,10 +23,10 @@ from ottla.overview.reader_requests import (
 )
 from ottla.overview.readers import Readers, ResendStatus
 from ottla.protocol.ids import TopicPartition
-from ottla.sim.single_node import single_node
 from ottla.sim.world import SimWorld
 from tests.client.dead_letters.test_replays_in_time import NODE, SERVERS
 from tests.client.share_groups.test_share_consumer import prepare
+from tests.sim.scenarios.single_node import single_node
 
 PARTITION = TopicPartition("t", 0)
 KINDS = ["group", "transactions", "share-group"]

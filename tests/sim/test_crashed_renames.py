@@ -14,8 +14,8 @@ from ottla.sim.checkers.recovery import check_recovery
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.machine import SimMachine
 from ottla.sim.mount import ProcessKilled
-from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.world import SimWorld
+from tests.sim.scenarios.single_node import HOST, PORT, single_node
 
 _SETTINGS = {
     "log.flush.interval.messages": "1",

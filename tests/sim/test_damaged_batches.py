@@ -18,11 +18,11 @@ from ottla.protocol.wire.messages.list_offsets_request import (
 )
 from ottla.server.core.log.origin import Origin
 from ottla.sim.checkers.whole_node import partitions_of
-from ottla.sim.client import SimClient
 from ottla.sim.history import History
-from ottla.sim.single_node import single_node
-from ottla.sim.workloads.topic_setup import create_topic
 from ottla.sim.world import SimWorld
+from tests.sim.scenarios.client import SimClient
+from tests.sim.scenarios.single_node import single_node
+from tests.sim.scenarios.workloads.topic_setup import create_topic
 
 LENGTH_AT = 8
 

@@ -4,8 +4,8 @@ import pytest
 
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.sim.mount import Mount
-from ottla.sim.single_node import single_node
 from ottla.sim.world import SimWorld
+from tests.sim.scenarios.single_node import single_node
 
 FOLDER = "/data/__cluster_metadata-0"
 

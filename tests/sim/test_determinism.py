@@ -17,7 +17,7 @@ _RUNS = (*_SHORT_FORM, "node 12", "cluster 9", "security 3", "streams 2")
 _PYTHONS = ("python3.11", "python3.12", "python3.13", "python3.14")
 _RUN = """
 import logging, sys
-from ottla.sim.worlds import Run
+from tests.sim.scenarios.worlds import Run
 
 logging.disable()
 for run in sys.argv[1:]:
@@ -34,7 +34,7 @@ def traces() -> list[str]:
 def _traces(python: str, hash_seed: str, runs: tuple[str, ...] = _RUNS) -> list[str]:
     environment = {**os.environ, "PYTHONHASHSEED": hash_seed, "PYTHONPATH": str(_SOURCE)}
     command = [python, "-c", _RUN, *runs]
-    return subprocess.run(command, env=environment, capture_output=True, text=True, check=True).stdout.split()
+    return subprocess.check_output(command, cwd=ROOT, env=environment, text=True).split()
 
 
 def test_two_processes_simulate_the_same() -> None:

@@ -25,13 +25,13 @@ from ottla.server.runtime.partitions.cleaning import Cleaner
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.peers.controller_channel import ControllerChannel, ControllerUnreachable
 from ottla.sim.checkers.whole_node import broker_of, partitions_of
-from ottla.sim.client import SimClient
 from ottla.sim.history import History
 from ottla.sim.machine import SimMachine
 from ottla.sim.mount import Mount
-from ottla.sim.single_node import CONTROLLER_PORT, HOST, single_node
-from ottla.sim.workloads.topic_setup import create_topic
 from ottla.sim.world import SimWorld
+from tests.sim.scenarios.client import SimClient
+from tests.sim.scenarios.single_node import CONTROLLER_PORT, HOST, single_node
+from tests.sim.scenarios.workloads.topic_setup import create_topic
 
 _COMPACTED = {
     "cleanup.policy": "compact",

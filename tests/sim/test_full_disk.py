@@ -12,9 +12,9 @@ from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.logs import check_log, log_bytes
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.history import History
-from ottla.sim.single_node import single_node
-from ottla.sim.workloads.topic_setup import create_topic
 from ottla.sim.world import SimWorld
+from tests.sim.scenarios.single_node import single_node
+from tests.sim.scenarios.workloads.topic_setup import create_topic
 
 _ROLLING = {"segment.bytes": "1048576", "internal.segment.bytes": "500"}
 

@@ -15,12 +15,12 @@ from ottla.server.core.log.checkpoints import read_partition_metadata
 from ottla.sim.checkers.logs import check_log
 from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.cluster.members import create_cluster
-from ottla.sim.cluster.secured_scenario import CLIENT_LOGIN, NODE_SECURITY
 from ottla.sim.machine import SimMachine
 from ottla.sim.mount import ProcessKilled
 from ottla.sim.trace import Trace
 from ottla.sim.world import SimWorld
 from tests.sim.administrative_changes import CHANGES, REPLICATED, SINGLE, VALUES, Change, has_values, prepare
+from tests.sim.scenarios.cluster.secured_scenario import CLIENT_LOGIN, NODE_SECURITY
 from tests.sim.small_cluster import SmallCluster
 
 Crash = Callable[[SimMachine], None]

@@ -4,7 +4,7 @@ import pytest
 
 from ottla.sim.cluster.plan import Fault, Kind
 from ottla.sim.cluster.roles import Role
-from ottla.sim.cluster.scenario import ClusterOptions, run_cluster
+from tests.sim.scenarios.cluster.scenario import ClusterOptions, run_cluster
 
 LEADER, FOLLOWER, OTHER = Role.LEADER, Role.FOLLOWER, Role.OTHER_FOLLOWER
 # The seed draws latencies and the clients' requests.

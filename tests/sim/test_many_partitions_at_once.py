@@ -12,8 +12,8 @@ from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.client.core.settings import ClientSettings
 from ottla.sim.checkers.whole_node import broker_of, partitions_of
 from ottla.sim.machine import SimMachine
-from ottla.sim.single_node import DATA, HOST, PORT, single_node
 from ottla.sim.world import SimWorld
+from tests.sim.scenarios.single_node import DATA, HOST, PORT, single_node
 
 _MANY = 300
 _TURN_S = 0.001

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from ottla.sim.minimise import smallest
+from tests.sim.scenarios.minimise import smallest
 
 
 @pytest.mark.parametrize("needed", [set(), {7}, {1, 2}, {3, 11}, {2, 9, 16}, set(range(1, 17))])

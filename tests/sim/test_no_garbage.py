@@ -8,8 +8,8 @@ import pytest
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.client.core.settings import ClientSettings
-from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.world import SimWorld
+from tests.sim.scenarios.single_node import HOST, PORT, single_node
 
 _PARTITIONS = 200
 _FORGOTTEN_S = 70

@@ -6,9 +6,9 @@ from functools import cache
 import pytest
 
 from ottla.sim.invariants import Invariant, Violation
-from ottla.sim.worlds import Run
 from tests.sim.planted.catalogue import ALL
 from tests.sim.planted.planting import Plant, PlantedBug
+from tests.sim.scenarios.worlds import Run
 from tests.support.seeded import EFFORT
 
 pytestmark = pytest.mark.integration

@@ -2,9 +2,9 @@
 
 import pytest
 
-from ottla.sim.cluster.power_cut_scenario import PowerCutRun
-from ottla.sim.cluster.scenario import ClusterOptions
 from ottla.sim.invariants import Violation
+from tests.sim.scenarios.cluster.power_cut_scenario import PowerCutRun
+from tests.sim.scenarios.cluster.scenario import ClusterOptions
 from tests.support.seeded import EFFORT
 
 pytestmark = pytest.mark.integration

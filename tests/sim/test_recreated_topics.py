@@ -11,11 +11,11 @@ from ottla.protocol.wire.messages.metadata_request import MetadataRequest, Metad
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.logs import log_bytes
 from ottla.sim.checkers.whole_node import partitions_of
-from ottla.sim.client import SimClient
 from ottla.sim.cluster.members import Members, create_cluster
 from ottla.sim.machine import SimMachine
-from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.world import SimWorld
+from tests.sim.scenarios.client import SimClient
+from tests.sim.scenarios.single_node import HOST, PORT, single_node
 
 _SESSION_S = 3
 

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from ottla.sim.invariants import Violation
-from ottla.sim.services.kinds import KINDS
-from ottla.sim.worlds import (
+from tests.sim.scenarios.services.kinds import KINDS
+from tests.sim.scenarios.worlds import (
     BACKUP,
     CLUSTER,
     CONNECT,

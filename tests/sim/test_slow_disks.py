@@ -35,9 +35,9 @@ from ottla.server.core.log.flusher import UNSYNCED_SEGMENTS_MAX
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.sim.checkers.logs import check_log
 from ottla.sim.disk import Inode
-from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.world import SimWorld
 from tests.server.core.log.a_log import START_MS, a_batch
+from tests.sim.scenarios.single_node import HOST, PORT, single_node
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster, replica_at
 
 _COLD_AFTER_S = 11

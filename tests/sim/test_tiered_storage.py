@@ -28,8 +28,8 @@ from ottla.server.node.monitoring.slices import Slices
 from ottla.server.runtime.tiering import abandoned_copies
 from ottla.sim.checkers.whole_node import broker_of
 from ottla.sim.cluster.members import create_cluster
-from ottla.sim.tiering.store import SimObjects
 from ottla.sim.world import SimWorld
+from tests.sim.scenarios.tiering.store import SimObjects
 from tests.sim.small_cluster import ORDERS, SmallCluster, replica_at
 
 pytestmark = pytest.mark.integration

@@ -9,10 +9,10 @@ from ottla.client.administering.offsets import delete_before
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.protocol.ids import TopicPartition
-from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.streams.process import BROKER_SETTINGS, SimProcess
 from ottla.sim.world import SimWorld
 from ottla.streams import App
+from tests.sim.scenarios.single_node import HOST, PORT, single_node
 
 SERVERS = f"{HOST}:{PORT}"
 _SETTLE_S = 3

@@ -1,1 +1,1 @@
-"""Deterministic simulation of real nodes: event loop, network, disk, workloads and checkers."""
+"""Deterministic simulation of real nodes: event loop, network, disk, faults and checkers."""

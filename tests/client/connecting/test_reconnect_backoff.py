@@ -6,8 +6,8 @@ import pytest
 
 from ottla.client import Admin
 from ottla.client.connecting.attempt import CallTimedOut
-from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.world import SimWorld
+from tests.sim.scenarios.single_node import HOST, PORT, single_node
 
 
 def test_a_call_whose_timeout_is_shorter_than_the_backoff_succeeds_after_an_outage() -> None:

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer, ShareConsumer, TopicPartition
-from ottla.sim.programs.program import SETTINGS
-from ottla.sim.single_node import single_node
 from ottla.sim.world import SimWorld
+from tests.sim.scenarios.programs.program import SETTINGS
+from tests.sim.scenarios.single_node import single_node
 from tests.support.waiting import wait_until_async
 
 pytestmark = pytest.mark.integration

@@ -6,11 +6,11 @@ from typing import Any
 import pytest
 
 from ottla.client import Admin, Consumer, ConsumerRecord, Producer, ShareConsumer
-from ottla.sim.programs.program import SETTINGS
-from ottla.sim.single_node import single_node
 from ottla.sim.world import SimWorld
 from tests.client.share_groups.test_share_consumer import prepare
 from tests.overview.letters import operating
+from tests.sim.scenarios.programs.program import SETTINGS
+from tests.sim.scenarios.single_node import single_node
 
 SERVERS = SETTINGS["bootstrap_servers"]
 NODE = {

@@ -3,10 +3,10 @@
 import pytest
 
 from ottla.client import Consumer
-from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.world import SimWorld
 from tests.client.consuming.test_handled_records import member_settings, write
 from tests.client.running import run
+from tests.sim.scenarios.single_node import HOST, PORT, single_node
 from tests.support.waiting import wait_until_async
 
 

@@ -20,12 +20,12 @@ from ottla.client import (
     TopicPartition,
     blocking,
 )
-from ottla.sim.programs.program import SETTINGS
-from ottla.sim.single_node import HOST, single_node
 from ottla.sim.world import SimWorld
 from ottla.testing import broker
 from tests.client.processing.test_processing import Record, a_consumer, write
 from tests.client.running import run
+from tests.sim.scenarios.programs.program import SETTINGS
+from tests.sim.scenarios.single_node import HOST, single_node
 from tests.support.waiting import wait_until_async
 
 

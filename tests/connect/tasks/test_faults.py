@@ -13,9 +13,9 @@ from ottla.connect.core.source_offsets import SourceOffset, decode_offset
 from ottla.connect.tasks.runner import Runner
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
 from ottla.sim.machine import SimMachine
-from ottla.sim.single_node import HOST, PORT, single_node
 from ottla.sim.world import SimWorld
 from tests.connect.tasks.running import FILE, Collector, Storage, exactly_once, line, runner, running
+from tests.sim.scenarios.single_node import HOST, PORT, single_node
 
 pytestmark = pytest.mark.integration
 SERVERS = f"{HOST}:{PORT}"

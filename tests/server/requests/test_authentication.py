@@ -15,10 +15,10 @@ from ottla.protocol.wire.messages.metadata_request import MetadataRequest, Metad
 from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 from ottla.sim.history import History
-from ottla.sim.single_node import CONTROLLER_PORT, HOST, PORT, single_node
-from ottla.sim.workloads.topic_setup import create_topic
 from ottla.sim.world import SimWorld
 from tests.server.requests.node_in_process import Client, a_fetch_request, a_frame, a_produce_request
+from tests.sim.scenarios.single_node import CONTROLLER_PORT, HOST, PORT, single_node
+from tests.sim.scenarios.workloads.topic_setup import create_topic
 
 LOGIN_PORT = 9094
 LISTENERS = f"PLAINTEXT://{HOST}:{PORT},LOGIN://{HOST}:{LOGIN_PORT}"

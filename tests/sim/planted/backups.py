@@ -6,10 +6,10 @@ from ottla.backup.repository.manifest import Manifest
 from ottla.backup.restoring import replica
 from ottla.backup.restoring.staged_logs import StagedLogs
 from ottla.protocol.records.control import build_end_transaction
-from ottla.sim.backup import follower
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import BACKUP
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.scenarios.backup import follower
+from tests.sim.scenarios.worlds import BACKUP
 
 _WRONG_OR_MISSING_KEYS = [Invariant.EXACTLY_ONCE, Invariant.LIVENESS]
 

@@ -15,8 +15,8 @@ from ottla.server.core.groups.offsets.commit import CommitOffsets
 from ottla.sim import loop
 from ottla.sim.invariants import Invariant
 from ottla.sim.loop import SimLoop
-from ottla.sim.worlds import CLUSTER_CHAIN, NODE_CHAIN
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.scenarios.worlds import CLUSTER_CHAIN, NODE_CHAIN
 
 _FROZEN_S = 3.5
 """Longer than the session of a member, and shorter than its transaction."""

@@ -19,15 +19,15 @@ from ottla.client.producing import deliveries
 from ottla.client.producing.buffer import RecordBuffer
 from ottla.client.producing.transaction_methods import TransactionMethods
 from ottla.sim.invariants import Invariant
-from ottla.sim.programs.consuming import ConsumingProgram
-from ottla.sim.programs.copying import CopyingProgram
-from ottla.sim.programs.producing import ProducingProgram
-from ottla.sim.programs.program import Program
-from ottla.sim.programs.sharing import SharingProgram
-from ottla.sim.programs.transacting import TransactingProgram
-from ottla.sim.worlds import PROGRAM
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 from tests.sim.planted.scenarios import Programs
+from tests.sim.scenarios.programs.consuming import ConsumingProgram
+from tests.sim.scenarios.programs.copying import CopyingProgram
+from tests.sim.scenarios.programs.producing import ProducingProgram
+from tests.sim.scenarios.programs.program import Program
+from tests.sim.scenarios.programs.sharing import SharingProgram
+from tests.sim.scenarios.programs.transacting import TransactingProgram
+from tests.sim.scenarios.worlds import PROGRAM
 
 
 def _the_deadline_is_checked_before_the_records() -> Plant:

@@ -14,10 +14,10 @@ from ottla.client.core.producer.producer import ProducerCore, Written
 from ottla.client.core.producer.transactions import Transactions
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.invariants import Invariant
-from ottla.sim.programs.consuming import ConsumingProgram
-from ottla.sim.worlds import CLUSTER, PROGRAM, TRANSACTIONS
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 from tests.sim.planted.scenarios import Programs
+from tests.sim.scenarios.programs.consuming import ConsumingProgram
+from tests.sim.scenarios.worlds import CLUSTER, PROGRAM, TRANSACTIONS
 
 
 def _a_retry_gets_a_new_sequence_number() -> Plant:

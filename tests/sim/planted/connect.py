@@ -7,10 +7,10 @@ from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.submitted_records import SubmittedRecords
 from ottla.connect.storage.offset_store import OffsetStore
 from ottla.connect.tasks.sink_partitions import SinkPartitions
-from ottla.sim.connect import scenario
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import CONNECT
 from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead
+from tests.sim.scenarios.connect import scenario
+from tests.sim.scenarios.worlds import CONNECT
 
 
 def _with_settings(**keys: str) -> Plant:

@@ -9,8 +9,8 @@ from ottla.server.core.metadata.features import FeaturesImage
 from ottla.server.core.metadata.loader import MetadataLoader
 from ottla.server.core.metadata.partitions import merged
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import CLUSTER, DISKS
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.scenarios.worlds import CLUSTER, DISKS
 
 
 def _any_running_replica_may_become_leader() -> Plant:

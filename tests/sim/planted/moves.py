@@ -6,8 +6,8 @@ from ottla.operations.mover import throttle
 from ottla.operations.mover.mover import Mover
 from ottla.operations.planner.layout import Goal, Move
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import GROWTH
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.scenarios.worlds import GROWTH
 
 
 def _new_topics_are_overlooked() -> Plant:

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from ottla.server.runtime.partitions import partition
 from ottla.sim.invariants import Invariant, Violation
-from ottla.sim.worlds import NODE, Run
+from tests.sim.scenarios.worlds import NODE, Run
 
 Plant = AbstractContextManager[None]
 

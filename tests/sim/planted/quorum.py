@@ -7,9 +7,9 @@ from ottla.server.core.raft.replica import Replica
 from ottla.server.core.raft.roles.leader import Leader
 from ottla.server.core.raft.rpcs import vote
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import CLUSTER
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 from tests.sim.planted.scenarios import LAGGING_VOTER
+from tests.sim.scenarios.worlds import CLUSTER
 
 
 def _voters_do_not_compare_logs() -> Plant:

@@ -15,8 +15,8 @@ from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.tiering.records import SegmentCopy
 from ottla.server.runtime.tiering.objects import Objects
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import RECOVERY
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.scenarios.worlds import RECOVERY
 
 
 async def _nothing(*_: Any) -> None:

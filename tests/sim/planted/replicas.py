@@ -14,9 +14,9 @@ from ottla.server.core.replication.leader import LeaderReplica, ProposeIsr
 from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import CLUSTER
 from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead, unannounced
 from tests.sim.planted.scenarios import KILLED_COORDINATORS, KILLED_LEADERS
+from tests.sim.scenarios.worlds import CLUSTER
 
 
 def _a_leader_does_not_wait_for_followers() -> Plant:

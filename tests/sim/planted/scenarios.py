@@ -3,14 +3,14 @@
 from dataclasses import dataclass
 from typing import Any
 
-from ottla.sim.cluster import scenario as cluster_scenario
 from ottla.sim.cluster.plan import Fault, Kind
 from ottla.sim.cluster.roles import Role
-from ottla.sim.faults import NodeFaults
-from ottla.sim.programs import scenario as program_scenario
-from ottla.sim.programs.program import Program
-from ottla.sim.streams import surroundings
 from tests.sim.planted.planting import Plant, instead
+from tests.sim.scenarios.cluster import scenario as cluster_scenario
+from tests.sim.scenarios.faults import NodeFaults
+from tests.sim.scenarios.programs import scenario as program_scenario
+from tests.sim.scenarios.programs.program import Program
+from tests.sim.scenarios.streams import surroundings
 
 
 @dataclass(frozen=True)

@@ -6,8 +6,8 @@ from ottla.server.core.security.authorizer import StandardAuthorizer
 from ottla.server.core.security.sasl.authenticator import SaslServerAuthenticator
 from ottla.server.requests.throttler import Throttler
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import SECURITY
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.scenarios.worlds import SECURITY
 
 
 def _deleted_acls_stay_valid() -> Plant:

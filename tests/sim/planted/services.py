@@ -11,8 +11,8 @@ from ottla.client.core.failure_policy import FailurePolicy
 from ottla.client.core.progress_watch import ProgressWatch
 from ottla.client.core.shared_backoff import SharedBackoff
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import PIPELINE, SERVICE
 from tests.sim.planted.planting import PlantedBug, instead
+from tests.sim.scenarios.worlds import PIPELINE, SERVICE
 
 
 def _bug(name: str, invariants: list[Invariant], *replacement: Any) -> PlantedBug:

@@ -14,8 +14,8 @@ from ottla.server.runtime.coordinators.loader import CoordinatorLoader
 from ottla.server.runtime.shares import copied_records
 from ottla.server.runtime.shares.share_partition_leader import PartitionFailure, SharePartitionLeader
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import SHARES
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.scenarios.worlds import SHARES
 
 
 def _a_new_leader_ignores_stored_states() -> Plant:

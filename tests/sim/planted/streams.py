@@ -15,7 +15,6 @@ from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.group_checker import GROUP
 from ottla.sim.invariants import Invariant
 from ottla.sim.streams.process import SESSION_S, ProcessFault, SimProcess
-from ottla.sim.worlds import STREAMS
 from ottla.streams.group.member import StreamsMember
 from ottla.streams.runtime.changelog_buffer import ChangelogBuffer
 from ottla.streams.runtime.restoring import Restorer
@@ -24,6 +23,7 @@ from ottla.streams.runtime.task_executor import TaskExecutor
 from ottla.streams.runtime.task_manager import TaskManager
 from ottla.streams.settings import StreamsSettings
 from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead
+from tests.sim.scenarios.worlds import STREAMS
 
 
 def _slow_commits() -> Plant:

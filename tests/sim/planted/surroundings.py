@@ -5,13 +5,13 @@ from typing import Any
 
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import SURROUNDINGS
 from ottla.streams.dsl import table_steps
 from ottla.streams.state.disk import DiskState, DiskStorage
 from ottla.streams.state.task_state import StateFailed
 from ottla.streams.topology.graph import Store
 from tests.sim.planted.planting import Plant, PlantedBug, instead
 from tests.sim.planted.scenarios import full_disks
+from tests.sim.scenarios.worlds import SURROUNDINGS
 
 
 def _tables_are_restored_from_their_topics() -> Plant:

@@ -8,9 +8,9 @@ from ottla.server.core.tiering.remote_segment import RemoteSegment
 from ottla.server.runtime.tiering.found_copies import FoundCopies
 from ottla.server.runtime.tiering.tier import Tier
 from ottla.sim.invariants import Invariant
-from ottla.sim.tiering import store
-from ottla.sim.worlds import TIERS
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.scenarios.tiering import store
+from tests.sim.scenarios.worlds import TIERS
 
 
 def _unfinished_copies_count() -> Plant:

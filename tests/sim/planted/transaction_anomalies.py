@@ -17,8 +17,8 @@ from ottla.server.core.transactions.records import decode_record
 from ottla.server.core.transactions.state import TransactionsState
 from ottla.server.core.transactions.transaction_metadata import TransactionMetadata, TransactionStatus
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import CLUSTER, TRANSACTIONS
 from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.scenarios.worlds import CLUSTER, TRANSACTIONS
 
 
 def _a_delayed_end_hits_the_next_transaction() -> Plant:

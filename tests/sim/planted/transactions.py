@@ -22,8 +22,8 @@ from ottla.server.runtime.coordinators.marker_writer import MarkerWriter
 from ottla.server.runtime.peers.transaction_markers import EndingTransaction, TransactionMarkers
 from ottla.server.runtime.peers.transaction_verifier import Errors, TransactionVerifier
 from ottla.sim.invariants import Invariant
-from ottla.sim.worlds import CLUSTER, TRANSACTIONS
 from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead, unannounced
+from tests.sim.scenarios.worlds import CLUSTER, TRANSACTIONS
 
 _markers = machine._markers
 

@@ -1,1 +1,1 @@
-"""Simulation of a cluster: nodes, clients, planned faults, and checks that compare the nodes."""
+"""Simulation of a cluster: nodes, planned faults, and checks that compare the nodes."""

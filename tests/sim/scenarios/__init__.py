@@ -1,0 +1,1 @@
+"""The simulated worlds: their workloads, faults and checkers. `ottla.sim` runs their nodes."""

@@ -1,0 +1,1 @@
+"""The checkers that only the scenarios use."""

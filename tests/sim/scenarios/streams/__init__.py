@@ -1,0 +1,1 @@
+"""The worlds with a Streams application."""
