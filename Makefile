@@ -21,6 +21,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: start test integration coverage check lint types wheel messages docs diagrams site bench budgets simulate chaos fuzz
 .PHONY: endurance screenshots hospital buttons nightly oracle peers lock clean python compiled
+.PHONY: generate settings json-fields usage record record-responses record-tools record-streams
 
 start: python
 	@$(INSTALL) run --compile=background
@@ -78,8 +79,34 @@ types: $(VENV)/integration
 wheel: $(VENV)/release
 	$(RUN) -m build --outdir dist
 
+# Generate the code that follows from Apache Kafka's jars.
+generate: messages settings json-fields usage
+
 messages: $(VENV)/run $(VENV)/lint $(KAFKA)/complete
 	$(RUN) -m tools.messages --jars $(KAFKA) --out src/ottla/protocol/wire
+
+settings: $(VENV)/run $(KAFKA)/complete
+	$(RUN) -m tools.config --jars $(KAFKA)
+
+json-fields: $(VENV)/run $(KAFKA)/complete
+	$(RUN) -m tools.json --jars $(KAFKA) --out src/ottla/cli/shared/record_json/fields.py
+
+usage: $(VENV)/test $(KAFKA)/complete
+	$(RUN) -m tests.cli.kafka.record --usage
+
+# Record what Apache Kafka does, for the tests that compare with it without running it.
+record: record-responses record-tools record-streams
+
+record-responses: $(VENV)/integration oracle
+	OTTLA_RECORD=1 $(RUN) $(PYTEST) --slow -k 'test_the_recorded and responses_are_those_of_kafka' $(ARGS)
+
+# The first command writes the log files that kafka-dump-log reads.
+record-tools: $(VENV)/test oracle
+	$(RUN) -m tests.cli.kafka.make_data
+	$(RUN) -m tests.cli.kafka.record $(ARGS)
+
+record-streams: $(VENV)/test oracle
+	$(RUN) -m tests.streams.comparison.kafka_streams
 
 # Generate the pages of docs/ that describe the code.
 docs: $(VENV)/test
