@@ -206,9 +206,9 @@ build/peers/%/complete: tools/peers/%/pom.xml
 	else echo "Maven or Java is missing: tests with $* are skipped"; fi
 
 # The test driver of Kafka Streams, to compare topologies with.
-build/kafka/streams-test-utils/complete:
+build/kafka/streams-test-utils/complete: $(KAFKA)/complete
 	@if command -v mvn >/dev/null 2>&1; then \
-	  mvn -q -B dependency:copy -Dartifact=org.apache.kafka:kafka-streams-test-utils:$(notdir $(KAFKA)) \
+	  rm -rf $(@D) && mvn -q -B dependency:copy -Dartifact=org.apache.kafka:kafka-streams-test-utils:$(notdir $(KAFKA)) \
 	    -DoutputDirectory="$(CURDIR)/$(@D)" && touch $@; \
 	else echo "Maven is missing: tests with Kafka Streams are skipped"; fi
 
