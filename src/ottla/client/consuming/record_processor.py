@@ -321,7 +321,7 @@ class RecordProcessor(Generic[Key, Value]):
                 call = self._start_call([pending.record], writes, pending.decision.attempts)
                 await self._state.result_of(call)
                 if not writes.is_complete:
-                    self._backlog.lend_slot(pending)
+                    self._backlog.release_slot_early(pending)
                     self._dispatch()
                 await writes.wait()
                 pending.is_handled = True

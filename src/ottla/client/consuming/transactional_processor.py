@@ -1,4 +1,21 @@
-"""Processes records exactly once: results and offsets are committed in one transaction."""
+"""Processes records exactly once: results and offsets are committed in one transaction.
+
+A polled record waits in the list of `_process`, and then joins a transaction. The end of that transaction
+decides the record's next state:
+
+    State        Cause                                        What follows
+    committed    the transaction is committed                 nothing: the record is finished
+    suspect      one of several records has failed            a transaction of its own
+    postponed    it has failed alone, and may be retried      its partition is fetched again after a delay
+    given up     it has no attempt left, or is skipped        a transaction with its dead letter and offset
+    interrupted  no record is the cause, as in a rebalance    it is fetched again, and has used no attempt
+    in doubt     the outcome of the commit is unknown         `_settle` finds it committed or interrupted
+
+Without a dead-letter topic, a record that is given up ends the processing with its error.
+
+A replay has no offset to commit, and is not fetched again. So it waits in a `Backlog`, and gets a transaction
+of its own, which includes its receipt.
+"""
 
 import asyncio
 import logging
@@ -127,21 +144,27 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._producer = producer
         self._handler = handler
         self._sizes = BatchSizes(max_records)
+        """Limits the records of the next transaction, and knows which records are suspect."""
         self._max_records = max_records
         self._policy = policy
         self._dead_letters = dead_letters
         self._replays = replays
         self._using_producer = asyncio.Lock()
-        """Lets polled records and replays take turns, because a producer has one transaction at a time."""
+        """Held during each transaction and `_settle`, because polled records and replays share a producer."""
         self._stopped = state.stopped
         self._committed_count = 0
         """Number of records that the last transaction committed. A cancelled transaction may still commit."""
         self._failures: dict[TopicPartition, tuple[int, Decision]] = {}
-        """The offset and the history of the record that waits in each partition."""
+        """The offset and the history of the last record that has failed alone in each partition.
+
+        One entry is enough, because no record overtakes a postponed one. An entry outlives its record until
+        the next `_forget_moved`, so `_history_of` compares the offset.
+        """
         self._is_skipped = replays.requests.is_skipped
         self._replayed = Backlog(concurrency=1, records_max=1)
-        """The replays. One that waits holds the other replays of its partition."""
+        """The unfinished replays. One that waits holds only the later replays of its partition."""
         self._backoff = SharedBackoff()
+        """Slows down all partitions after a handler has met an outage. A commit of polled records ends it."""
         self._backoff_round = 0
         self._longest_call_s = 0.0
         """The duration of the longest call in the current transaction."""
@@ -198,6 +221,7 @@ class TransactionalProcessor(Generic[Key, Value]):
 
     async def _settle(self) -> None:
         """End a transaction that an outage has interrupted, and skip its records if it was committed."""
+        assert self._using_producer.locked(), "a transaction that is still in use is not settled"
         producer = self._producer
         if producer.transaction_state is TransactionState.COMMITTING:
             await producer.commit_transaction()
@@ -344,6 +368,8 @@ class TransactionalProcessor(Generic[Key, Value]):
         Records of partitions that this consumer has lost are left out: their new owners read these records
         again.
         """
+        assert self._using_producer.locked(), "a producer has one transaction at a time"
+        assert records, "a transaction has a record"
         member = self._membership.identity
         next_offsets: dict[TopicPartition, CommittedOffset] = {}
         ends_s = self._now_s() + _TRANSACTION_S
@@ -456,6 +482,7 @@ class TransactionalProcessor(Generic[Key, Value]):
 
     async def _transact_replay(self, replay: Replay, process: _Process) -> None:
         """Process a replay in one transaction with its receipt. Raises _RecordFailed."""
+        assert self._using_producer.locked(), "a producer has one transaction at a time"
         member = self._membership.identity
         # These offsets are not new. They let the coordinator refuse a consumer that has lost the partition.
         positions = self._stream.queue.handled()

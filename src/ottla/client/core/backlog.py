@@ -1,4 +1,23 @@
-"""Decides which records a handler gets next, while other records wait for a retry or for their key."""
+"""Decides which records a handler gets next, while other records wait for a retry or for their key.
+
+A record is in exactly one of these states, from `add` until `remove`:
+
+    State               Kept in                Waits for                        Next state
+    queued              only `_by_key`         the earlier records of its key   ready, batched
+    ready               `_ready`               a slot                           running, batched
+    running             `_in_slots`            the end of its attempt           removed, delayed, writing
+    writing             `_writing`             acknowledgements of its writes   removed, delayed, running
+    batched             `_batches`             the first record of its batch    removed
+    delayed             `_delayed`             the time of its next attempt     ready, ready after outage
+    ready after outage  `_ready_after_outage`  a slot                           running
+
+Two events go back: `put_back` makes the records of a batch ready or queued again, and `end_delays` makes
+records in the last two states ready.
+
+The first record of a key is never queued, and all later records are queued or in its batch. This keeps the
+order of each key. For example, with one slot and the records a1, a2, b1: a1 fails and is delayed, b1 takes
+the slot, and a2 stays queued until a1 is removed.
+"""
 
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator
@@ -35,8 +54,11 @@ class PendingRecord:
     """Set when the record was given up, and only its dead letter remains to be written."""
     backoff_round: int = 0
     """The result of `SharedBackoff.start` for the last attempt."""
-    outcomes_at_outage: int | None = None
-    """How many attempts of other records had ended without an outage, at this record's last outage."""
+    progress_at_outage: int | None = None
+    """The backlog's progress count when an outage delayed the record. None if its last delay had no outage.
+
+    If the count has grown by its next outage, other records get through, and need no shared back-off.
+    """
 
     @property
     def is_open(self) -> bool:
@@ -45,7 +67,7 @@ class PendingRecord:
 
 
 class Backlog:
-    """The pending records of a consumer. The first record of each key is ready, running or delayed.
+    """The pending records of a consumer. All times are monotonic seconds.
 
     A running record occupies one of `concurrency` slots. A delayed record holds only its key. While each
     attempt ends in an outage, a shared back-off limits the rate of all attempts.
@@ -63,25 +85,38 @@ class Backlog:
         self._records_max = max(records_max, concurrency)
         self._numbers = count()
         self._by_key: dict[Hashable, deque[PendingRecord]] = {}
+        """All records, each key's in the order of reading. No queue is empty, so old keys use no memory."""
         self._ready: list[tuple[int, PendingRecord]] = []
-        """A heap by number."""
+        """A heap by number, so that the oldest record starts first. Exactly these records are `is_ready`."""
         self._ready_count = 0
-        """The number of records with the keys of `_ready`."""
+        """The number of ready records and of those queued behind them: the most that a batch could get."""
         self._batches: dict[PendingRecord, list[PendingRecord]] = {}
-        """The running batches of several records."""
+        """The batches of two or more records, by their first record, which is in `_in_slots`.
+
+        A batch has the first records of each of its keys, without a gap. So `remove` pops from the left.
+        """
         self._ready_after_outage: deque[PendingRecord] = deque()
-        """These take turns with the other ready records, so that neither kind starves the other."""
+        """The records whose delay after an outage has passed, in that order. Each has `progress_at_outage`.
+
+        They alternate with `_ready`, so that neither starves the other. During the shared back-off `_ready`
+        goes first, because only another record can show that the outage does not affect all records.
+        """
         self._is_turn_of_outages = False
         self._delayed: list[tuple[float, int, PendingRecord]] = []
-        """A heap by the time of the next attempt."""
+        """A heap by the time of the next attempt. The unique number breaks ties."""
         self._in_slots: set[PendingRecord] = set()
+        """The running records. No record starts while there are `concurrency` or more.
+
+        There can be more, because a writing record returns here without waiting for a free slot.
+        """
         self._writing: set[PendingRecord] = set()
-        """Running records that have lent their slots. See `lend_slot`."""
+        """The records after `release_slot_early`. Each is the only record of its key, and has no slot."""
         self._backoff = SharedBackoff()
-        self._outcomes = 0
-        """The number of attempts that have not ended in an outage."""
+        self._progress_count = 0
+        """How often a record was removed, was delayed without an outage, or had its delay ended early."""
         self._count = 0
         self._bytes = 0
+        """`_count` and `_bytes` are sums over `_by_key`. `wants_record` applies their limits, not `add`."""
 
     def __len__(self) -> int:
         return self._count
@@ -113,14 +148,15 @@ class Backlog:
         first = self._by_key[key][0]
         self._by_key[key].append(pending)
         self._ready_count += first.is_ready
-        if first in self._writing:
+        if first in self._writing:  # see `release_slot_early`
+            self._writing.remove(first)
             self._in_slots.add(first)
 
     def start_next(self, now_s: float) -> PendingRecord | None:
         """Return a record that may run now. Pass it to `delay`, `delay_after_failure` or `remove` later."""
         while self._delayed and self._delayed[0][0] <= now_s:
             _, _, pending = heappop(self._delayed)
-            if pending.outcomes_at_outage is None:
+            if pending.progress_at_outage is None:
                 self._make_ready(pending)
             else:
                 self._ready_after_outage.append(pending)
@@ -137,7 +173,7 @@ class Backlog:
         else:
             return None
         assert self._by_key[pending.key][0] is pending, "only the first record of a key runs"
-        self._is_turn_of_outages = pending.outcomes_at_outage is None
+        self._is_turn_of_outages = pending.progress_at_outage is None
         pending.backoff_round = self._backoff.start(now_s)
         self._in_slots.add(pending)
         return pending
@@ -173,12 +209,14 @@ class Backlog:
         if has_failed:
             self._sizes.shrink(pending.record for pending in batch)
         self._release_keys(batch)
+        self._check_invariants()
 
-    def lend_slot(self, pending: PendingRecord) -> None:
-        """Let the next record run, while a running record only waits for its writes.
+    def release_slot_early(self, pending: PendingRecord) -> None:
+        """Free the slot of a record whose handler has returned, and whose writes are not acknowledged yet.
 
-        The record takes the slot back when a record with its key is added. So no later record overtakes that
-        one, and a concurrency of 1 keeps the order of the partition.
+        The record keeps its slot, or occupies one again, if another record is queued behind it. Otherwise
+        a concurrency of 1 would not keep the order of the partition: of the records a1, a2, b1, the record b1
+        would get the free slot while a2 waits for the writes of a1.
         """
         if len(self._by_key[pending.key]) == 1 and pending not in self._batches:
             self._in_slots.remove(pending)
@@ -187,9 +225,10 @@ class Backlog:
     def delay(self, pending: PendingRecord, until_s: float) -> None:
         """Let a running record, and all later records of its key, wait."""
         self._free_slot(pending)
-        self._end_backoff()
-        pending.outcomes_at_outage = None
+        self._count_progress()
+        pending.progress_at_outage = None
         heappush(self._delayed, (until_s, pending.number, pending))
+        self._check_invariants()
 
     def delay_after_failure(self, pending: PendingRecord, now_s: float) -> None:
         """Let a running record wait as its `decision` says. An outage also slows down all other records.
@@ -201,10 +240,12 @@ class Backlog:
             self.delay(pending, now_s + pending.decision.delay_ms / 1000)
             return
         self._free_slot(pending)
-        if pending.outcomes_at_outage in (None, self._outcomes):
+        is_first_outage = pending.progress_at_outage is None
+        if is_first_outage or pending.progress_at_outage == self._progress_count:
             self._backoff.fail(pending.backoff_round, now_s)
-        pending.outcomes_at_outage = self._outcomes
+        pending.progress_at_outage = self._progress_count
         heappush(self._delayed, (now_s + pending.decision.delay_ms / 1000, pending.number, pending))
+        self._check_invariants()
 
     def end_delays(self, applies_to: Callable[[PendingRecord], bool]) -> None:
         """Let some delayed records run at once, because they need no call of the handler any more."""
@@ -218,13 +259,14 @@ class Backlog:
             )
             for pending in ended:
                 self._make_ready(pending)
-            self._end_backoff()
+            self._count_progress()
+        self._check_invariants()
 
     def remove(self, pending: PendingRecord) -> None:
         """Forget a running record or batch. The next record of each key becomes ready."""
         batch = self._batches.pop(pending, [pending])
         self._free_slot(pending)
-        self._end_backoff()
+        self._count_progress()
         self._sizes.grow(len(batch))
         self._count -= len(batch)
         for finished in batch:
@@ -240,6 +282,7 @@ class Backlog:
                 del self._by_key[key]
 
     def _make_ready(self, pending: PendingRecord) -> None:
+        assert not pending.is_ready, "a record is in the heap only once"
         heappush(self._ready, (pending.number, pending))
         pending.is_ready = True
         self._ready_count += len(self._by_key[pending.key])
@@ -279,9 +322,17 @@ class Backlog:
         self._in_slots.discard(pending)
         self._writing.discard(pending)
 
-    def _end_backoff(self) -> None:
-        self._outcomes += 1
+    def _count_progress(self) -> None:
+        self._progress_count += 1
         self._backoff.end()
+
+    def _check_invariants(self) -> None:
+        """Compare the sizes of the collections. A record that succeeds at once does not pay for this."""
+        states = (self._ready, self._in_slots, self._writing, self._delayed, self._ready_after_outage)
+        first_records = sum(map(len, states))
+        assert first_records <= len(self._by_key), "the first record of a key is in only one state"
+        assert first_records == len(self._by_key) or self._batches, "only a batch holds several keys"
+        assert len(self._ready) <= self._ready_count <= self._count, "each ready key counts its records"
 
 
 def _size(record: RawRecord) -> int:
