@@ -8,6 +8,20 @@
 4. A postponed record holds its partition until the next retry. The sink then gets all records of these
    partitions in one batch, because a record may need a later one.
 5. The position of a partition is the offset of its first unfinished record.
+
+A record stays in its partition's `_Queue.records` from `add` until `finish`, also during a `write`. It moves
+to no other collection: `take` derives its state each time, and the first row that applies counts.
+
+    State      Condition                             `take` returns it
+    skipped    its offset is in `skipped`            alone and at once, for its dead letter
+    held       an earlier record holds it (rule 1)   not yet
+    failed     its offset is in `failures`           alone, when its delay has passed
+    postponed  its queue `is_postponed`              with all postponed records (rule 4)
+    untried    otherwise                             in a batch, or alone after `split` (rule 2)
+
+The caller reports the outcome of an attempt with `finish`, `delay` (failed), `postpone` or `split` (untried
+again). A finished record may still be in the sink's buffer. If that is lost, `rewind` empties the queue, and
+the records are fetched and added again.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -57,18 +71,25 @@ class _Queue:
     """The unfinished records of one partition. All collections are by offset."""
 
     records: dict[int, RawRecord] = field(default_factory=dict)
+    """In the order of their offsets, so the first is the position. Replays are in the order of arrival."""
     end: int = 0
-    """The offset after the last record that was added."""
+    """The offset after the last fetched record. It is the position while `records` is empty."""
     finished_end: int = 0
-    """The offset after the highest finished record."""
+    """The offset after the highest finished record. The `records` below it were overtaken."""
     leader_epoch: int = -1
     """The highest epoch of a finished record."""
     earlier: HandledRanges = field(default_factory=HandledRanges)
     """The records that an earlier task has finished."""
     begun: set[int] = field(default_factory=set)
-    """The records that the progress watch knows."""
+    """Exactly the offsets that the progress watch has for this partition.
+
+    After `fail_flush` or `rewind`, an offset can be missing in `records`: its stall continues while the
+    record is fetched again.
+    """
     failures: dict[int, FailedAttempt] = field(default_factory=dict)
+    """The records that have failed alone. All are in `begun`, because `finish` cleans up only those."""
     skipped: set[int] = field(default_factory=set)
+    """The records that an operator has skipped. All are in `begun` too."""
     is_postponed: bool = False
     postponed_max: int = _POSTPONED_MIN
     """How far to read ahead while the queue is postponed. It doubles with each retry that does not help."""
@@ -80,13 +101,17 @@ class SinkBacklog:
     def __init__(self, settings: BacklogSettings) -> None:
         self._settings = settings
         self._queues: dict[TopicPartition, _Queue] = {}
+        """In the order in which `take` serves them. A failure moves its partition to the end (rule 3)."""
         self.watch = ProgressWatch(settings.stall_timeout_ms)
         self._sizes = BatchSizes(settings.batch_size_max, settings.first_batch_size)
         self._backoff = SharedBackoff()
         self._failed_s = 0.0
+        """When the shared back-off last grew. It holds records for at most `delay_ms_max` from then."""
         self._successes = 0
+        """Grows whenever records are finished. `delay` asks only whether it has changed between failures."""
         self._batch_size = 0
         self._taken_s = 0.0
+        """When `take` last returned records, which is the start of their attempt."""
         self.has_failed = False
         """Whether a record of the last batch must be tried again."""
         self.is_batch_postponed = False
@@ -180,7 +205,9 @@ class SinkBacklog:
 
     def take(self, now_s: float) -> list[RawRecord]:
         """Return the next batch, if one is due. A record stays in the backlog until `finish`."""
-        if not self.has_failed:
+        if self.has_failed:
+            self._check_invariants()
+        else:
             self._sizes.grow(self._batch_size)
         self.is_batch_postponed = False
         batch = self._choose(now_s)
@@ -361,11 +388,16 @@ class SinkBacklog:
             self.watch.fail(partition, first.offset, error)
             self._queues[partition] = self._queues.pop(partition)  # the other partitions come first now
 
+    def _check_invariants(self) -> None:
+        for queue in self._queues.values():
+            assert queue.failures.keys() <= queue.begun, "the progress watch knows each failed record"
+            assert queue.skipped <= queue.begun, "only a record that has begun is skipped"
+
 
 def partition_of(record: RawRecord) -> TopicPartition:
     return TopicPartition(record.topic, record.partition)
 
 
 def _by_partition(records: Iterable[RawRecord]) -> Iterator[tuple[TopicPartition, list[RawRecord]]]:
-    for place, run in groupby(records, itemgetter(0, 1)):
+    for place, run in groupby(records, attrgetter("topic", "partition")):
         yield TopicPartition(*place), list(run)
