@@ -4,6 +4,14 @@ All keys of a task share its stores and its stream time, so no record may overta
 backs off, and the other tasks go on. If an asynchronous call has failed and the task has nothing else to
 commit, the task then repeats only that call. Otherwise it discards its work since the last commit, and
 continues from that commit record by record. Timers and held-back results have attempts like input records.
+
+A failure has one of four results:
+
+1. An outage: the task backs off, and the work uses up no attempt.
+2. Another error, with attempts left: the task backs off for the next retry delay.
+3. No attempt is left: the work is skipped in the same transaction, or the application fails.
+4. As 3, but the call was overdue or an operator has ended it, so its transaction may have timed out. The skip
+   is deferred: the task starts again, and `given_up` then makes it skip the work without a call.
 """
 
 import asyncio
@@ -12,7 +20,7 @@ from collections.abc import Awaitable, Callable, Container
 from contextlib import suppress
 from dataclasses import dataclass
 from sys import maxsize
-from typing import Final, TypeVar
+from typing import Final, NamedTuple, TypeVar
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.batch_sizes import BatchSizes
@@ -57,6 +65,13 @@ class _Recovery:
     sizes: BatchSizes
 
 
+class _NextStep(NamedTuple):
+    """The decision after a failure, and whether its retry only serves to skip the work (result 4)."""
+
+    decision: Decision
+    is_deferred_skip: bool = False
+
+
 class Retries:
     """The attempts of the failed records, and the back-off of their tasks. Times are monotonic seconds."""
 
@@ -65,7 +80,9 @@ class Retries:
         self._can_skip = can_skip
         self.requests = Requests()
         self._decisions: dict[Identity, Decision] = {}
+        """The history of all unfinished work that has failed. Each position is also in `successes`."""
         self._given_up: dict[Identity, Exception] = {}
+        """The work to skip when its task reaches it again, with the error for its dead letter."""
         self.successes: dict[Position, Successes] = {}
         """For each position at which a task has failed. The tasks read and fill them."""
         self._recoveries: dict[str, _Recovery] = {}
@@ -73,23 +90,25 @@ class Retries:
         self._backoff = SharedBackoff()
         self._backoff_round = 0
         self.held: set[str] = set()
-        """The ids of the tasks that back off."""
+        """The ids of the tasks that back off. Each is in `_recoveries`, which says for how long."""
 
     def decide(self, failure: Failure) -> Decision:
         """Return what to do after a failure. This does not count as an attempt."""
+        return self._next_step(failure).decision
+
+    def _next_step(self, failure: Failure) -> _NextStep:
         work, error = failure
         previous = self._decisions.get(identity_of(work), NOT_FAILED)
         is_given_up = error is self.given_up(work)
         is_permanent = is_given_up or is_replay(work) or failure.kind != "processing" or is_fatal(error)
         decision = self._policy.decide(error, previous, is_permanent=is_permanent)
         if decision.action is not Action.GIVE_UP or not self._can_skip:
-            return decision
+            return _NextStep(decision)
         if isinstance(error, RegistryError):  # the record may be valid
-            return wait_for_outage(previous)
+            return _NextStep(wait_for_outage(previous))
         if isinstance(error, CallOverdue | SkippedByOperator) and not is_given_up:
-            # The transaction may have timed out during the call. So the record is skipped in the next one.
-            return previous._replace(action=Action.RETRY, delay_ms=0)
-        return decision
+            return _NextStep(previous._replace(action=Action.RETRY, delay_ms=0), is_deferred_skip=True)
+        return _NextStep(decision)
 
     def give_up(self, failure: Failure) -> bool:
         """Return whether a record has no attempt left."""
@@ -112,8 +131,9 @@ class Retries:
         if successes.has_grown() or has_progressed:  # the other system responds, so its back-off starts again
             self._decisions[identity] = previous._replace(outages=0)
             self._end_outage(now_s)
-        decision = self._decisions[identity] = self.decide(failure)
-        if decision.action is Action.RETRY and decision.attempts == previous.attempts:  # see `decide`
+        decision, is_deferred_skip = self._next_step(failure)
+        self._decisions[identity] = decision
+        if is_deferred_skip:
             self._given_up[identity] = failure.error
         is_outage = decision.action is Action.WAIT
         if is_outage:

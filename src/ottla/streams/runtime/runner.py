@@ -1,4 +1,25 @@
-"""Runs the tasks of this process."""
+"""Runs the tasks of this process.
+
+A runner passes through four phases:
+
+1. Connect (`_connect`): check the topology against the last commits, and restore the global tables.
+2. Join (`run`): start the heartbeats, the restorer and the other background work.
+3. Process (`_try_process`): apply the assignment and run a transaction, in turns. After an abort, this phase
+   begins again with a new producer and a new `TaskExecutor`.
+4. End (`has_ended`): close the stores, and only then stop the heartbeats, so that the next owner of a task
+   can open its state.
+
+An assigned task is in one of these states:
+
+    State        Kept in                   Next state
+    standby      `Restorer.copies`         restoring, when the coordinator makes the task active
+    restoring    `Restorer.copies`         running, when its stores have caught up with their changelogs
+    running      `TaskManager.tasks`       restoring, when its work is discarded or aborted; or standby
+
+A task changes its state only between transactions. After a failed step, it also backs off (`Retries.held`):
+it is restored meanwhile if necessary, but processes nothing. `task_executor.py` has the states of a running
+task within a transaction.
+"""
 
 import asyncio
 import logging
@@ -144,6 +165,7 @@ class Runner:
         self.router: Router | None = None
         """The router for queries. None until this process is a member of the group."""
         self._retries = Retries(settings.failure_policy, can_skip=settings.can_skip_records)
+        """Outlives tasks and executors, as `_progress` does, so that an abort resets no count of attempts."""
         self._registry = RegistryWait()
         self._outputs = OutputTopics(topology)
         self._progress = Progress(settings)
@@ -151,14 +173,17 @@ class Runner:
         """The target for the requests of operators."""
         self._consumer: RawConsumer | None = None
         self._membership: Membership | None = None
+        """Set once, in phase 2, after `_consumer`, `_restorer` and `_manager`. All four outlive aborts."""
         self._skipper = Skipper(topology, settings, self._retries) if settings.can_skip_records else None
         self.global_tables = GlobalTables(topology, self._skipper, self._create_state, worker)
         self.metrics = StreamsMetrics(topology, self._progress.waiting_records)
         self._manager: TaskManager | None = None
+        """Has the running tasks. After they change, the executor needs `set_tasks` before its next poll."""
         self._restorer: Restorer | None = None
         self._executor: TaskExecutor | None = None
+        """The executor of the latest producer. None before phase 3."""
         self.failure: Exception | None = None
-        """The error with which the application has failed."""
+        """The error with which the application has failed. Background work sets it, and phase 3 raises it."""
         self.has_ended = False
         """Whether the stores are closed or about to be closed."""
         self.thread_id = get_ident()
@@ -166,6 +191,7 @@ class Runner:
         self.is_paused: Callable[[], bool] = lambda: False
         """While it returns True, tasks process no records and call no timers (KIP-834)."""
         self._transaction_began_s = -inf
+        """When the last transaction began. It tells a timeout from fencing by another process."""
         self._removed_repartitions: set[str] = set()
         """Removed repartition topics, to be checked for unprocessed records.
 
@@ -173,6 +199,7 @@ class Runner:
         by then.
         """
         self._leaves_group: bool | None = None
+        """The argument of `stop`."""
         self.running = asyncio.Event()
         """Set when the first tasks have restored their state and are running, or run in an older version."""
         self.stopped = asyncio.Event()
@@ -498,6 +525,7 @@ class Runner:
             if assigned != manager.assigned:
                 manager.assign(assigned)
                 executor.set_tasks(manager.tasks.values())
+            assert manager.tasks.keys() <= assigned.active, "a task stops before its revocation is confirmed"
             membership.confirm(assigned)
             if manager.start_restored():
                 executor.set_tasks(manager.tasks.values())

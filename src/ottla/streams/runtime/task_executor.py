@@ -1,4 +1,22 @@
-"""Processes records in transactions: results, state and offsets are committed together."""
+"""Processes records in transactions: results, state and offsets are committed together.
+
+All tasks of a process share one producer, and so one transaction. Between two commits, a task passes through
+these states:
+
+1. Unchanged: it has nothing to commit.
+2. Changed (`_changed_tasks`): it has new offsets, changes of stores or results, all still in this process.
+3. Writing (also in `_writing_tasks`): its results, if any, went to the producer. Only an abort undoes them.
+
+If a step fails and gets another attempt, the transaction ends early, in the cheapest way that is correct:
+
+- The task waits in place, if an asynchronous call has failed and the task has nothing else to commit. Its
+  pipeline is halted, and it stays out of all commits until the call succeeds.
+- The task is discarded (`_failed_tasks`), if it is not writing or the guarantee is `at_least_once`. The other
+  tasks commit, and the runner restores this task from its last commit.
+- Otherwise `MustAbort` aborts the transaction, and the runner restores all tasks.
+
+`Retries` decides when the task continues. An executor is not used again after it has raised an error.
+"""
 
 import asyncio
 import logging
@@ -107,26 +125,36 @@ class TaskExecutor:
         self.order_checks = OrderChecks(topology, offsets_cluster, background, self._reader.known_end)
         self._partitioners = PartitionerCheck(topology, cluster_of(consumer).view)
         self._feeders: dict[StreamTask, TaskFeeder] = {}
+        """The running tasks, each with its fetched records. The tasks change only between transactions.
+
+        A restored task is a new `StreamTask` with the same id, so it inherits no records.
+        """
         self._turns: deque[TaskFeeder] = deque()
-        """The feeders in round-robin order."""
+        """Each feeder once, in round-robin order. The order outlasts a commit, so that no task starves."""
         self._outputs: dict[StreamTask, list[EncodedRecord]] = {}
-        """The results that have not been passed to the producer yet."""
+        """The results that the producer does not have yet, so `_discard` can drop them. Empty at a commit."""
         self._writing_tasks: set[StreamTask] = set()
-        """The tasks whose results the producer has got since the last commit."""
+        """The tasks whose `_outputs` the producer has got. Empty between transactions."""
         self._failed_tasks: list[StreamTask] = []
-        """The tasks whose work in this transaction is discarded."""
+        """The tasks whose work in this transaction is discarded. None of them is in `_changed_tasks`."""
         self._has_failure = False
         """Whether a task has failed in this transaction, also if it waits in place."""
         self._deferring_transactions = _DEFERRING_TRANSACTIONS if follows_abort else 0
         """How many more transactions defer their writes."""
         self._changed_tasks: dict[StreamTask, None] = {}
-        """The tasks that have new offsets or results since the last commit."""
+        """The tasks whose offsets and state the next commit includes, as an ordered set. All have feeders.
+
+        A task can also get here between transactions, for example when a poll moves its offsets.
+        """
         self._changelogs = ChangelogBuffer(producer)
+        """The changes of stores. They are written just before the commit, so `_discard` can drop them."""
         self._is_in_transaction = False
         self._warned_subtopologies: set[int] = set()
         """The sub-topologies whose incomplete offset metadata has already caused a warning."""
 
     def set_tasks(self, tasks: Iterable[StreamTask]) -> None:
+        """Replace the running tasks. A task that stays keeps its fetched records."""
+        assert not self._is_in_transaction, "tasks start and stop only between transactions"
         before = self._feeders
         self._feeders = {task: before.get(task) or TaskFeeder(task, self._supervision) for task in tasks}
         self._turns = deque(self._feeders.values())
@@ -199,9 +227,17 @@ class TaskExecutor:
     ) -> list[StreamTask]:
         """Process records during the commit interval, in one transaction.
 
+        1. Process and poll in turns, until the interval ends, a task fails or reaches its limit of records,
+           or the application is paused.
+        2. Flush the record caches. This runs steps, so a task can still fail.
+        3. Write the remaining results, and then the changelogs.
+        4. Write the receipts of replays and the offsets, and commit (`_committing`).
+        5. Commit the local state. It comes last, because a changelog can redo a change, but not undo it.
+
         Remaining records wait for the next transaction. Returns the tasks that have failed, and must continue
         from their last commit. Raises MustAbort, and the error of a step that gets no further attempt.
         """
+        assert not self._is_in_transaction, "an executor is not used again after an error"
         ends_s = self._now_s() + self._settings.commit_interval_ms / 1000
         self._is_in_transaction = True
         self._failed_tasks = []
@@ -223,6 +259,7 @@ class TaskExecutor:
                 # Otherwise, the state could be restored with the effects of results that were not written.
                 await self._producer.flush()
             await self._changelogs.write()
+            self._check_before_commit()
         # If the process ends here, the next start restores the missing changes from the changelogs.
         for task in self._changed_tasks:
             ends = self._changelogs.end_offsets | task.offsets
@@ -232,6 +269,14 @@ class TaskExecutor:
         self._metrics.measure("commit", self._now_s() - began_s)
         self._after_commit()
         return self._failed_tasks
+
+    def _check_before_commit(self) -> None:
+        changed = self._changed_tasks.keys()
+        assert not self._outputs, "no offset is committed without its results"
+        assert changed <= self._feeders.keys(), "only running tasks commit"
+        assert changed.isdisjoint(self._failed_tasks), "a discarded task commits no offsets and no state"
+        if self._producer.has_transactions:
+            assert self._writing_tasks.isdisjoint(self._failed_tasks), "a discarded task commits no results"
 
     def _must_end(self) -> bool:
         """Return whether a task has failed, or has as many records in the transaction as it may have."""
