@@ -20,6 +20,7 @@ from ottla.client import (
     TopicPartition,
     blocking,
 )
+from ottla.client.core.dead_letter import DeadLetter
 from ottla.sim.world import SimWorld
 from ottla.testing import broker
 from tests.client.processing.test_processing import Record, a_consumer, write
@@ -273,6 +274,17 @@ def test_processing_with_dead_letters_can_begin_during_an_outage() -> None:
     world.run(work())
 
 
+async def committed_records(servers: str, topic: str) -> list[Record]:
+    """Read a topic until nothing has arrived for five seconds, which cost nothing in virtual time."""
+    records: list[Record] = []
+    async with Consumer(
+        topic, bootstrap_servers=servers, auto_offset_reset="earliest", isolation_level="read_committed"
+    ) as consumer:
+        while polled := await consumer.poll(timeout_ms=5_000):
+            records += polled
+    return records
+
+
 def test_a_record_that_always_outlasts_its_transaction_becomes_a_dead_letter() -> None:
     async def work() -> None:
         async def handle(record: Record) -> None:
@@ -300,6 +312,11 @@ def test_a_record_that_always_outlasts_its_transaction_becomes_a_dead_letter() -
             await consumer.process_in_transactions(
                 handle, producer, retry_delays_ms=[10], dead_letter_topic="failed"
             )
+        letters = map(DeadLetter, await committed_records(servers, "failed"))
+        assert [(letter.stored.value, letter.error_class, letter.attempts) for letter in letters] == [
+            (b"slow", "CallOverdue", 2)
+        ]
+        assert [record.value for record in await committed_records(servers, "out")] == [b"quick"]
 
     servers = SETTINGS["bootstrap_servers"]
     world = SimWorld(1)
