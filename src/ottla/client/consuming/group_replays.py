@@ -11,7 +11,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.core.health import WaitingRecord
 from ottla.client.dead_letters.replays import ReplayTarget, follow_requests
-from ottla.client.dead_letters.requests import Replay, Requests
+from ottla.client.dead_letters.requests import Replay, Requests, place_of
 from ottla.protocol.ids import TopicPartition
 
 
@@ -56,11 +56,12 @@ class GroupReplays(ReplayTarget):
 
     async def confirm(self, record: RawRecord) -> bool:
         """Called before each attempt of a replay. Returns False if its state can't be read now."""
-        return await self.requests.replays[record[:3]].read_state()
+        return await self.requests.replays[place_of(record)].read_state()
 
     def owns(self, record: RawRecord) -> bool:
         """Return whether a replay is still open, and its partition is still assigned to this consumer."""
-        return self.requests.replays[record[:3]].is_open and record[:2] in self._consumer.assignment
+        replay = self.requests.replays[place_of(record)]
+        return replay.is_open and (record.topic, record.partition) in self._consumer.assignment
 
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
         return origins.intersection(self._consumer.assignment)

@@ -19,6 +19,7 @@ from ottla.client.core.failure_policy import Action, CallOverdue, Decision
 from ottla.client.core.health import Health, WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.progress_watch import ProgressWatch
+from ottla.client.dead_letters.requests import place_of
 from ottla.client.producing.enqueued_writes import ENQUEUED_WRITES, EnqueuedWrites
 from ottla.client.runtime.ports import current_ports
 from ottla.client.runtime.timed_call import TimedCall
@@ -138,7 +139,7 @@ class ProcessingState:
     def give_up_call(self, partition: TopicPartition, offset: int, error: Exception) -> None:
         """Cancel the running call for a record, if there is one."""
         for call, records in self._calls.items():
-            if any(record[:3] == (*partition, offset) for record in records):
+            if any(place_of(record) == (*partition, offset) for record in records):
                 call.give_up(error)
 
     def forget_ended_calls(self) -> bool:

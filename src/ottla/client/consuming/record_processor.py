@@ -26,7 +26,7 @@ from ottla.client.core.failure_policy import (
 )
 from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
-from ottla.client.dead_letters.requests import Replay, Requests
+from ottla.client.dead_letters.requests import Replay, Requests, place_of
 from ottla.client.producing.enqueued_writes import EnqueuedWrites
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
@@ -162,7 +162,7 @@ class RecordProcessor(Generic[Key, Value]):
         if not self._state.progress.is_unfinished(partition, offset):
             return
         for pending in self._backlog:
-            if pending.is_open and pending.record[:3] == (*partition, offset):
+            if pending.is_open and place_of(pending.record) == (*partition, offset):
                 pending.final_error = error
                 self._backlog.end_delays(lambda delayed: delayed.final_error is error)
                 self._dispatch()

@@ -316,7 +316,7 @@ def partition_of(record: ConsumerRecord[Any, Any]) -> TopicPartition:
 
 def first_positions(records: Iterable[RawRecord]) -> Positions:
     """Return the position of the first record of each partition."""
-    firsts = {record[:2]: record for record in reversed(list(records))}
+    firsts = {(record.topic, record.partition): record for record in reversed(list(records))}
     return {
         partition_of(record): CommittedOffset(record.offset, record.leader_epoch)
         for record in firsts.values()

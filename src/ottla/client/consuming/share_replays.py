@@ -19,7 +19,7 @@ from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.replays import ReplayTarget, follow_requests
-from ottla.client.dead_letters.requests import Place, Replay, Requests
+from ottla.client.dead_letters.requests import Place, Replay, Requests, place_of
 from ottla.client.dead_letters.states import StateRecord, write_states
 from ottla.client.runtime.background import Background
 from ottla.client.runtime.closing import closing
@@ -139,11 +139,11 @@ class ShareReplays(ReplayTarget):
         return self._deliveries.owns(record)
 
     async def confirm(self, record: RawRecord) -> bool:
-        if (replay := self._delivered.get(record[:3])) is None or not self.owns(record):
+        if (replay := self._delivered.get(place_of(record))) is None or not self.owns(record):
             return True
         is_own = await self._is_own(replay)
         if is_own is False:
-            self._delivered.pop(record[:3], None)  # so it gets no receipt
+            self._delivered.pop(place_of(record), None)  # so it gets no receipt
             self._deliveries.finish(record)
         return is_own is not None
 
@@ -155,7 +155,7 @@ class ShareReplays(ReplayTarget):
         return None
 
     def _deliver(self, replay: Replay) -> "asyncio.Task[None]":
-        self._delivered[replay.record[:3]] = replay
+        self._delivered[place_of(replay.record)] = replay
         return self._background.start(self._settle(replay))
 
     async def _settle(self, replay: Replay) -> None:
@@ -172,7 +172,7 @@ class ShareReplays(ReplayTarget):
 
     async def _write_outcome(self, replay: Replay, kind: Acknowledgement) -> None:
         """Write the outcome of a replay, together with the others that have ended meanwhile."""
-        if self._delivered.get(replay.record[:3]) is not replay:
+        if self._delivered.get(place_of(replay.record)) is not replay:
             return
         outcome = replay.receipt if kind is Acknowledgement.ACCEPT else replay.rejection
         outcomes = self._outcomes[outcome.topic]
@@ -186,4 +186,4 @@ class ShareReplays(ReplayTarget):
                     if not is_kafka_outage(error):
                         raise
                     await self._cluster.back_off(1)
-        del self._delivered[replay.record[:3]]
+        del self._delivered[place_of(replay.record)]

@@ -51,7 +51,7 @@ from ottla.client.core.outages import causes, is_kafka_outage
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import TransactionState
 from ottla.client.core.shared_backoff import SharedBackoff
-from ottla.client.dead_letters.requests import Replay
+from ottla.client.dead_letters.requests import Replay, place_of
 from ottla.client.producer import Producer
 from ottla.client.producing.enqueued_writes import EnqueuedWrites
 from ottla.client.serdes.serde import RegistryError
@@ -465,7 +465,7 @@ class TransactionalProcessor(Generic[Key, Value]):
             return True
         if not self._stream.may_start(record):
             return False
-        transact = partial(self._transact_replay, self._replays.requests.replays[record[:3]])
+        transact = partial(self._transact_replay, self._replays.requests.replays[place_of(record)])
         try:
             if self._is_skipped(record):
                 raise _RecordFailed(1, SkippedByOperator())

@@ -26,7 +26,7 @@ class BatchSizes:
 
     def may_share(self, record: RawRecord) -> bool:
         """Return whether a record may be in a batch with others."""
-        return record.offset > self._failed_up_to.get(record[:2], -1)
+        return record.offset > self._failed_up_to.get((record.topic, record.partition), -1)
 
     def grow(self, finished_count: int) -> None:
         """Called when a batch with this number of records has succeeded."""
@@ -43,4 +43,5 @@ class BatchSizes:
         self.size = 1
         self._single_batches = max(self._single_batches, single_batches)
         for record in suspects:
-            self._failed_up_to[record[:2]] = max(record.offset, self._failed_up_to.get(record[:2], -1))
+            partition = record.topic, record.partition
+            self._failed_up_to[partition] = max(record.offset, self._failed_up_to.get(partition, -1))

@@ -15,7 +15,7 @@ from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import fetch, fetch_letters, find_topic, size_of
 from ottla.client.dead_letters.reader_entries import Registration, Resend, ResendEnd, ResendReceipt
-from ottla.client.dead_letters.requests import Place, Replay, Requests
+from ottla.client.dead_letters.requests import Place, Replay, Requests, place_of
 from ottla.client.dead_letters.resends import next_records, reference_to
 from ottla.client.dead_letters.skips import Skips
 from ottla.client.dead_letters.states import DeadLetterStatus, State, States
@@ -191,13 +191,15 @@ class _Follower:
         while not ((replays := await self._new_replays()) or self._passed):
             await self._pause(_RECHECK_MS if self._origins() or not self._has_registered else _IDLE_MS)
         for replay in replays:
-            self._passed[replay.record[:3]] = self._target.requests.replays[replay.record[:3]] = replay
+            place = place_of(replay.record)
+            self._passed[place] = replay
+            self._target.requests.replays[place] = replay
         if not replays:
             await self._pause(_RECHECK_MS)
         return replays
 
     def _forget_finished(self) -> None:
-        waiting = {record[:3] for record in self._target.waiting_replays()} if self._passed else set()
+        waiting = {place_of(record) for record in self._target.waiting_replays()} if self._passed else set()
         for place in self._passed.keys() - waiting:
             del self._passed[place], self._target.requests.replays[place]
 
@@ -263,8 +265,8 @@ class _Follower:
         places = set(self._target.requests.replays)
         new = []
         for replay in replays:
-            if replay.record.offset < 0 or replay.record[:3] not in places:
-                places.add(replay.record[:3])
+            if replay.record.offset < 0 or place_of(replay.record) not in places:
+                places.add(place_of(replay.record))
                 new.append(replay)
         return new
 

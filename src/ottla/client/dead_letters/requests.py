@@ -2,7 +2,9 @@
 
 import asyncio
 from collections import defaultdict
+from collections.abc import Callable
 from contextlib import suppress
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
@@ -12,7 +14,8 @@ from ottla.client.dead_letters.states import StateRecord, States
 from ottla.protocol.errors import KafkaError
 
 Place = tuple[str, int, int]
-"""The topic, partition and offset of a record: its first three fields."""
+"""The topic, partition and offset of a record."""
+place_of: Final[Callable[[RawRecord], Place]] = attrgetter("topic", "partition", "offset")
 _READING_S: Final = 5
 
 
@@ -57,7 +60,7 @@ class Requests:
 
     def is_skipped(self, record: RawRecord) -> bool:
         """Return whether the reader must give up a record with SkippedByOperator, without another call."""
-        if not self.skips or (request := self.skips.get(record[:3])) is None:
+        if not self.skips or (request := self.skips.get(place_of(record))) is None:
             return False
         return not record.is_replay or self.applies_to_replay(request)
 

@@ -12,6 +12,7 @@ from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import CallOverdue, SkippedByOperator
+from ottla.client.dead_letters.requests import place_of
 from ottla.client.runtime.timed_call import TimedCall
 from ottla.connect.api.connector import MaybeAsync, SelfReconnecting, Sink
 from ottla.connect.api.errors import ConnectError, DataError, Retry, WriteRefused, explain
@@ -46,7 +47,7 @@ class Write:
 
     @cached_property
     def _indexes(self) -> dict[tuple[str, int, int], int]:
-        return {record[:3]: index for index, record in enumerate(self.originals)}
+        return {place_of(record): index for index, record in enumerate(self.originals)}
 
 
 class SinkCalls:
@@ -185,5 +186,5 @@ class SinkCalls:
     def skip(self, partition: TopicPartition, offset: int) -> None:
         """Cancel the current call if it has this record."""
         originals = self._write.originals if self._write else ()
-        if self._call and any(record[:3] == (*partition, offset) for record in originals):
+        if self._call and any(place_of(record) == (*partition, offset) for record in originals):
             self._call.give_up(SkippedByOperator("An operator has skipped a record of the call."))

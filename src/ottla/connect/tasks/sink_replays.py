@@ -7,7 +7,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.core.health import WaitingRecord
 from ottla.client.dead_letters.replays import ReplayTarget
-from ottla.client.dead_letters.requests import Place, Replay
+from ottla.client.dead_letters.requests import Place, Replay, place_of
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.core.sink_backlog import BacklogSettings, SinkBacklog
 from ottla.connect.tasks.sink_writer import SinkParts, SinkWriter
@@ -45,7 +45,7 @@ class SinkReplays(ReplayTarget):
     async def replay(self, replays: Sequence[Replay]) -> None:
         """Write the replays that are due, each with its receipt, until one of them must wait."""
         for replay in replays:
-            self._replays[replay.record[:3]] = replay
+            self._replays[place_of(replay.record)] = replay
             self._replayed.add_replay(replay.record)
         producer = self._parts.failures.producer
         assert producer is not None, "the connector has dead letters"
@@ -58,7 +58,7 @@ class SinkReplays(ReplayTarget):
                     replay for replay in self._replays.values() if replay.record not in self._replayed
                 ]:
                     await replay.receipt.send(producer)
-                    del self._replays[replay.record[:3]]
+                    del self._replays[place_of(replay.record)]
 
     def waiting_replays(self) -> Iterable[RawRecord]:
         return [replay.record for replay in self._replays.values()]

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import NOT_FAILED, Action, CallOverdue, Decision, SkippedByOperator
-from ottla.client.dead_letters.requests import Requests
+from ottla.client.dead_letters.requests import Requests, place_of
 from ottla.connect.api.connector import Sink, has_state
 from ottla.connect.api.errors import (
     ConnectError,
@@ -94,10 +94,10 @@ class SinkWriter:
             earlier += [record for record in after_stored if await self._failures.has_dead_letter(record)]
         if not batch[0].is_replay:
             earlier += self._partitions.offsets.given_up(batch)
-        if not (places := {record[:3] for record in earlier}):
+        if not (places := {place_of(record) for record in earlier}):
             return batch
-        self._finish([record for record in batch if record[:3] in places])
-        return [record for record in batch if record[:3] not in places]
+        self._finish([record for record in batch if place_of(record) in places])
+        return [record for record in batch if place_of(record) not in places]
 
     async def _write_batch(self, batch: list[RawRecord]) -> None:
         whole, dropped, invalid = self._decode(batch)
@@ -109,8 +109,8 @@ class SinkWriter:
             await self._write(whole)
             return
         parts = list(map(whole.part, await self._calls.call("batches", self._sink.batches, whole.records)))
-        wanted = {record[:3] for part in parts for record in part.originals}
-        self._finish([record for record in whole.originals if record[:3] not in wanted])
+        wanted = {place_of(record) for part in parts for record in part.originals}
+        self._finish([record for record in whole.originals if place_of(record) not in wanted])
         for part in parts:
             if not self._partitions.can_write or self._steps.interrupt.is_set():
                 return

@@ -122,7 +122,8 @@ def _is_repartition(facts: GroupFacts, name: TopicPartition) -> bool:
 def _holders(facts: GroupFacts) -> list[tuple[TopicPartition, int]]:
     """Return the positions of the records that the group reports as waiting, and of its stuck inputs."""
     partitions = facts.group.partitions
-    reported = [report.record[:2] for report in facts.group.waits if report.record.partition in partitions]
+    waiting = (report.record for report in facts.group.waits)
+    reported = [(record.partition, record.offset) for record in waiting if record.partition in partitions]
     return reported + [
         (name, progress.first)
         for name, progress in sorted(partitions.items())

@@ -19,9 +19,9 @@ from ottla.streams.topology.work import (
     Position,
     TimerCall,
     Work,
+    describe_work,
     identity_of,
     is_replay,
-    place_of,
     position_of,
 )
 
@@ -78,7 +78,7 @@ class Progress:
         waiting = self.waiting_records()
         step = self._step
         if step is not None and self._now_ms() - step.responded_ms > self._hung_after_ms:
-            return Health("hung", f"A step blocks the event loop at {place_of(step.work)}.", waiting)
+            return Health("hung", f"A step blocks the event loop at {describe_work(step.work)}.", waiting)
         if task_ids := list(self.hung_calls.values()):
             return Health("hung", f"A call of task {task_ids[0]} can't be cancelled.", waiting)
         return Health.of_reader(waiting)

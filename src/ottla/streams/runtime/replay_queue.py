@@ -51,7 +51,7 @@ class DeadLetterReplays(ReplayTarget):
         return self._progress.waiting_records()
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
-        if any(record[:2] == (partition, offset) for record in self.waiting_records()):
+        if any((record.partition, record.offset) == (partition, offset) for record in self.waiting_records()):
             self._retries.skip(*self._progress.identify((partition, offset)))
             if (
                 offset == NO_OFFSET

@@ -29,7 +29,7 @@ from ottla.streams.topology.failures import (
 )
 from ottla.streams.topology.graph import Topology, TopologyError
 from ottla.streams.topology.results import ChangelogEntry, Output
-from ottla.streams.topology.work import HeldResult, StepWork, Work, place_of
+from ottla.streams.topology.work import HeldResult, StepWork, Work, describe_work
 
 _log = logging.getLogger("ottla.streams")
 
@@ -105,11 +105,11 @@ class Skipper:
         work, error = failure
         record = _as_record(work, now_ms)
         if self.topic is None or is_global:
-            _log.warning("Skipped %s: %s", place_of(work), loggable_traceback(error))
+            _log.warning("Skipped %s: %s", describe_work(work), loggable_traceback(error))
             return []
         _log.warning(
             "Skipped %s, because of %s. See the topic %s.%s",
-            place_of(work),
+            describe_work(work),
             type(error).__name__,
             self.topic,
             f"\n{frames_of(error)}".rstrip(),
@@ -125,7 +125,7 @@ class Skipper:
             obstacle=obstacle,
         )
         limits = self._limits_of(self.topic)
-        no_key = place_of(work).encode() if limits.needs_key else None
+        no_key = describe_work(work).encode() if limits.needs_key else None
         key = no_key if record.key is None else record.key
         headers = headers_after(record.headers, is_key_added=key != record.key)
         if limits.violation(key, record.value, now_ms, headers, now_ms):

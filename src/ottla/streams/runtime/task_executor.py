@@ -53,7 +53,7 @@ from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.partitioner_check import PartitionerCheck
 from ottla.streams.topology.failures import Failure
 from ottla.streams.topology.graph import Topology
-from ottla.streams.topology.work import CacheFlush, TimerCall, place_of, position_of
+from ottla.streams.topology.work import CacheFlush, TimerCall, describe_work, position_of
 
 _WAITING_POLL_MS: Final = 10
 """Poll timeout while records wait for other partitions, or while idle checks run."""
@@ -410,7 +410,7 @@ class TaskExecutor:
         if isinstance(work, TimerCall):
             self._retries.successes[position_of(work)].timer_call = task.memo.timer_calls.get(work.step)
         self._progress.fail(task, failure)
-        _log.warning(_RETRYING, type(error).__name__, place_of(work), task.id, decision.delay_ms)
+        _log.warning(_RETRYING, type(error).__name__, describe_work(work), task.id, decision.delay_ms)
         return True
 
     def _discard(self, task: StreamTask) -> None:

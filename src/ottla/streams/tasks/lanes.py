@@ -212,12 +212,13 @@ class Lanes:
 
 def _split(records: Sequence[RawRecord]) -> dict[int, Sequence[RawRecord]]:
     """Return the records by the index of their lane, without the header of their writer."""
-    if not any(map(itemgetter(6), records)):  # the usual case needs no work for each record
+    if not any(map(attrgetter("headers"), records)):  # the usual case needs no work for each record
         return {0: records}
     by_lane = defaultdict[int, list[RawRecord]](list)
     for record in records:
         headers = record.headers
         if headers and (index := _LANE_OF_HEADER.get(headers[-1])):
+            # This is `record._replace(headers=headers[:-1])`, without its two Python calls for each record.
             by_lane[index].append(tuple.__new__(ConsumerRecord, (*record[:6], headers[:-1], *record[7:])))
         else:
             by_lane[0].append(record)

@@ -212,21 +212,21 @@ class StreamTask:
                 timers.handled_ms = stream_time.ms
 
     def _process(self, record: RawRecord) -> None:
-        topic, _, _, timestamp, key_bytes, value_bytes, _, _, _, _, _, _ = record
-        decode_key, decode_value, extract, forward, id_headers = self._sources[topic]
+        decode_key, decode_value, extract, forward, id_headers = self._sources[record.topic]
+        encoded = record
         if id_headers and record.headers:
-            _, _, _, _, key_bytes, value_bytes, self.current.headers, *_ = ids_from_headers(
-                record, id_headers
-            )
+            encoded = ids_from_headers(record, id_headers)
+            self.current.headers = encoded.headers
         try:
-            key = decode_key(key_bytes)
-            value = decode_value(value_bytes)
+            key = decode_key(encoded.key)
+            value = decode_value(encoded.value)
         except RegistryError:
             raise
         except Exception as error:
             raise UndecodableRecord(
                 record, f"Its key or value does not have the type of the Topic: {describe_error(error)}"
             ) from error
+        timestamp = record.timestamp
         if extract is not None:
             timestamp = extract_timestamp(extract, record, key, value)
         elif timestamp < 0 and not self.subtopology.is_global:

@@ -19,7 +19,7 @@ from ottla.streams.topology.failures import (
     run_steps,
 )
 from ottla.streams.topology.graph import Subtopology, Topology
-from ottla.streams.topology.work import CacheFlush, Current, StepWork, Work, place_of
+from ottla.streams.topology.work import CacheFlush, Current, StepWork, Work, describe_work
 
 
 class WorkRunner:
@@ -141,7 +141,7 @@ class WorkRunner:
         if refuses_event_loop(error):
             error.add_note(IN_EVENT_LOOP)
         if not isinstance(error, UndecodableRecord):  # its message already names partition and offset
-            error.add_note(f"Task {self._task_id} failed at {place_of(work)}.")
+            error.add_note(f"Task {self._task_id} failed at {describe_work(work)}.")
 
     def _is_noted(self, error: Exception) -> bool:
         """Return whether the error belongs to a timer or a result that the current work has released."""

@@ -77,7 +77,7 @@ def is_replay(work: Work) -> bool:
     return not isinstance(work, StepWork) and work.is_replay
 
 
-def place_of(work: Work) -> str:
+def describe_work(work: Work) -> str:
     """Describe work for an error message, without its content."""
     match work:
         case TimerCall():
