@@ -150,9 +150,9 @@ bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete
 	@$(if $(findstring --before,$(ARGS)),$(INSTALL) compile)
 	@$(RUN) -m bench $(ARGS)
 
-# Check the performance budgets (bench/budgets.toml), in two minutes.
-budgets: $(VENV)/test compiled
-	@$(RUN) -m bench.budgets $(ARGS)
+# Count calls and modules (bench/budgets/counts.toml), and check a node's memory. Needs the image's version of Python.
+budgets: $(VENV)/test
+	@OTTLA_INTERPRETED=1 $(RUN) -m bench.budgets $(ARGS)
 
 # Pin the packages of pyproject.toml. Pinned versions stay where possible; ARGS=--upgrade takes the latest.
 PIN = $(RUN) -m tools.uv compile --quiet --universal --python-version=3.11.2 --no-annotate --custom-compile-command='make lock' $(ARGS)

@@ -9,7 +9,6 @@ from contextlib import redirect_stdout
 
 from bench import documents
 from bench.before import check_out, slower
-from bench.budgets import above_limits, short_of_kafka
 from bench.contenders import BUILT
 from bench.measuring import absent_peers, is_optimized, measure
 from bench.nodes import ROOT
@@ -38,8 +37,6 @@ def main() -> int:
             print(f"failed: {title}: {reason}")
         for flaw in flaws_of(results.rows):
             print(f"no ratio: {flaw}")
-        for verdict in short_of_kafka(results.rows) + above_limits(results.rows):
-            print(f"over the budget: {verdict}")
         for change in slower(results.rows):
             print(f"slower than before: {change}")
         print(f"All figures: {RESULTS}")

@@ -1,11 +1,9 @@
-"""Servers to compare: Ottla, Apache Kafka and others. Each contender starts new nodes or shares warm ones."""
+"""Servers to compare: Ottla and Apache Kafka. Each contender starts new nodes or shares warm ones."""
 
 import shutil
 import subprocess
-import sys
 from collections.abc import Mapping
 from contextlib import AbstractContextManager, ExitStack
-from dataclasses import dataclass, field
 from itertools import cycle
 from pathlib import Path
 from types import MappingProxyType
@@ -172,40 +170,6 @@ class ApacheKafka(Contender):
         if shutil.which("java") is None:
             return "Java is not installed"
         return None if (KAFKA_LIB / "complete").exists() else "its jars are absent: run `make oracle`"
-
-
-@dataclass
-class _BareNode(OttlaNode):
-    calls: int = field(kw_only=True)
-
-    def command(self) -> list[str]:
-        return [sys.executable, *map(str, (ROOT / "bench/bare.py", self.port, self.directory, self.calls))]
-
-
-class BarePython(Contender):
-    """The minimal work of a broker in Python, which is the reference of the budgets. See bare.py."""
-
-    title = "bare Python"
-    calls = 500
-    """Calls of an empty function per request."""
-
-    def unformatted(self) -> Nodes:
-        return self.new()
-
-    def new(self, count: int = 1, settings: Mapping[str, str] = _DEFAULTS, *, controllers: int = 0) -> Nodes:
-        assert (count, {*settings}, controllers) == (1, set(), 0), (
-            "only one node with default settings is supported"
-        )
-        nodes = Nodes([_BareNode(self._next_directory(), calls=self.calls)])
-        nodes.knows_topics = False
-        return nodes
-
-
-class PythonWithoutDuties(BarePython):
-    """A Python server that only receives, checksums, writes and responds."""
-
-    title = "Python without duties"
-    calls = 0
 
 
 def build() -> None:

@@ -43,7 +43,6 @@ class Nodes:
         self.controllers = controllers
         self.port = each[0].port
         self.bootstrap = ",".join(node.bootstrap for node in each)
-        self.knows_topics = True
 
     def __enter__(self) -> Self:
         return self
@@ -96,8 +95,6 @@ class Nodes:
         replicas: int | None = None,
     ) -> None:
         """Create all topics in one request. By default each node has a replica of each partition."""
-        if not self.knows_topics:
-            return
         pairs = [CreatableTopicConfig(name=name, value=value) for name, value in configs.items()]
         topics = [self._topic(name, partitions, pairs, replicas) for name in names]
         with closing(self.client()) as client:
@@ -112,16 +109,15 @@ class Nodes:
         name = f"bench-{next(_names)}"
         self.create([name], partitions, configs)
         yield name
-        if self.knows_topics:
-            with closing(self.client()) as client:
-                client.ask(DeleteTopicsRequest(topics=[DeleteTopicState(name=name)], timeout_ms=60_000))
+        with closing(self.client()) as client:
+            client.ask(DeleteTopicsRequest(topics=[DeleteTopicState(name=name)], timeout_ms=60_000))
 
     def append(self, topic: str, size: int, acks: int = 1) -> None:
         """Append one record. Retry until the topic has a leader."""
         frame = produce_frame(topic, size, acks)
         with closing(self.client()) as client:
             wait_until(
-                lambda: self._was_accepted(client.exchange(frame)), timeout_s=TIMEOUT_S, interval_s=POLL_S
+                lambda: not produce_error(client.exchange(frame)), timeout_s=TIMEOUT_S, interval_s=POLL_S
             )
 
     def commit(self, group: str) -> None:
@@ -133,9 +129,6 @@ class Nodes:
 
         with closing(self.client()) as client:
             wait_until(committed, timeout_s=TIMEOUT_S, interval_s=POLL_S)
-
-    def _was_accepted(self, response: bytes) -> bool:
-        return not self.knows_topics or not produce_error(response)
 
     def client(self) -> BlockingClient:
         return BlockingClient(self.port)

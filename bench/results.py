@@ -1,24 +1,27 @@
 """Results of a benchmark run, with the machine and the command. All reports are made from them."""
 
 import json
-import tomllib
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field
 from itertools import groupby
 from pathlib import Path
 from statistics import median
 from typing import Any, Self
 
-from bench.figures import Figure
+from bench.figures import LOOP_PAUSE, P99, P99_RISE, RESIDENT, RESTART, Figure
 
 OURS = "Ottla"
 KAFKA = "Apache Kafka"
 CONFLUENT = "confluent-kafka"
 """Titles of contenders that others are compared with."""
 QUIX = "Quix Streams"
-Budgets = Mapping[str, Mapping[str, float]]
-"""Budgets by the name of the figure, then by the title of the case."""
-BUDGETS: Mapping[str, Budgets] = tomllib.loads(Path(__file__).with_name("budgets.toml").read_text("utf-8"))
+_FURTHER_MAIN_FIGURES = {
+    "three nodes, 20,000 partitions": (LOOP_PAUSE, RESTART),
+    "read 2 GB of history": (P99, P99_RISE),
+    "back up 2 GB": (RESIDENT,),
+    "restore 2 GB": (RESIDENT,),
+}
+"""The figures that reports show in addition to the first two, by the title of the case."""
 
 
 @dataclass(frozen=True)
@@ -54,8 +57,8 @@ class Row:
         return CONFLUENT if CONFLUENT in self.by else KAFKA
 
     @property
-    def has_goal(self) -> bool:
-        return any(self.case in BUDGETS[table].get(self.figure.name, {}) for table in ("kafka", "absolute"))
+    def is_always_shown(self) -> bool:
+        return self.figure.is_condition or self.figure in _FURTHER_MAIN_FIGURES.get(self.case, ())
 
     @property
     def cost(self) -> float | None:
@@ -117,11 +120,9 @@ def titles_of(rows: Iterable[Row]) -> list[str]:
 
 
 def main_figures(rows: Iterable[Row]) -> Iterator[Row]:
-    """Yield the first two figures of each case, which are most important, its conditions and its goals."""
+    """Yield the first two figures of each case, which are most important, and those that are always shown."""
     for _, figures in groupby(rows, lambda row: row.case):
-        yield from (
-            row for at, row in enumerate(figures) if at < 2 or row.figure.is_condition or row.has_goal
-        )
+        yield from (row for at, row in enumerate(figures) if at < 2 or row.is_always_shown)
 
 
 def _row(figure: dict[str, Any], by: dict[str, Any], **rest: str) -> Row:

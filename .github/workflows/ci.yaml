@@ -26,7 +26,7 @@ jobs:
           - { python: "3.14", steps: newest }
           - { python: "3.13", steps: check }
           - { python: "3.13", steps: tools integration }
-          - { python: "3.11", steps: budgets }
+          - { python: "3.13", steps: budgets }
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6

@@ -50,7 +50,7 @@ _SETTINGS = {
 
 
 def _lose_site(contender: Contender, copies: int, *, uses_s3: bool) -> Figures:
-    # `make budgets` imports all cases, and lacks the packages of this module.
+    # The quick tests import all cases, and lack the packages of this module.
     from tests.system.connectors.s3_server import BUCKET, SECRET, USER, S3Server
 
     copies = int(copies * contender.scale)

@@ -3,12 +3,10 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from bench.contenders import ApacheKafka, BarePython, Contender, PythonWithoutDuties
+from bench.contenders import ApacheKafka, Contender
 from bench.figures import Figures
 
 BOTH = (Contender, ApacheKafka)
-ALL = (*BOTH, BarePython, PythonWithoutDuties)
-"""Also the servers that `make budgets` compares with."""
 
 Measure = Callable[[Contender], Figures]
 

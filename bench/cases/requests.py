@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from functools import partial
 
-from bench.cases.case import ALL, Case
+from bench.cases.case import Case
 from bench.contenders import Contender
 from bench.figures import Figures
 from bench.frames import KIB, MIB, commit_frame, fetch_frame, produce_frame
@@ -42,10 +42,10 @@ def _produce_into_pages(contender: Contender) -> Figures:
 
 
 def _fill(nodes: Nodes, topic: str) -> None:
-    """Write zeros after the existing records of the log. Contenders without topics have a single log file."""
-    (path,) = nodes.each[0].directory.rglob(f"{topic}-0/*.log" if nodes.knows_topics else "*.log")
+    """Write zeros after the existing records of the log."""
+    (path,) = nodes.each[0].directory.rglob(f"{topic}-0/*.log")
     with path.open("r+b") as file:
-        file.seek(MIB if nodes.knows_topics else path.stat().st_size)
+        file.seek(MIB)
         for _ in range(_PREPARED_BYTES // MIB - 1):
             file.write(bytes(MIB))
 
@@ -78,7 +78,6 @@ def _rows(verb: str, measure: Callable[..., Figures]) -> list[Case]:
         Case(
             f"{verb} {size}, {concurrency}",
             partial(measure, size=_SIZES[size], concurrency=_CONCURRENCY[concurrency]),
-            ALL,
         )
         for size, concurrency in variants
     ]
@@ -88,7 +87,7 @@ _COMMIT = Case("offset commit, 8 connections", partial(_commit, concurrency=(8, 
 CASES = [
     *_rows("produce", _produce),
     with_syncs(Case("produce 100 B, 64 connections", partial(_produce, size=100, concurrency=(64, 1)))),
-    Case("produce 1 MiB into pages that exist", _produce_into_pages, ALL),
+    Case("produce 1 MiB into pages that exist", _produce_into_pages),
     *_rows("fetch", _fetch),
     _COMMIT,
     with_syncs(_COMMIT),

@@ -5,7 +5,7 @@ import time
 
 from tests.support.oracle.apache_kafka import KAFKA_LIB
 
-from bench.cases.case import ALL, case
+from bench.cases.case import case
 from bench.contenders import Contender
 from bench.figures import CPU_SHARE, CPU_TIME, PROPORTIONAL, RESIDENT, TIME, Figures
 from bench.nodes import Nodes
@@ -28,7 +28,7 @@ def formatted(contender: Contender) -> Figures:
         return {TIME: time.perf_counter() - began, CPU_TIME: nodes.cpu_s}
 
 
-@case("start on an empty directory", ALL)
+@case("start on an empty directory")
 def unformatted(contender: Contender) -> Figures:
     """Measure the first start, including the creation of a topic."""
     began = time.perf_counter()
@@ -37,7 +37,7 @@ def unformatted(contender: Contender) -> Figures:
         return {TIME: time.perf_counter() - began, CPU_TIME: nodes.cpu_s}
 
 
-@case("a node at rest", ALL)
+@case("a node at rest")
 def rest(contender: Contender) -> Figures:
     """Measure a new node with one record."""
     with contender.new() as nodes:

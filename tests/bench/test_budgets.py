@@ -1,34 +1,70 @@
-"""`make budgets` fails when it should, and the budgets and the pages name cases that exist."""
+"""`make budgets` fails when it should, and says what to do."""
 
-from bench.budgets import judge
-from bench.figures import CPU_PER_REQUEST, REQUESTS, Figure
-from bench.highlights import HIGHLIGHTS
-from bench.results import BUDGETS, OURS, Row, Summary
-from bench.sections import DEFAULT, SECTIONS, chosen
+import os
+import platform
+import re
+import subprocess
+import sys
+from pathlib import Path
 
+import pytest
+from bench.budgets.__main__ import NAMES, main
+from bench.budgets.counts import PYTHON, Verdict, read_budgets, update_budgets
 
-def meets_a_budget_of_three(figure: Figure, found: float) -> bool:
-    rows = [Row("", "produce", figure, {OURS: Summary.of([found])})]
-    (verdict,) = judge(rows, {figure.name: {"produce": 3}}, lambda row: row.by[OURS].median)
-    return verdict.holds()
+from tests.support.paths import ROOT, sources
 
-
-def test_a_cost_may_be_as_high_as_its_budget() -> None:
-    assert meets_a_budget_of_three(CPU_PER_REQUEST, 3)
-    assert not meets_a_budget_of_three(CPU_PER_REQUEST, 3.1)
-
-
-def test_a_rate_must_be_as_high_as_its_budget() -> None:
-    assert meets_a_budget_of_three(REQUESTS, 3)
-    assert not meets_a_budget_of_three(REQUESTS, 2.9)
+needs_the_images_python = pytest.mark.skipif(
+    not platform.python_version().startswith(f"{PYTHON}."), reason=f"the budgets need Python {PYTHON}"
+)
 
 
-def test_every_budget_belongs_to_a_case() -> None:
-    titles = {case.title for section in SECTIONS.values() for case in section}
-    budgeted = {case for budgets in BUDGETS.values() for cases in budgets.values() for case in cases}
-    assert budgeted <= titles
+def failure_with_planted(name: str) -> str:
+    """Return the output of a check with a planted regression, which must fail."""
+    environment = os.environ | {"PYTHONPATH": sources(), "OTTLA_INTERPRETED": "1"}
+    command = [sys.executable, "-m", "tests.bench.planted", name]
+    result = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True)
+    assert (result.returncode, result.stderr) == (1, ""), result.stdout
+    return result.stdout
 
 
-def test_the_default_cases_exist_and_include_all_highlights() -> None:
-    titles = {case.title for cases in chosen([], is_all=False).values() for case in cases}
-    assert titles == DEFAULT >= {highlight.case for highlight in HIGHLIGHTS}
+@pytest.mark.integration
+@needs_the_images_python
+@pytest.mark.parametrize("name", NAMES)
+def test_a_tenth_more_calls_or_modules_fail_their_budget(name: str) -> None:
+    [percent] = re.findall(rf"FAIL {name} .*\((\S+)%\)", failure_with_planted(name))
+    assert 5 < float(percent) < 15
+
+
+@pytest.mark.integration
+@needs_the_images_python
+def test_a_node_with_30_mb_more_fails_the_budget_for_memory() -> None:
+    assert re.findall(r"FAIL (\w+)", failure_with_planted("memory")) == ["memory"]
+
+
+@pytest.mark.parametrize(("count", "holds"), [(96, False), (98, True), (102, True), (104, False)])
+def test_a_count_must_stay_near_its_budget_in_both_directions(count: int, holds: bool) -> None:
+    assert Verdict("fetch", count, budget=100).holds is holds
+
+
+def test_an_update_changes_only_the_given_counts(tmp_path: Path) -> None:
+    path = tmp_path / "counts.toml"
+    path.write_text("# Calls\nproduce = 7\nfetch = 100  # a reason\n")
+    update_budgets([Verdict("fetch", 110.26, budget=100)], path)
+    assert path.read_text() == "# Calls\nproduce = 7\nfetch = 110.3  # a reason\n"
+
+
+def test_every_recorded_budget_is_checked() -> None:
+    assert set(read_budgets()) == set(NAMES)
+
+
+def test_the_counts_are_for_the_python_of_the_image() -> None:
+    assert f"ARG BASE=python:{PYTHON}" in (ROOT / "Dockerfile").read_text()
+
+
+def test_another_python_is_refused_with_the_command_to_run(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(platform, "python_version", lambda: "3.11.2")
+    with pytest.raises(SystemExit, match="2"):
+        main([])
+    assert f"make budgets PYTHON=python{PYTHON}" in capsys.readouterr().err

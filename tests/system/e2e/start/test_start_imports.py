@@ -28,8 +28,11 @@ from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
 
 PRODUCE, CREATE_TOPICS = (0, 9), (19, 5)
-OUR_MODULES_MAX, OTHER_MODULES_MAX = 455, 215
-"""The time of a start follows these numbers. Import what a plain node doesn't need when it is first used."""
+OTHER_MODULES_MAX = 215
+"""The time of a start follows the number of modules. `make budgets` counts Ottla's own.
+
+Import what a plain node doesn't need when it is first used.
+"""
 NOT_NEEDED = (
     "argparse",
     "asyncio.__main__",
@@ -159,7 +162,6 @@ def test_a_start_imports_only_modules_that_the_first_record_needs(tmp_path: Path
     below = tuple(f"{each}." for each in NOT_NEEDED)
     assert [name for name in sorted(imported) if name in NOT_NEEDED or name.startswith(below)] == []
     ours = {name for name in imported if name.startswith("ottla.")}
-    assert len(ours) <= OUR_MODULES_MAX
     assert len(imported - ours) <= OTHER_MODULES_MAX
 
 
@@ -168,7 +170,7 @@ def test_a_start_imports_only_modules_that_the_first_record_needs(tmp_path: Path
 def test_the_first_record_is_acknowledged_within_a_second(
     tmp_path: Path, port: int, record_property: Callable[[str, object], None]
 ) -> None:
-    """`make budgets` has the closer limit, which is relative to the speed of the machine."""
+    """`make budgets` has the closer limit, which is a count of modules."""
     took_ms = []
     for _ in range(7):
         began = time.perf_counter()
