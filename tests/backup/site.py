@@ -116,7 +116,6 @@ def on_site(**settings: str) -> Callable[[Callable[[Site], Awaitable[None]]], Ca
         def simulate() -> None:
             world = SimWorld(1)
             world.run(run(world))
-            assert not world.uncaught_errors
 
         return simulate
 

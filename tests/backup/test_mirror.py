@@ -84,7 +84,6 @@ def with_history(test: Callable[[TieredSite], Awaitable[None]], **settings: str)
     def simulate() -> None:
         world = SimWorld(1)
         world.run(run(world))
-        assert not world.uncaught_errors
 
     return simulate
 

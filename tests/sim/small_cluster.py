@@ -91,4 +91,3 @@ def in_a_cluster(
                 await machine.stop()
 
     world.run(live())
-    assert not world.uncaught_errors

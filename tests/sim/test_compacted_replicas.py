@@ -66,4 +66,3 @@ def test_a_killed_follower_keeps_all_keys_for_the_case_that_its_leader_is_lost(c
         await members.controllers[0].stop()
 
     world.run(live())
-    assert not world.uncaught_errors

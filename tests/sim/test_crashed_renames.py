@@ -100,7 +100,6 @@ def _survives(turn: int, is_kept: bool) -> bool:
             life.result()
 
     world.run(live())
-    assert not world.uncaught_errors
     return is_dark.is_set()
 
 

@@ -51,7 +51,6 @@ def responses(request: Message, version: int, *, byte: int, bit: int) -> dict[in
         await machine.stop()
 
     world.run(live())
-    assert not world.uncaught_errors
     return found
 
 

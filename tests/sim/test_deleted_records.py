@@ -45,7 +45,6 @@ def _in_a_cluster(check: Callable[[SimWorld, Cluster, Brokers], Awaitable[None]]
                 await machine.stop()
 
     world.run(live())
-    assert not world.uncaught_errors
 
 
 def test_all_running_replicas_have_deleted_the_records_when_the_response_arrives() -> None:

@@ -53,4 +53,3 @@ def test_no_replica_of_an_idle_partition_keeps_an_erased_value(ahead_ms: int, re
             await machine.stop()
 
     world.run(live())
-    assert not world.uncaught_errors

@@ -43,7 +43,6 @@ _COMPACTED = {
 
 def run(world: SimWorld, work: Coroutine[Any, Any, None]) -> None:
     world.run(work)
-    assert not world.uncaught_errors
 
 
 async def a_partition(machine: SimMachine, configs: dict[str, str]) -> Partition:

@@ -56,4 +56,3 @@ def test_acknowledged_records_are_in_the_log_after_space_was_freed(free_bytes: i
         await machine.stop()
 
     world.run(live())
-    assert not world.uncaught_errors

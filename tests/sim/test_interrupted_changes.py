@@ -131,7 +131,6 @@ def _run(change: Change, crash: Crash, operation: int) -> bool:
             machine.kill()
 
     world.run(live())
-    assert not world.uncaught_errors
     return was_interrupted
 
 

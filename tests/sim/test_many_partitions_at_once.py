@@ -35,7 +35,6 @@ def _play(scene: Scene) -> None:
         await machine.stop()
 
     world.run(live())
-    assert not world.uncaught_errors
 
 
 def _count(machine: SimMachine) -> int:

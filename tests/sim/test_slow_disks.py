@@ -104,7 +104,6 @@ def on_a_slow_disk(
         await node.machine.stop()
 
     world.run(live())
-    assert not world.uncaught_errors
 
 
 def test_a_fetch_that_may_not_wait_for_new_records_waits_for_cold_ones() -> None:

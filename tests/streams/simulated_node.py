@@ -88,4 +88,3 @@ def with_a_node(
             await check(SimulatedNode(world, producer))
 
     world.run(live())
-    assert not world.uncaught_errors

@@ -13,6 +13,7 @@ import selectors
 from collections.abc import Coroutine, Mapping
 from contextvars import Context, ContextVar
 from typing import Any, TypeVar
+from weakref import WeakKeyDictionary
 
 _ITERATIONS_MAX = 1_000_000
 """Limit for the event-loop iterations of one simulation: a hundred times the usual number."""
@@ -83,6 +84,8 @@ class SimLoop(asyncio.SelectorEventLoop):
         """
         self._idle = _IdleJump(self)
         self._frozen: dict[str, list[asyncio.Handle]] = {}
+        self._tasks: WeakKeyDictionary[asyncio.Task[Any], None] = WeakKeyDictionary()
+        """All tasks that the garbage collector has not freed, oldest first."""
         super().__init__(self._idle)
         self._clock_resolution = 1e-9
         self.network: Any = None
@@ -97,6 +100,18 @@ class SimLoop(asyncio.SelectorEventLoop):
     async def on(self, host: str, work: Coroutine[Any, Any, Result]) -> Result:
         """Run a coroutine as code of `host`."""
         return await self.create_task(work, context=context_of(host))
+
+    def create_task(self, coro: Any, **options: Any) -> "asyncio.Task[Any]":
+        task = super().create_task(coro, **options)
+        self._tasks[task] = None
+        return task
+
+    def report_unretrieved_exceptions(self) -> None:
+        """Pass these to the exception handler now. asyncio does so only when it frees their tasks."""
+        for task in list(self._tasks):
+            if task._log_traceback:  # noqa: SLF001  there is no other way to learn it
+                message = "Task exception was never retrieved"
+                self.call_exception_handler({"message": message, "exception": task.exception()})
 
     async def create_server(self, protocol_factory: Any, host: Any = None, port: Any = None, **_: Any) -> Any:
         return self.network.listen(protocol_factory, host, port)

@@ -46,12 +46,18 @@ class SimWorld:
         return _EPOCH_S + self.loop.time()
 
     def run(self, work: Coroutine[Any, Any, None]) -> str:
-        """Run `work` to its end in virtual time, and return the hash of all events."""
+        """Run `work` to its end in virtual time, and return the hash of all events.
+
+        Raises Violation if a callback has raised an exception, or if that of a task was never retrieved.
+        """
         try:
             self.run_until_complete(work)
-            return self.trace.digest()
+            digest = self.trace.digest()
         finally:
             self.close()
+        if self.uncaught_errors:
+            raise Violation(Invariant.NO_UNEXPECTED_ERRORS, f"uncaught exception: {self.uncaught_errors[0]}")
+        return digest
 
     def run_until_complete(self, work: Coroutine[Any, Any, None]) -> None:
         """Run `work` to completion. All other tasks are then suspended until the next call."""
@@ -67,6 +73,7 @@ class SimWorld:
         """End the simulation, unless it has ended already."""
         if not self.loop.is_closed():
             self._drop_tasks()
+            self.loop.report_unretrieved_exceptions()
             self.loop.close()
 
     def _uncaught(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:

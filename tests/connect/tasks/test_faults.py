@@ -38,7 +38,6 @@ def simulate(check: Callable[[SimMachine], Awaitable[None]], keys: Mapping[str, 
         await check(machine)
 
     world.run(live())
-    assert not world.uncaught_errors
 
 
 async def read(topic: str) -> list[tuple[bytes, bytes]]:

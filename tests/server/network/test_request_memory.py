@@ -42,7 +42,6 @@ def with_four_requests(story: Callable[[RequestMemory, list[Transport]], Awaitab
         await story(memory, transports)
 
     world.run(live())
-    assert not world.uncaught_errors
 
 
 def test_only_the_oldest_request_is_read_until_there_is_room_for_all() -> None:

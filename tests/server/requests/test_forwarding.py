@@ -88,7 +88,6 @@ def responses() -> dict[str, Any]:
         await broker.stop()
 
     world.run(live())
-    assert not world.uncaught_errors
     return found
 
 
@@ -122,4 +121,3 @@ def test_a_client_is_disconnected_if_the_controller_does_not_know_the_version_of
         await controller.stop()
 
     world.run(live())
-    assert not world.uncaught_errors

@@ -96,8 +96,6 @@ class NodeRun:
         self._machine.disk.mean_sync_s = self._random.choice([0.0005, 0.005, 0.05])
         with failures_as_violations():
             trace = world.run(self._run())
-        if world.uncaught_errors:
-            raise Violation(Invariant.NO_UNEXPECTED_ERRORS, f"uncaught exception: {world.uncaught_errors[0]}")
         if self._machine.halted:
             raise Violation(
                 Invariant.NO_UNEXPECTED_ERRORS, f"the node stopped itself: {self._machine.halted[0]}"

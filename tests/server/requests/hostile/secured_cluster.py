@@ -49,7 +49,6 @@ def run_secured(story: Callable[[Members], Awaitable[None]], controllers: int = 
         world.run(live())
     finally:
         assert [reason for machine in members.machines for reason in machine.halted] == []
-    assert not world.uncaught_errors
 
 
 async def connect(members: Members, user: str | None, client_id: str = "client") -> Channel:

@@ -66,10 +66,6 @@ class BackupRun(ClusterChainRun):
                         _CONTINUE_WITHIN_S, self._continue_at(manifest, world), "a restored chain is stuck"
                     )
                 )
-            if world.uncaught_errors:
-                raise Violation(
-                    Invariant.NO_UNEXPECTED_ERRORS, f"after a restore: {world.uncaught_errors[0]}"
-                )
         return outcome
 
     async def _continue_at(self, manifest: Manifest, world: SimWorld) -> None:

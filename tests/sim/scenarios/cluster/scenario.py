@@ -18,7 +18,6 @@ from ottla.sim.cluster.members import OFFSETS_PARTITIONS, Members, create_cluste
 from ottla.sim.cluster.plan import Fault, draw_plan
 from ottla.sim.cluster.roles import ORDERS, Role, find_holder, group_coordinator
 from ottla.sim.cluster.timeline import Timeline
-from ottla.sim.invariants import Invariant, Violation
 from ottla.sim.machine import SimMachine
 from ottla.sim.world import SimWorld
 from tests.sim.scenarios.checkers.exactly_once import Ledger
@@ -153,8 +152,6 @@ class ClusterRun:
         world = self._world
         with failures_as_violations():
             trace = world.run(self._run_checked())
-        if world.uncaught_errors:
-            raise Violation(Invariant.NO_UNEXPECTED_ERRORS, f"uncaught exception: {world.uncaught_errors[0]}")
         return Outcome(
             world.seed,
             world.loop.time(),

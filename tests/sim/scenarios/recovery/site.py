@@ -57,10 +57,7 @@ class Site:
     def run(self, work: Coroutine[None, None, None]) -> str:
         """Run `work`, end the world, and return the hash of its events. Raises Violation."""
         with failures_as_violations():
-            trace = self.world.run(within(_LIFE_MAX_S, work, "a site is stuck"))
-        if self.world.uncaught_errors:
-            raise Violation(Invariant.NO_UNEXPECTED_ERRORS, self.world.uncaught_errors[0])
-        return trace
+            return self.world.run(within(_LIFE_MAX_S, work, "a site is stuck"))
 
     async def found(self) -> None:
         """Start a new cluster."""

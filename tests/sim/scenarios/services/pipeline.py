@@ -78,8 +78,6 @@ class PipelineRun:
         try:
             with failures_as_violations():
                 trace = world.run(self._run())
-            if world.uncaught_errors:
-                raise Violation(Invariant.NO_UNEXPECTED_ERRORS, f"uncaught: {world.uncaught_errors[0]}")
         except Violation as violation:
             context = "; ".join([self._kind.name, *self._deployment.settings.values(), *self._faults])
             raise Violation(violation.invariant, f"{violation.observation} [{context}]") from violation

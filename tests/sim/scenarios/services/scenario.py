@@ -87,8 +87,6 @@ class ServiceRun:
         try:
             with failures_as_violations():
                 trace = world.run(self._run())
-            if world.uncaught_errors:
-                raise Violation(Invariant.NO_UNEXPECTED_ERRORS, f"uncaught: {world.uncaught_errors[0]}")
         except Violation as violation:
             context = f"{self._kind.name}; {self._plan}"
             raise Violation(violation.invariant, f"{violation.observation} [{context}]") from violation

@@ -75,8 +75,6 @@ class SurroundingsRun:
         world.network.mean_latency_s = self._random.choice([0.0005, 0.002, 0.01])
         with TemporaryDirectory() as folder, failures_as_violations():
             trace = world.run(self._run(Path(folder)))
-        if world.uncaught_errors:
-            raise Violation(Invariant.NO_UNEXPECTED_ERRORS, f"uncaught exception: {world.uncaught_errors[0]}")
         written = self._checker.written
         return Outcome(world.seed, world.loop.time(), written, self._injected, world.trace.events, trace)
 
