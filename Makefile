@@ -35,7 +35,7 @@ hospital: python
 # Many tests wait for a broker, so more of them run at once than a small machine has cores.
 test: python
 	@$(INSTALL) test --compile=now
-	$(RUN) $(PYTEST) -n 4 $(ARGS)
+	$(RUN) $(PYTEST) -n 3 $(ARGS)
 
 # Tests that compare with Apache Kafka, use clients in other languages, kill nodes of clusters or take long.
 integration: $(VENV)/integration compiled $(VENV)/kerberos peers

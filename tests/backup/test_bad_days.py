@@ -24,6 +24,8 @@ from ottla.sim.mount import Mount
 from tests.backup.site import ADDRESS, VITALS, Site, on_site
 from tests.sim.scenarios.object_store import SimStore
 
+pytestmark = pytest.mark.integration
+
 
 class FullStore(SimStore):
     """Has no room while it has both of the first two series."""

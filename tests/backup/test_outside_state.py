@@ -26,6 +26,8 @@ from tests.backup.site import ADDRESS, VITALS, Site, on_site
 from tests.connect.tasks.running import exactly_once, runner, worker_config
 from tests.sim.scenarios.object_store import SimStore
 
+pytestmark = pytest.mark.integration
+
 SERVERS = ADDRESS["bootstrap_servers"]
 REFUSED = r"not stored with the id of the cluster restored\S+: vitals-0 at 2\."
 

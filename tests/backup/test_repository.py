@@ -31,6 +31,7 @@ def test_an_encrypted_store_shows_neither_records_nor_the_key(tmp_path: Path) ->
     assert (b"Zacarias" in stored, KEY in stored) == (False, False)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("written", "given", "message"),
     [(KEY, b"another", "not the key"), (KEY, None, "is encrypted"), (None, KEY, "is not encrypted")],

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from ottla.client import Producer
 from ottla.client.admin import (
     Acl,
@@ -16,6 +18,8 @@ from ottla.client.admin import (
 )
 from ottla.server.core.metadata.image import MetadataImage
 from tests.backup.site import ADDRESS, VITALS, Site, on_site
+
+pytestmark = pytest.mark.integration
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 

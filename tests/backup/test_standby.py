@@ -24,6 +24,8 @@ from ottla.sim.mount import Mount
 from tests.backup.site import ADDRESS, VITALS, Site, on_site
 from tests.sim.scenarios.object_store import SimStore
 
+pytestmark = pytest.mark.integration
+
 
 class SecondSite:
     """A machine with the configuration of the site's node."""
@@ -193,7 +195,6 @@ async def test_records_that_are_deleted_or_present_need_no_space(site: Site) -> 
     assert standby.has(b"new")
 
 
-@pytest.mark.integration
 @on_site()
 async def test_a_planned_switch_and_the_way_back_lose_no_record_and_no_position(site: Site) -> None:
     async def commit(value: str) -> None:

@@ -14,6 +14,8 @@ from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.testing import Kafka, broker
 
+pytestmark = pytest.mark.integration
+
 Ottla = Callable[..., tuple[int, str]]
 REGISTRY = "mock://produce"
 

@@ -28,6 +28,8 @@ from tests.support.identity_provider import IdentityProvider, allowing
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.integration
+
 Guarded = tuple[Kafka, dict[str, str]]
 _PRIVATE = [each for each in all_pages() if not each.is_public]
 
@@ -115,7 +117,6 @@ def test_a_change_has_the_permissions_of_its_user(stranger: Visitor, guarded: Gu
     )
 
 
-@pytest.mark.integration
 def test_a_request_to_a_reader_needs_write_on_its_state_topic(stranger: Visitor, guarded: Guarded) -> None:
     guarded[0].produce(topic := guarded[0].topic(), b"private")
     with Admin(bootstrap_servers=guarded[0].bootstrap) as admin:
@@ -135,7 +136,6 @@ def test_a_request_to_a_reader_needs_write_on_its_state_topic(stranger: Visitor,
     assert send().status == 303
 
 
-@pytest.mark.integration
 def test_a_wrong_password_is_audited_and_soon_limited(stranger: Visitor, audit: Audit) -> None:
     statuses = [stranger.post("/login", name="ana", password=f"guess-{n}").status for n in range(7)]
     assert (statuses[0], statuses[-1]) == (403, 429)

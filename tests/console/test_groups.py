@@ -19,6 +19,8 @@ from tests.support.console import Shown, Visitor, console
 from tests.support.guarded import guarded_broker
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.integration
+
 WRITTEN_S = int(time.time()) - 3 * 86_400
 
 
@@ -157,7 +159,6 @@ def test_the_marker_of_a_transaction_is_no_lag_for_alerts(
     wait_until(lambda: samples(visitor, topic).get("kafka_consumergroup_lag") == 0)
 
 
-@pytest.mark.integration
 def test_a_user_who_may_only_describe_sees_the_lag_but_not_its_age_and_changes_nothing() -> None:
     with (
         guarded_broker() as (kafka, keys),

@@ -24,6 +24,8 @@ from tests.overview.records.topics import with_cluster
 from tests.schemas.hl7_samples import admission
 from tests.support.console import Visitor, console
 
+pytestmark = pytest.mark.integration
+
 SECRET = b'{"name": "Quixote", "pulse": 72}'
 
 

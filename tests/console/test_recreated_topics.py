@@ -14,6 +14,8 @@ from ottla.testing import Kafka
 from tests.support.console import Shown, Visitor
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture
 def admin(kafka: Kafka) -> Iterator[Admin]:

@@ -4,6 +4,7 @@ import ast
 import re
 from functools import cache
 
+import pytest
 from jinja2 import Environment, nodes
 
 from ottla.console.rendering.language import spanish
@@ -26,6 +27,7 @@ def english() -> set[str]:
     return found
 
 
+@pytest.mark.integration
 def test_each_sentence_is_translated() -> None:
     missing = sorted(english() - spanish().keys())
     assert not missing, "\n".join(f'"{each}" = ""' for each in missing)

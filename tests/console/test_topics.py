@@ -8,6 +8,8 @@ from ottla.testing import Kafka
 from tests.console.conftest import Audit
 from tests.support.console import Visitor
 
+pytestmark = pytest.mark.integration
+
 
 def test_the_page_of_a_topic_counts_its_messages(visitor: Visitor, kafka: Kafka) -> None:
     topic = kafka.topic(2)

@@ -13,6 +13,8 @@ from ottla.testing import broker, schema_registry
 from tests.docs.page import blocks
 from tests.support.paths import ROOT
 
+pytestmark = pytest.mark.integration
+
 ADDRESS = {"type": "record", "name": "Address", "fields": [{"name": "city", "type": "string"}]}
 PATIENT = {"type": "record", "name": "Patient", "fields": [{"name": "home", "type": "Address"}]}
 
@@ -236,7 +238,6 @@ def test_a_missing_permission_is_found_before_the_first_change(
     assert "Nothing is changed" in refusal
 
 
-@pytest.mark.integration
 def test_alter_on_the_cluster_does_not_pass_for_the_permission_to_delete_topics(
     with_certificates: dict[str, Operator],
 ) -> None:
@@ -245,7 +246,6 @@ def test_alter_on_the_cluster_does_not_pass_for_the_permission_to_delete_topics(
     assert "Nothing is changed" in with_certificates["ana"].apply("topics: {new: }", "--prune", code=1)
 
 
-@pytest.mark.integration
 def test_all_on_the_cluster_allows_prune_to_delete_topics(with_certificates: dict[str, Operator]) -> None:
     rules = "[{allow: all, cluster: true}, {allow: describe, topic: '*'}]"
     with_certificates["node"].apply(f"topics: {{old: }}\nacls: {{CN=ana: {rules}}}")

@@ -15,6 +15,8 @@ from ottla.operations.planner.layout import Goal
 from ottla.operations.planner.plan import plan_moves
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 
+pytestmark = pytest.mark.integration
+
 
 def orders(factor: int, min_isr: int) -> dict[str, TopicDeclaration]:
     return {"orders": TopicDeclaration(1, factor, {"min.insync.replicas": str(min_isr)})}

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from ottla.client.core.admin.configs import alter_configs
 from ottla.client.core.admin.reassignments import alter_reassignments
 from ottla.client.core.admin.topics import create_topic
@@ -12,6 +14,8 @@ from ottla.operations.planner.plan import plan_moves
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.sim.checkers.whole_node import broker_of
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
+
+pytestmark = pytest.mark.integration
 
 
 async def reach(cluster: SmallCluster, goal: Goal) -> Layout:

@@ -9,6 +9,8 @@ from ottla.overview.findings import NotFound
 from ottla.overview.groups import fetch_groups
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 
+pytestmark = pytest.mark.integration
+
 FEW_SHARDS = {"offsets.topic.num.partitions": "3"}
 
 

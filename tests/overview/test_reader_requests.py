@@ -28,6 +28,8 @@ from tests.client.dead_letters.test_replays_in_time import NODE, SERVERS
 from tests.client.share_groups.test_share_consumer import prepare
 from tests.sim.scenarios.single_node import single_node
 
+pytestmark = pytest.mark.integration
+
 PARTITION = TopicPartition("t", 0)
 KINDS = ["group", "transactions", "share-group"]
 

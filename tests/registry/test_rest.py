@@ -24,6 +24,8 @@ from tests.schemas.test_avro import record
 from tests.schemas.test_subjects import foreign
 from tests.support.http_calls import call
 
+pytestmark = pytest.mark.integration
+
 FIRST, SECOND, WRONG = (
     Schema(json.dumps(each, separators=(",", ":")), "AVRO")
     for each in (record(a="int"), record(a="long"), record(b="int"))

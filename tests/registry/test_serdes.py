@@ -22,6 +22,8 @@ from tests.client.schemas.schema_registry import subjects
 from tests.schemas.test_avro import record
 from tests.support.http_calls import call
 
+pytestmark = pytest.mark.integration
+
 VITAL = json.dumps(record("ward.Vital", pulse="int"))
 MOVED = json.dumps(record("ward.Moved", bed="string"))
 

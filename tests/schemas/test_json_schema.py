@@ -117,6 +117,7 @@ def test_a_pattern_that_backtracks_costs_linear_time() -> None:
     assert broken("JSON", {"pattern": "^(a+)+$"}, {"const": "a" * 100 + "b"}) == "$ LIMIT_NARROWED"
 
 
+@pytest.mark.integration
 def test_exponentially_many_alternatives_are_refused() -> None:
     writer = {"allOf": [{"anyOf": [{"minLength": each}, {"maxLength": each}]} for each in range(60)]}
     with pytest.raises(InvalidSchema, match="too complex"):

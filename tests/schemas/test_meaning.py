@@ -94,6 +94,7 @@ def json_value(random: Random, depth: int = 2) -> Any:
     return random.choice([0, 1, 2, 3, -1, 0.5, 1.5, True, False, None, "", "a", "ab", "b", "abc"])
 
 
+@pytest.mark.integration
 @sizes(250, 5_000 * EFFORT)
 def test_a_compatible_json_schema_allows_all_values_of_the_other(count: int) -> None:
     compatible = 0

@@ -13,6 +13,8 @@ from ottla.sim.cluster.members import create_cluster
 from ottla.sim.machine import SimMachine
 from ottla.sim.world import SimWorld
 
+pytestmark = pytest.mark.integration
+
 _SESSION_S = 3
 _SETTINGS = {
     "broker.session.timeout.ms": f"{_SESSION_S}000",

@@ -17,6 +17,8 @@ from ottla.sim.mount import ProcessKilled
 from ottla.sim.world import SimWorld
 from tests.sim.scenarios.single_node import HOST, PORT, single_node
 
+pytestmark = pytest.mark.integration
+
 _SETTINGS = {
     "log.flush.interval.messages": "1",
     "log.cleaner.backoff.ms": "100",

@@ -3,6 +3,8 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 
+import pytest
+
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.records import delete_records
 from ottla.client.core.admin.topics import create_topic
@@ -15,6 +17,8 @@ from ottla.sim.checkers.whole_node import partitions_of
 from ottla.sim.cluster.members import create_cluster
 from ottla.sim.machine import SimMachine
 from ottla.sim.world import SimWorld
+
+pytestmark = pytest.mark.integration
 
 _NAME = TopicPartition("shortened", 0)
 Brokers = list[SimMachine]

@@ -3,6 +3,8 @@
 import asyncio
 from typing import Any
 
+import pytest
+
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.messages.delete_groups_request import DeleteGroupsRequest
@@ -31,6 +33,7 @@ async def join_and_leave(cluster: SmallCluster) -> list[int]:
     return [index for topic in joined.assignment.topic_partitions for index in topic.partitions]
 
 
+@pytest.mark.integration
 def test_a_group_whose_deletion_was_interrupted_can_be_deleted_and_created_again() -> None:
     async def check(cluster: SmallCluster) -> None:
         await ask(

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from ottla.client.administering.configs import alter_configs
 from ottla.overview.cluster.durability import fetch_durability
 from ottla.overview.cluster.fetching import fetch_cluster
@@ -10,6 +12,7 @@ from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 
 
+@pytest.mark.integration
 def test_a_cluster_is_durable_if_all_brokers_sync_and_no_topic_overrides_that() -> None:
     async def check(cluster: SmallCluster) -> None:
         admin = cluster.members.connect("operator")

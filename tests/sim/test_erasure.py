@@ -20,6 +20,7 @@ def _stored(machine: SimMachine) -> bytes:
     return b"".join(machine.disk.read_all(f"{folder}/{name}") for name in machine.disk.list(folder))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("ahead_ms", "restarts"),
     [(0, False), (3_000_000, False), (0, True)],

@@ -10,6 +10,7 @@ from ottla.sim.checkers.whole_node import broker_of
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster, replica_at
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_foreseeable", [True, False], ids=["a small volume", "a quota"])
 def test_a_copy_that_does_not_fit_is_removed_and_its_directory_stays_online(is_foreseeable: bool) -> None:
     async def check(cluster: SmallCluster) -> None:

@@ -36,6 +36,8 @@ from tests.server.core.log.a_log import a_batch
 from tests.sim.small_cluster import SmallCluster, in_a_cluster
 from tests.support.seeded import blocks
 
+pytestmark = pytest.mark.integration
+
 _STABLE, _RECREATED = _TOPICS = "stable", "recreated"
 _PARTITIONS = 3
 _TOPIC_CONFIGS = {"internal.segment.bytes": "400", "retention.ms": "-1"}

@@ -19,6 +19,8 @@ from ottla.protocol.wire.messages.offset_for_leader_epoch_request import (
 from ottla.server.core.replication.config import RACK_AWARE
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster, replica_at
 
+pytestmark = pytest.mark.integration
+
 
 def test_a_consumer_that_reads_from_a_follower_gets_new_records_at_once() -> None:
     async def check(cluster: SmallCluster) -> None:

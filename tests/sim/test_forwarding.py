@@ -10,6 +10,8 @@ from ottla.sim.cluster.roles import Role, find_holder
 from ottla.sim.machine import SimMachine
 from tests.sim.small_cluster import SmallCluster, in_a_cluster
 
+pytestmark = pytest.mark.integration
+
 
 def test_a_request_that_waits_at_a_resigning_controller_is_sent_to_the_next_one() -> None:
     async def check(cluster: SmallCluster) -> None:
@@ -26,7 +28,6 @@ def test_a_request_that_waits_at_a_resigning_controller_is_sent_to_the_next_one(
     in_a_cluster(check, controllers=3)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("is_connected", [False, True])
 def test_requests_that_wait_at_a_frozen_controller_are_sent_to_its_successor(is_connected: bool) -> None:
     async def check(cluster: SmallCluster) -> None:

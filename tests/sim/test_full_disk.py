@@ -16,6 +16,8 @@ from ottla.sim.world import SimWorld
 from tests.sim.scenarios.single_node import single_node
 from tests.sim.scenarios.workloads.topic_setup import create_topic
 
+pytestmark = pytest.mark.integration
+
 _ROLLING = {"segment.bytes": "1048576", "internal.segment.bytes": "500"}
 
 

@@ -23,6 +23,8 @@ from tests.sim.administrative_changes import CHANGES, REPLICATED, SINGLE, VALUES
 from tests.sim.scenarios.cluster.secured_scenario import CLIENT_LOGIN, NODE_SECURITY
 from tests.sim.small_cluster import SmallCluster
 
+pytestmark = pytest.mark.integration
+
 Crash = Callable[[SimMachine], None]
 _SETTINGS = {
     "log.dirs": "/one,/two",

@@ -8,6 +8,8 @@ from ottla.server.runtime.peers.broker_lifecycle import RegistrationFailed
 from ottla.sim.machine import NodeHalted, SimMachine
 from tests.sim.small_cluster import SmallCluster, in_a_cluster, replica_at
 
+pytestmark = pytest.mark.integration
+
 
 def _logs(broker: SimMachine) -> dict[str, bytes]:
     return {path: data for path, data in broker.disk.contents("/data").items() if path.endswith(".log")}

@@ -15,6 +15,8 @@ from ottla.sim.machine import SimMachine
 from ottla.sim.world import SimWorld
 from tests.sim.scenarios.single_node import DATA, HOST, PORT, single_node
 
+pytestmark = pytest.mark.integration
+
 _MANY = 300
 _TURN_S = 0.001
 _FEW = 8

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import create_topic, delete_topics
 from ottla.client.core.settings import ClientSettings
@@ -16,6 +18,8 @@ from ottla.sim.machine import SimMachine
 from ottla.sim.world import SimWorld
 from tests.sim.scenarios.client import SimClient
 from tests.sim.scenarios.single_node import HOST, PORT, single_node
+
+pytestmark = pytest.mark.integration
 
 _SESSION_S = 3
 

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
 from ottla.protocol.wire.messages.describe_share_group_offsets_request import (
     DescribeShareGroupOffsetsRequest,
@@ -10,6 +12,8 @@ from ottla.protocol.wire.messages.describe_share_group_offsets_request import (
 from ottla.protocol.wire.messages.share_group_heartbeat_request import ShareGroupHeartbeatRequest
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 from tests.sim.test_deleted_share_groups import ask
+
+pytestmark = pytest.mark.integration
 
 ONE_REPLICA_OF_EACH_STATE = {
     "offsets.topic.num.partitions": "1",

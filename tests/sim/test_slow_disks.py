@@ -40,6 +40,8 @@ from tests.server.core.log.a_log import START_MS, a_batch
 from tests.sim.scenarios.single_node import HOST, PORT, single_node
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster, replica_at
 
+pytestmark = pytest.mark.integration
+
 _COLD_AFTER_S = 11
 _SYNCED = {"flush.messages": "1"}
 

@@ -12,6 +12,8 @@ from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.members import create_cluster
 from ottla.sim.world import SimWorld
 
+pytestmark = pytest.mark.integration
+
 _PARTITION = TopicPartition("pulse", 0)
 _LOST, _NEW = [b"lost"] * 10, [b"new %d" % number for number in range(15)]
 

@@ -2,11 +2,14 @@
 
 import tomllib
 
+import pytest
 from tools.docs.pages import pages
 
 from ottla.server.config.kafka_definitions import TOPIC_SYNONYMS
 from ottla.server.config.support import BROKER_SUPPORTED, TOPIC_SUPPORTED
 from tests.support.paths import ROOT
+
+pytestmark = pytest.mark.integration
 
 
 def test_all_generated_pages_are_up_to_date() -> None:

@@ -30,6 +30,8 @@ from tests.support.nodes.start_command import environment
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_for_output
 
+pytestmark = pytest.mark.integration
+
 Site = Mapping[str, str]
 """The addresses of a cluster, its registry and its worker, by their options."""
 SPELLINGS = {

@@ -14,6 +14,8 @@ from tests.support.nodes.ottla_node import both_listeners, ottla_node
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 
 def error_of(client: Producer | Consumer) -> str:
     async def start() -> str:

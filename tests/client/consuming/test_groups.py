@@ -12,6 +12,8 @@ from ottla.client.core.admin.topics import create_topic
 from tests.client.conftest import GroupBroker
 from tests.client.running import run
 
+pytestmark = pytest.mark.integration
+
 
 def group_member(groups: GroupBroker, topic: str, **settings: Any) -> Consumer:
     return Consumer(

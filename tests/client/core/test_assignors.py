@@ -12,6 +12,8 @@ from ottla.client.core.consumer.assignors.sticky_user_data import encode_owned
 from ottla.client.core.consumer.protocol import Subscription
 from ottla.protocol.ids import TopicPartition
 
+pytestmark = pytest.mark.integration
+
 every_assignor = pytest.mark.parametrize("name", sorted(ASSIGNORS))
 sticky_ones = pytest.mark.parametrize("name", ["sticky", "cooperative-sticky"])
 some_counts = st.dictionaries(st.sampled_from("abcd"), st.integers(0, 9), min_size=1)

@@ -14,6 +14,8 @@ from ottla.protocol.errors import KafkaError
 from tests.client.processing.test_processing import a_consumer, write
 from tests.client.running import run
 
+pytestmark = pytest.mark.integration
+
 LARGE = Random(0).randbytes(2_000_000)
 
 
@@ -66,7 +68,6 @@ def dead_letter_of(
     return letters[0]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("in_transactions", [False, True])
 @pytest.mark.parametrize(
     ("value", "reason"),

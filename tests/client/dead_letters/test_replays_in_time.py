@@ -12,6 +12,8 @@ from tests.overview.letters import operating
 from tests.sim.scenarios.programs.program import SETTINGS
 from tests.sim.scenarios.single_node import single_node
 
+pytestmark = pytest.mark.integration
+
 SERVERS = SETTINGS["bootstrap_servers"]
 NODE = {
     "auto.create.topics.enable": "false",

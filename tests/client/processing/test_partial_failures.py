@@ -15,6 +15,8 @@ from tests.client.running import run
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 PULSES = Topic("pulses", key=str, value=int)
 MEMBER: dict[str, Any] = {"bootstrap_servers": SERVERS, "group_id": "ward", "auto_offset_reset": "earliest"}
 
@@ -177,7 +179,6 @@ def test_a_consumer_is_not_ready_while_a_call_for_its_new_partitions_hangs(
     with_a_node(check)
 
 
-@pytest.mark.integration
 def test_large_records_behind_a_waiting_one_leave_memory_for_other_partitions() -> None:
     async def check(node: SimulatedNode) -> None:
         async def handle(record: Record) -> None:

@@ -14,6 +14,8 @@ from ottla.client.schemas import Avro, JsonSchema, Protobuf, RegistryError, Sche
 from tests.client.running import run
 from tests.client.schemas.schema_registry import schema_registry, subjects
 
+pytestmark = pytest.mark.integration
+
 VITAL = '{"type":"record","name":"Vital","fields":[{"name":"pulse","type":"int"}]}'
 
 

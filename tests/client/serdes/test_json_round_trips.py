@@ -199,6 +199,7 @@ VALID: dict[Any, st.SearchStrategy[Any]] = {
 ANYTHING = st.one_of(*VALID.values(), st.floats(), st.binary(max_size=3), st.tuples(TEXTS))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", ["plain", "dict", "dataclass", "struct", "pydantic", "schema"])
 @settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.data())

@@ -14,6 +14,8 @@ from tests.client.running import run
 from tests.client.share_groups.test_share_consumer import prepare
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 
 async def a_worker(servers: str, topic: str, *values: int) -> ShareConsumer[Any, int]:
     return ShareConsumer(await prepare(servers, topic, *values), group_id=topic, bootstrap_servers=servers)

@@ -42,6 +42,7 @@ def test_it_resumes_exactly_after_any_row_of_any_file(tmp_path: Path) -> None:
     check_source(FolderSource, lambda: {"folder": tmp_path, "topic": "t", "format": "csv"}, rows)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "encoding",
     [
@@ -61,6 +62,7 @@ def test_a_file_that_grows_byte_by_byte_gives_the_same_rows(encoding: str, tmp_p
     assert found == [{"name": "José", "note": "a\r\nb"}, {"name": "\u0a0d\u0d0a", "note": ""}]
 
 
+@pytest.mark.integration
 @settings(max_examples=25)
 @given(st.lists(st.lists(st.text('a,"\r\n é', max_size=400), min_size=2, max_size=2), max_size=8))
 def test_rows_read_back_as_they_were_written(rows: list[list[str]]) -> None:

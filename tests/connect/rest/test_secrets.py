@@ -53,6 +53,7 @@ def shown(connector: str, key: str, text: str) -> str:
     return Secrets(with_setting(connector, key, text), PLUGINS).redacted()[key]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("connector", "key", "url"), URLS)
 def test_a_url_is_hidden_only_if_it_has_a_secret(connector: str, key: str, url: str) -> None:
     for text in (url.format(""), url.format("ana:${env:PASSWORD}@"), "${file:/run/secrets:lab}"):

@@ -31,6 +31,8 @@ from tests.connect.tasks.running import (
 from tests.schemas.hl7_samples import admission
 from tests.support.oracle.ports import free_ports
 
+pytestmark = pytest.mark.integration
+
 MARKER = "Quixote"
 REASON = f"{MARKER} is unknown. " * 200
 DAMAGES: list[Callable[[bytes], bytes]] = [

@@ -124,6 +124,7 @@ def test_converters_write_any_value_and_read_any_bytes(converter: Any) -> None:
         attempt(converter.serialize, "t", *attempt(converter.deserialize, "t", data) or (None, None))
 
 
+@pytest.mark.integration
 def test_any_payload_can_stand_beside_any_schema() -> None:
     converter = JsonConverter()
     parts = {"items": {"type": "float"}, "keys": {"type": "float"}, "values": {"type": "int8"}, "fields": []}

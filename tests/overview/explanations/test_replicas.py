@@ -18,6 +18,8 @@ from ottla.protocol.ids import TopicPartition
 from tests.overview.explanations.situations import Verify, explained
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 
+pytestmark = pytest.mark.integration
+
 
 def test_a_healthy_cluster_has_nothing_to_explain() -> None:
     async def check(cluster: SmallCluster) -> None:

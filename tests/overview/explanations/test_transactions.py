@@ -3,6 +3,8 @@
 import asyncio
 from contextlib import AsyncExitStack
 
+import pytest
+
 from ottla.client.core.admin.configs import alter_configs
 from ottla.overview.explanations.explanation import Explanation
 from ottla.overview.explanations.questions import explain_cluster, explain_topic
@@ -10,6 +12,8 @@ from ottla.overview.findings import Severity
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from tests.overview.explanations.situations import Verify, explained, open_transaction
 from tests.sim.small_cluster import ORDERS, SmallCluster
+
+pytestmark = pytest.mark.integration
 
 
 def test_a_long_transaction_is_named_with_its_producer(commands_work: Verify) -> None:

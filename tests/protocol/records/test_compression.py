@@ -80,6 +80,7 @@ def test_an_incomplete_frame_is_refused(codec: Codec) -> None:
         decompress(codec, frame[:-6])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("codec", [Codec.GZIP, Codec.ZSTD])
 def test_a_decompression_bomb_is_refused(codec: Codec) -> None:
     # Zeros compress a thousandfold and more.

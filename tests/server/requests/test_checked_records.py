@@ -79,6 +79,7 @@ def on_every_path(batch: bytes, configs: Mapping[str, str] = {}, **node_configs:
     return asyncio.run(live())
 
 
+@pytest.mark.integration
 @CODECS
 @pytest.mark.parametrize(
     ("content", "count"),

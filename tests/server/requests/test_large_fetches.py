@@ -29,6 +29,8 @@ from tests.support.odd_certificates import Holder, common_name
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 VALUE = Random(1).randbytes(900_000)
 SMALL = a_frame("api_versions", 0, ApiVersionsRequest())
 Run = Callable[[Coroutine[Any, Any, None]], None]

@@ -23,6 +23,8 @@ from ottla.server.core.security.authorizer import StandardAuthorizer
 from tests.server.requests.node_in_process import Client, RunningNode, a_frame, a_node, called_files, decoded
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 API = "consumer_group_heartbeat"
 DENIAL = Acl(
     ResourceType.GROUP, "readers", PatternType.LITERAL, "User:*", "*", ALL_OPERATIONS, PermissionType.DENY

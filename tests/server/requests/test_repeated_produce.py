@@ -30,6 +30,8 @@ from tests.server.requests.node_in_process import (
 )
 from tests.server.requests.transactional_producer import add_partition, new_producer_id, produce
 
+pytestmark = pytest.mark.integration
+
 GENERAL_PATH = "server/requests/apis/data/produce.py"
 
 

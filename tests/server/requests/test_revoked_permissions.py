@@ -127,6 +127,7 @@ def test_a_waiting_fetch_gets_no_records_after_its_permission_is_revoked(is_repe
     assert (partition.error_code, bytes(partition.records)) == (ErrorCode.TOPIC_AUTHORIZATION_FAILED, b"")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("resource_type", [ResourceType.TOPIC, ResourceType.GROUP])
 def test_a_waiting_share_fetch_gets_no_records_after_its_permission_is_revoked(
     resource_type: ResourceType,

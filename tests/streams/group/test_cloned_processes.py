@@ -11,6 +11,7 @@ PULSES, COUNTS = Topic("pulses", key=str, value=int), Topic("counts", key=str, v
 _RECORDS = 60
 
 
+@pytest.mark.integration
 def test_counts_are_exact_and_one_process_takes_another_id(caplog: pytest.LogCaptureFixture) -> None:
     async def check(node: SimulatedNode) -> None:
         node.world.network.mean_latency_s = 0.005  # a commit of one can then overtake the start of the other

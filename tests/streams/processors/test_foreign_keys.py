@@ -95,6 +95,7 @@ def test_results_have_only_the_headers_of_their_records() -> None:
     assert [list(each) for each in found] == [[("ward", b"3")]]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("join", ["join", "left_join"])
 @pytest.mark.parametrize("type_", [int, float])
 def test_the_final_result_is_that_of_the_last_value_although_responses_are_behind(

@@ -20,6 +20,8 @@ from tests.client.running import run
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
 
+pytestmark = pytest.mark.integration
+
 _WORDS = 300
 
 
@@ -47,7 +49,6 @@ def test_describe_prints_the_topology() -> None:
     assert flowchart.count("subgraph") == flowchart.count("  end\n") == 2
 
 
-@pytest.mark.integration
 def test_a_wrong_application_ends_with_a_message_without_traceback(bootstrap: str) -> None:
     done = Program(bootstrap).run("run")
     assert done.returncode == 1
@@ -117,7 +118,6 @@ def test_a_query_of_an_application_that_does_not_run_fails_immediately(ottla_ser
     assert "does not run" in program.run("query", "word-counts", "hello").stderr
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("command", "code"), [(("query", "word-counts", "hello"), 130), (("reset",), 130), (("run",), 0)]
 )
@@ -131,7 +131,6 @@ def test_ctrl_c_ends_a_command_that_waits_for_a_node(command: tuple[str, ...], c
     assert (process.returncode, errors) == (code, "")
 
 
-@pytest.mark.integration
 def test_ctrl_c_twice_ends_an_application_that_waits_for_a_missing_topic() -> None:
     with broker(auto_create_topics_enable="false") as node:
         program = Program(node.bootstrap)
@@ -154,7 +153,6 @@ def test_ctrl_c_twice_ends_an_application_that_waits_for_a_missing_topic() -> No
     assert process.returncode in (130, -signal.SIGINT)  # a third signal can arrive while Python exits
 
 
-@pytest.mark.integration
 def test_a_pool_counts_each_word_once_although_its_processes_are_killed(bootstrap: str) -> None:
     async def work() -> None:
         program = Program(bootstrap)
@@ -196,7 +194,6 @@ def kill_a_child(parent: int) -> None:
         subprocess.run(["kill", "-9", children.split()[0]], check=True)
 
 
-@pytest.mark.integration
 def test_a_running_application_answers_queries_and_is_reset_when_it_has_ended(bootstrap: str) -> None:
     program = Program(bootstrap, free_ports(1)[0])
 

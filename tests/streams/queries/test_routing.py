@@ -26,6 +26,8 @@ from tests.streams.queries.test_queries import get
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 _PARTITIONS = 4
 _PATIENTS = frozenset({"ana", *"abcdefghij"})
 """Each partition has some of them."""
@@ -124,7 +126,6 @@ def test_a_query_reads_only_the_given_partition_and_returns_its_position(ottla_s
     run(work)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("fault", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.slow)])
 def test_standbys_answer_stale_queries_while_an_owner_is_down(bootstrap: str, fault: signal.Signals) -> None:
     async def work() -> None:

@@ -17,6 +17,8 @@ from tests.client.running import run
 from tests.streams.queries.test_queries import Monitor
 from tests.support.fixed_jitter import FixedJitter
 
+pytestmark = pytest.mark.integration
+
 _POOL = """
 import os, signal
 from ottla.streams.program.pool import Pool
@@ -93,7 +95,6 @@ def test_a_pool_grows_on_sigttin_and_shrinks_on_sigttou() -> None:
     assert pool.returncode == 0
 
 
-@pytest.mark.integration
 def test_a_pool_waits_longer_before_each_restart_of_a_crashing_process() -> None:
     began_s = time.monotonic()
     with subprocess.Popen([sys.executable, "-c", _CRASHING_POOL], stderr=subprocess.PIPE, text=True) as pool:

@@ -16,6 +16,8 @@ from ottla.streams.topology.user_function import discard
 from ottla.streams.topology.work import CacheFlush, Current
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
+pytestmark = pytest.mark.integration
+
 PULSES = Topic("pulses", key=str, value=int)
 OUT = Topic("out", key=str, value=int)
 FAILED = Topic("failed", key=str, value=int)

@@ -12,6 +12,8 @@ from tests.client.running import run
 from tests.overview.letters import operating
 from tests.streams.runtime.test_refused_results import read_until
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize("guarantee", ["exactly_once_v2", "at_least_once"])
 def test_a_replay_is_processed_once_and_moves_no_offset(bootstrap: str, guarantee: Any) -> None:

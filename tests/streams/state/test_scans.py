@@ -14,6 +14,8 @@ from ottla.streams.state.disk import DiskState
 from ottla.streams.state.rocksdb import RocksState
 from ottla.streams.state.task_state import MemoryState, TaskState
 
+pytestmark = pytest.mark.integration
+
 _KEYS = [b"%0480d" % number for number in range(10_000)]
 """As long as LMDB stores them unchanged."""
 

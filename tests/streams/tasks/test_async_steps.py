@@ -39,6 +39,7 @@ def run_backlog(app: App, orders: int, keys: int = 1_000) -> BacklogDriver:
     return driver
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("options", "most"), [({}, 64), ({"concurrency": 3}, 3), ({"concurrency": 300}, 300)]
 )

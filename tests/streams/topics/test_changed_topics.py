@@ -10,6 +10,8 @@ from ottla.client.connecting.cluster import cluster_of
 from ottla.streams import App, Topic, TopologyError
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
+pytestmark = pytest.mark.integration
+
 BEDS, PULSES, OUT = (Topic(name, key=str, value=int) for name in ("beds", "pulses", "out"))
 
 

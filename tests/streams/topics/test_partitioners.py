@@ -8,6 +8,8 @@ from ottla.protocol.murmur2 import murmur2
 from ottla.streams import App, Topic
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
+pytestmark = pytest.mark.integration
+
 BEDS, PULSES = Topic("beds", key=str, value=int), Topic("pulses", key=str, value=int)
 _HASHES = {"java": lambda key: murmur2(key) & 0x7FFFFFFF, "librdkafka": crc32}
 

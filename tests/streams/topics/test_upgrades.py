@@ -12,6 +12,8 @@ from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, TimeWindows, Topic, TopologyError
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
+pytestmark = pytest.mark.integration
+
 PULSES, OUT = Topic("pulses", key=str, value=int), Topic("out", key=str, value=int)
 MINUTE, DAY = timedelta(minutes=1), timedelta(days=1)
 Steps = Callable[[App], object]

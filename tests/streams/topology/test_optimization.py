@@ -2,12 +2,16 @@
 
 from datetime import timedelta
 
+import pytest
+
 from ottla.streams import App, JoinWindows, TopologyTestDriver
 from ottla.streams.settings import Optimization
 from ottla.testing.streams import SimulatedTestDriver
 from tests.streams.comparison.inputs import RECORDED_INPUTS
 from tests.streams.comparison.outputs import output_of, recorded_outputs
 from tests.streams.comparison.topologies import LEFT, OUT, RIGHT, both, text
+
+pytestmark = pytest.mark.integration
 
 
 def test_a_self_join_with_one_store_writes_the_same_as_kafka_streams_with_two() -> None:

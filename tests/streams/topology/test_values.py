@@ -251,6 +251,7 @@ def test_a_change_to_a_part_of_a_value_is_saved_after_a_scan() -> None:
     assert sum(len(each.notes) for each in stored_after(notes, fill_or_change)) == 25
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("type_", "fields", "part_of", "change"),
     [

@@ -138,6 +138,7 @@ def test_a_token_is_reused_until_the_server_refuses_it(server: WebServer) -> Non
     assert server.calls[-1].headers["Content-Type"] == "a/b"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("algorithm", ["RS384", "ES384"])
 @pytest.mark.parametrize("audience", [None, "https://login.example"])
 def test_a_signed_assertion_gets_a_token(server: WebServer, algorithm: str, audience: str | None) -> None:

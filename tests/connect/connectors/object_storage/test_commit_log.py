@@ -11,6 +11,8 @@ from ottla.connect import ConnectError, Retry
 from ottla.connect.connectors.object_storage.commit_log import CommitLog, Fenced
 from ottla.connect.connectors.object_storage.store import Store
 
+pytestmark = pytest.mark.integration
+
 RECORDS = 4
 Event = Callable[[], Awaitable[object]]
 

@@ -31,6 +31,8 @@ from ottla.connect.converters.json.converter import JsonConverter
 from ottla.testing import SinkDriver, check_sink
 from tests.connect.connectors.http.peers import Reply, WebServer
 
+pytestmark = pytest.mark.integration
+
 PARTITIONERS = "io.confluent.connect.storage.partitioner"
 BY_FIELD = {"timestamp.extractor": "RecordField", "timestamp.field": "t"}
 PARQUET = {
@@ -73,7 +75,6 @@ def test_lines_have_the_bytes_of_the_json_converter(value: Any) -> None:
     assert rows == [serialize("pulse", None, each) for each in values]
 
 
-@pytest.mark.integration
 def test_a_restart_at_any_step_repeats_nothing(tmp_path: Path) -> None:
     folders = []
 

@@ -102,6 +102,7 @@ def test_stored_offsets_do_not_pass_a_record_that_fails_the_task(db: Sqlite) -> 
     assert db.execute("select next_offset, cluster_id from offsets") == [(1, "test")]
 
 
+@pytest.mark.integration
 def test_with_stored_offsets_each_record_is_inserted_once(db: Sqlite) -> None:
     def prepare() -> dict[str, object]:
         db.path.unlink(missing_ok=True)

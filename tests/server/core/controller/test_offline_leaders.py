@@ -158,6 +158,7 @@ def a_failover_ends_after_its_first_pass(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(failover, "_one_pass", lambda context, records: records)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "plant",
     [

@@ -13,6 +13,8 @@ from ottla.server.core.groups.types.consumer import ConsumerGroup
 from tests.server.core.groups.consumer_history import ConsumerHistory
 from tests.support.seeded import blocks
 
+pytestmark = pytest.mark.integration
+
 Plant = Callable[[pytest.MonkeyPatch], None]
 
 

@@ -5,6 +5,8 @@ import pytest
 from tests.server.core.groups.group_history import History
 from tests.support.seeded import blocks
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize("block", blocks(10, quick=3))
 def test_random_histories_keep_the_invariants(block: int) -> None:

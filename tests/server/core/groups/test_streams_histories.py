@@ -14,6 +14,8 @@ from ottla.server.core.groups.types.streams import StreamsGroup
 from tests.server.core.groups.streams_history import StreamsHistory
 from tests.support.seeded import PlantedBug, blocks
 
+pytestmark = pytest.mark.integration
+
 
 def run(seed: int) -> StreamsHistory:
     history = StreamsHistory(seed)
@@ -105,7 +107,6 @@ PLANTED = [
 ]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("bug", PLANTED, ids=str)
 def test_a_planted_bug_is_found(bug: PlantedBug) -> None:
     assert bug.is_found(run)

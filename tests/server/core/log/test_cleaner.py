@@ -476,6 +476,7 @@ some_writes = st.lists(
 )
 
 
+@pytest.mark.integration
 @settings(max_examples=80, deadline=None)
 @given(some_writes, st.sampled_from([300, 1 << 30]), st.sampled_from([0, 40, 1 << 40]))
 def test_compaction_keeps_the_latest_state_whenever_it_runs(

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
@@ -16,6 +17,8 @@ from ottla.server.core.log.offset_map import OffsetMap
 from ottla.server.core.log.partition_log import OffsetOutOfRange
 from tests.server.core.log.a_log import START_MS, a_log, at, contents, first_since, headers, opened, put, run
 from tests.server.core.log.memory_disk import MemoryDisk
+
+pytestmark = pytest.mark.integration
 
 PRODUCER = 7
 DAY_MS = 24 * 60 * 60 * 1000

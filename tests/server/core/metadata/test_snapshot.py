@@ -14,6 +14,8 @@ from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.snapshot import records_of
 from tests.server.core.metadata.histories import history, image_of
 
+pytestmark = pytest.mark.integration
+
 ORDER = [
     "FeatureLevelRecord",
     "RegisterBrokerRecord",

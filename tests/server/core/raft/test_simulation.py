@@ -5,6 +5,8 @@ import pytest
 from tests.server.core.raft.quorum_history import run_history
 from tests.support.seeded import EFFORT, blocks
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize("block", blocks(2, quick=1))
 def test_histories_of_three_voters_keep_the_invariants(block: int) -> None:
@@ -12,14 +14,12 @@ def test_histories_of_three_voters_keep_the_invariants(block: int) -> None:
         run_history(seed, 3, observers=seed % 2)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("block", blocks(2, quick=1))
 def test_histories_of_five_voters_keep_the_invariants(block: int) -> None:
     for seed in range(block * 12, block * 12 + 12):
         run_history(1_000 + seed, 5)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("voters", [pytest.param(1, marks=pytest.mark.slow), 3])
 def test_histories_with_changing_voters_keep_the_invariants(voters: int) -> None:
     for seed in range(2_000, 2_012):

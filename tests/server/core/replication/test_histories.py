@@ -14,6 +14,7 @@ from tests.server.core.replication.partition_history import run_history
 from tests.support.seeded import EFFORT, PlantedBug, blocks
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("block", blocks(4, quick=2))
 def test_random_histories_of_replicas_keep_the_invariants(block: int) -> None:
     for seed in range(block * 50, block * 50 + 50):

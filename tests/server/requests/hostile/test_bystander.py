@@ -20,6 +20,8 @@ from ottla.server.core.state_machine.maps import PersistentMap
 from tests.server.requests.node_in_process import Client, a_frame, a_node, decoded
 from tests.support.waiting import wait_until_async
 
+pytestmark = pytest.mark.integration
+
 _WAIT_MAX_S = 0.1
 _SMALL = a_frame("api_versions", 0, ApiVersionsRequest())
 
@@ -48,7 +50,6 @@ async def _longest_wait_s(bystander: Client, client: Client, request: bytes) -> 
     return longest_s, response.result()
 
 
-@pytest.mark.integration
 def test_a_list_of_many_groups_does_not_delay_a_bystander() -> None:
     names = [f"group {number:05}" for number in range(30_000)]
 

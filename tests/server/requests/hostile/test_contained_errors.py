@@ -40,6 +40,8 @@ from tests.server.requests.hostile.secured_cluster import (
     run_secured,
 )
 
+pytestmark = pytest.mark.integration
+
 LONGEST = "a" * 32_767
 _VICTIM = "victim"
 
@@ -213,7 +215,6 @@ STAGES = {
 }
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("stage", STAGES)
 @pytest.mark.parametrize("role", ["broker", "controller"])
 def test_an_exception_in_any_stage_of_any_api_affects_no_other_connection(

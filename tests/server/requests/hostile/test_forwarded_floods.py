@@ -2,10 +2,14 @@
 
 import asyncio
 
+import pytest
+
 from ottla.net.channel import Channel
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
 from ottla.sim.cluster.members import Members
 from tests.server.requests.hostile.secured_cluster import connect, pipeline_of, run_secured
+
+pytestmark = pytest.mark.integration
 
 _FLOOD = 100
 

@@ -27,6 +27,8 @@ from ottla.sim.cluster.members import Members
 from tests.server.requests.hostile.secured_cluster import allow_eve, connect, run_secured
 from tests.server.requests.node_in_process import a_fetch_request, a_frame, a_node, a_produce_request, decoded
 
+pytestmark = pytest.mark.integration
+
 
 def _creation(topics: int) -> CreateTopicsRequest:
     named = [
