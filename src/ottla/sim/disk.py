@@ -10,7 +10,9 @@ The page cache drops each file every few seconds, so that all code that reads me
 import errno
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from contextvars import Context, copy_context
 from dataclasses import dataclass, field
+from functools import partial
 from random import Random
 
 from ottla.host.ports import Done, File
@@ -106,6 +108,14 @@ class SimDisk:
         self.mean_sync_s = 0.002
         self.free_bytes: int | None = None
         """Bytes that can still be written before ENOSPC; None for no limit."""
+        self.capacity_bytes: int | None = None
+        """Size of the volume; None for no limit. In contrast to `free_bytes`, removing files makes room."""
+        self.foreign_bytes = 0
+        """The part of the volume that the files of other programs fill."""
+        self._hangs = 0
+        """Number of faults that make the disk hang now."""
+        self._held: list[tuple[Callable[[], None], Context]] = []
+        """Background work that waits for the end of a hang, oldest first."""
         self.failing: dict[str, int] = {}
         """The errno with which each operation ("read", "write", "sync") fails, until its entry is removed."""
         self.failing_below = "/"
@@ -203,22 +213,22 @@ class SimDisk:
         self._renamed_dirs = [rename for rename in self._renamed_dirs if _parent(rename[1]) != path]
 
     def usage(self, path: str) -> tuple[int, int]:
-        used = sum(len(inode.content) for inode in self._files.values())
-        return _VOLUME_BYTES, self.free_bytes if self.free_bytes is not None else _VOLUME_BYTES - used
+        total = self.capacity_bytes or _VOLUME_BYTES
+        return total, max(0, total - self.used_bytes) if self.free_bytes is None else self.free_bytes
+
+    @property
+    def used_bytes(self) -> int:
+        return self.foreign_bytes + sum(len(inode.content) for inode in self._files.values())
 
     def sync_later(self, files: Sequence[File], done: Done, directories: Sequence[str] = ()) -> None:
-        self._loop.call_later(
-            self._sync_duration_s(),
-            self._sync_all,
-            self.life,
-            [file.path for file in files],
-            tuple(directories),
-            done,
+        paths = [file.path for file in files]
+        self._schedule(
+            self._sync_duration_s(), partial(self._sync_all, self.life, paths, (*directories,), done)
         )
 
     def replace_later(self, path: str, data: bytes, done: Done) -> None:
         self._replacing.append((path, data, done))
-        self._loop.call_later(self._sync_duration_s(), self._replace_next, self.life)
+        self._schedule(self._sync_duration_s(), partial(self._replace_next, self.life))
 
     def change_later(self, work: Callable[[], None], done: Done) -> None:
         self._run_later(self._sync_duration_s(), work, done)
@@ -253,7 +263,16 @@ class SimDisk:
                 failure = error
             self._loop.call_later(duration_s / 2, self._call_back, life, done, failure)
 
-        self._loop.call_later(duration_s / 2, run)
+        self._schedule(duration_s / 2, run)
+
+    def _schedule(self, delay_s: float, work: Callable[[], None]) -> None:
+        self._loop.call_later(delay_s, self._run_or_hold, work)
+
+    def _run_or_hold(self, work: Callable[[], None]) -> None:
+        if self._hangs:
+            self._held.append((work, copy_context()))
+        else:
+            work()
 
     def _sync_duration_s(self) -> float:
         """Draw the duration of a sync.
@@ -263,7 +282,7 @@ class SimDisk:
         return min(_SYNC_MAX_S, self._random.expovariate(1 / self.mean_sync_s))
 
     def remove_later(self, paths: Sequence[str]) -> None:
-        self._loop.call_later(0.01, self._remove_all, self.life, list(paths))
+        self._schedule(0.01, partial(self._remove_all, self.life, list(paths)))
 
     def finish(self) -> None:
         """End the process that uses the disk, after its pending file replacements complete."""
@@ -272,6 +291,18 @@ class SimDisk:
         self.kill()
 
     # --- faults ---------------------------------------------------------------------------------
+
+    def hang(self) -> None:
+        """Hold all background work until `release`. Writes to the page cache still succeed, as with XFS."""
+        self._hangs += 1
+
+    def release(self) -> None:
+        """Undo one `hang`."""
+        assert self._hangs, "only a hanging disk is released"
+        self._hangs -= 1
+        for work, context in self._held:
+            self._loop.call_soon(self._run_or_hold, work, context=context)
+        self._held = []
 
     def kill(self) -> None:
         """End the process that uses the disk. Its pending operations never complete."""
@@ -342,6 +373,8 @@ class SimDisk:
     def write(self, path: str, position: int, data: bytes) -> None:
         self.may_fail("write", path)
         self.trace.note_bytes(f"{path}@{position}", data)
+        if self.capacity_bytes is not None and self.used_bytes + len(data) > self.capacity_bytes:
+            raise OSError(errno.ENOSPC, "simulated: no space left", path)
         if self.free_bytes is not None and len(data) > self.free_bytes:
             self.inode(path).write(position, data[: self.free_bytes])
             self.free_bytes = 0

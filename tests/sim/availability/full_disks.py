@@ -1,0 +1,161 @@
+"""Disks that fill."""
+
+import asyncio
+from contextlib import suppress
+from itertools import count
+
+from ottla.client.connecting.cluster import cluster_of
+from ottla.client.consumer import Consumer
+from ottla.client.core.admin.records import delete_records
+from ottla.client.producer import Producer
+from ottla.protocol.errors import KafkaError
+from ottla.protocol.ids import TopicPartition
+from ottla.sim.machine import SimMachine
+from tests.sim.availability.busy_cluster import BusyCluster
+from tests.sim.availability.traffic import FLOWS, read
+
+VOLUME_BYTES = 4_000_000
+_BULK = TopicPartition("bulk", 0)
+_GIB = 2**30
+
+
+async def equal_disks_fill(cluster: BusyCluster) -> None:
+    await _fill(cluster, [1, 2, 3])
+    seen = await cluster.observe(5)
+    assert not cluster.halts
+    assert not seen.unreadable
+    assert seen.paused(3) == FLOWS
+    assert cluster.leader.disk.used_bytes > 0.9 * VOLUME_BYTES, "the alert at 10 % comes first"
+    await cluster.admin.alter_configs(_BULK.topic, {"retention.bytes": "1"})
+    await cluster.wait_for_all_flows(within_s=25)
+    assert not (await cluster.observe(10)).paused(1)
+    assert not cluster.halts
+
+
+async def all_nodes_restart_with_full_disks(cluster: BusyCluster) -> None:
+    await _fill(cluster, [1, 2, 3])
+    assert not cluster.halts
+    for machine in cluster.machines:
+        machine.kill()
+    await asyncio.gather(*(machine.start() for machine in cluster.machines))
+    assert not (await cluster.observe(10)).unreadable
+    assert not cluster.halts
+
+
+async def the_disks_of_the_followers_fill_first(cluster: BusyCluster) -> None:
+    cluster.leader.disk.capacity_bytes = 2 * VOLUME_BYTES
+    await _fill(cluster, [1, 2, 3])
+    assert not cluster.halts
+
+
+async def three_disks_fill_one_after_the_other(cluster: BusyCluster) -> None:
+    await _fill_unequally(cluster, [1, 2, 3])
+
+
+async def two_disks_fill_one_after_the_other(cluster: BusyCluster) -> None:
+    await _fill_unequally(cluster, [2, 3])
+
+
+async def _fill_unequally(cluster: BusyCluster, replicas: list[int]) -> None:
+    first, second, smallest = cluster.brokers
+    first.disk.capacity_bytes = VOLUME_BYTES + 900_000
+    second.disk.capacity_bytes = VOLUME_BYTES + 600_000
+    await _fill(cluster, replicas)
+    assert not (await cluster.observe(10)).unreadable
+    assert cluster.halts == len(smallest.halted) == 1
+    await cluster.admin.alter_configs(_BULK.topic, {"retention.bytes": "1"})
+    await cluster.wait_for_all_flows(within_s=25)
+    smallest.disk.remove_tree(f"/data/{_BULK}")
+    await smallest.start()
+    await asyncio.sleep(5)
+    assert cluster.halts == 1
+
+
+async def only_one_disk_fills(cluster: BusyCluster) -> None:
+    _enlarge(*cluster.brokers[:2])
+    observing = asyncio.create_task(cluster.observe(15))
+    await _fill(cluster, [1, 2, 3])
+    assert not (await observing).paused(2)
+    assert cluster.halts == 1
+
+
+async def other_files_fill_96_percent_of_80_gib(cluster: BusyCluster) -> None:
+    for broker in cluster.brokers:
+        broker.disk.capacity_bytes = 80 * _GIB
+        broker.disk.foreign_bytes = 77 * _GIB
+    assert not (await cluster.observe(5)).paused(1)
+
+
+async def transactions_end_and_groups_commit_with_full_disks(cluster: BusyCluster) -> None:
+    await cluster.admin.create_topic("bills", 1, 3)
+    async with Producer(bootstrap_servers=cluster.bootstrap, transactional_id="billing") as producer:
+        async with producer.transaction():
+            await producer.send("bills", b"bill")
+            await _fill(cluster, [1, 2, 3])
+            assert not cluster.halts
+        assert await read(cluster.bootstrap, TopicPartition("bills", 0), {b"bill"})
+    async with Consumer("bills", bootstrap_servers=cluster.bootstrap, group_id="new") as consumer:
+        await consumer.poll()
+        await consumer.commit()
+
+
+async def a_topic_is_deleted_from_full_disks(cluster: BusyCluster) -> None:
+    await _fill(cluster, [1, 2, 3])
+    assert not cluster.halts
+    await cluster.admin.delete_topics([_BULK.topic])
+    await cluster.wait_for_all_flows(within_s=5)
+
+
+async def records_are_deleted_from_full_disks(cluster: BusyCluster) -> None:
+    await _fill(cluster, [1, 2, 3])
+    assert not cluster.halts
+    await cluster_of(cluster.admin).call(delete_records(1, {_BULK: 30}))
+    await cluster.wait_for_all_flows(within_s=25)
+
+
+async def compaction_would_need_more_room_than_full_disks_have(cluster: BusyCluster) -> None:
+    await _fill(cluster, [1, 2, 3])
+    assert not cluster.halts
+    await cluster.admin.alter_configs(_BULK.topic, {"cleanup.policy": "compact"})
+    await asyncio.sleep(20)
+    assert not cluster.halts
+
+
+async def compaction_makes_room_on_full_disks(cluster: BusyCluster) -> None:
+    await _fill(cluster, [1, 2, 3], keys=1)
+    assert not cluster.halts
+    await cluster.admin.alter_configs(_BULK.topic, {"cleanup.policy": "compact"})
+    await cluster.wait_for_all_flows(within_s=30)
+
+
+async def other_files_fill_a_disk_at_once(cluster: BusyCluster) -> None:
+    full = cluster.followers[1]
+    full.disk.foreign_bytes = VOLUME_BYTES
+    cluster.repairs.callback(_enlarge, full)
+    assert not (await cluster.observe(8)).paused(2)
+    assert cluster.halts == 1
+
+
+async def _fill(cluster: BusyCluster, replicas: list[int], keys: int = 1_000) -> None:
+    """Start a producer that never stops. Return when it has tried to write more than `VOLUME_BYTES`."""
+    configs = {"segment.bytes": "1048576", "min.insync.replicas": str(len(replicas) - 1)}
+    await cluster.admin.create_topic(_BULK.topic, assignment={0: replicas}, configs=configs)
+    producer = Producer(bootstrap_servers=cluster.bootstrap)
+    await producer.start()
+    for number in range(32):
+        await producer.send(_BULK.topic, bytes(100_000), key=str(number % keys))
+
+    async def write_100_kb_each_second() -> None:
+        for number in count(32):
+            with suppress(KafkaError):
+                await producer.send(_BULK.topic, bytes(50_000), key=str(number % keys))
+            await asyncio.sleep(0.5)
+
+    cluster.repairs.callback(asyncio.create_task(write_100_kb_each_second()).cancel)
+    cluster.repairs.callback(_enlarge, *cluster.brokers)
+    await asyncio.sleep(12)
+
+
+def _enlarge(*machines: SimMachine) -> None:
+    for machine in machines:
+        machine.disk.capacity_bytes = None
