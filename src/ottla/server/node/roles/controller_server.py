@@ -77,19 +77,21 @@ class ControllerServer:
 
     def _watch_brokers(self) -> None:
         from ottla.server.runtime.quorum.broker_watch import BrokerWatch
+        from ottla.server.runtime.quorum.listener_watch import ListenerWatch
 
         resources = self._resources
         controller = self._services.controller
         metadata = self._metadata
         assert controller is not None, "set when the controller was built"
-        watch = BrokerWatch(
-            resources.config.node_id,
-            controller.active_controller,
-            resources.platform.clock,
-            resources.dialer,
-            resources.tasks,
+        node_id = resources.config.node_id
+        listeners = ListenerWatch(
+            client_id=f"controller-{node_id}-watch",
+            dialer=resources.dialer,
+            clock=resources.platform.clock,
             entropy=resources.platform.entropy,
+            idle_max_ms=resources.config.values.number("connections.max.idle.ms"),
         )
+        watch = BrokerWatch(node_id, controller.active_controller, listeners=listeners, tasks=resources.tasks)
         watch.publish(metadata.image, between(EMPTY, metadata.image))
         metadata.subscribe(watch.publish)
 
