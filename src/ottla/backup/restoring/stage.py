@@ -65,7 +65,9 @@ async def confirming_emptiness(config: NodeConfig) -> AsyncIterator[None]:
 
     async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer), suppress(OSError, EOFError):
-            if await asyncio.wait_for(reader.readexactly(len(_EMPTY)), _TIMEOUT_S) == _EMPTY:
+            async with asyncio.timeout(_TIMEOUT_S):
+                received = await reader.readexactly(len(_EMPTY))
+            if received == _EMPTY:
                 writer.write(_EMPTY)
 
     with ExitStack() as servers:

@@ -39,7 +39,8 @@ class LastDeliveries:
     async def __aexit__(self, *error: object) -> None:
         try:
             with suppress(TimeoutError):
-                await asyncio.wait_for(self._records.join(), _CLOSING_S)
+                async with asyncio.timeout(_CLOSING_S):
+                    await self._records.join()
         finally:
             self._deliveries.intercept = None
             self._deliveries.intercepted_count = 0

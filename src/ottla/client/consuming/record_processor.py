@@ -188,7 +188,8 @@ class RecordProcessor(Generic[Key, Value]):
             self._has_no_replays.clear()
             self._dispatch()
             with suppress(TimeoutError):
-                await asyncio.wait_for(self._has_no_replays.wait(), _CHECK_INTERVAL_S)
+                async with asyncio.timeout(_CHECK_INTERVAL_S):
+                    await self._has_no_replays.wait()
 
     def waiting_replays(self) -> Iterable[RawRecord]:
         return [replay.record for replay in self._replayed.values()]

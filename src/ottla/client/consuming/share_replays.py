@@ -167,7 +167,8 @@ class ShareReplays(ReplayTarget):
         except asyncio.CancelledError:
             if acknowledged.done():  # without its receipt, the next member would repeat the replay
                 with suppress(TimeoutError):
-                    await asyncio.wait_for(self._write_outcome(replay, acknowledged.result()), _CLOSING_S)
+                    async with asyncio.timeout(_CLOSING_S):
+                        await self._write_outcome(replay, acknowledged.result())
             raise
 
     async def _write_outcome(self, replay: Replay, kind: Acknowledgement) -> None:

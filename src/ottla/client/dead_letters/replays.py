@@ -205,7 +205,8 @@ class _Follower:
 
     async def _pause(self, timeout_ms: int) -> None:
         with suppress(TimeoutError):
-            await asyncio.wait_for(self.has_news.wait(), timeout_ms / 1000)
+            async with asyncio.timeout(timeout_ms / 1000):
+                await self.has_news.wait()
 
     async def _new_replays(self) -> list[Replay]:
         states = self.states

@@ -145,7 +145,8 @@ async def _exit_code(process: BaseProcess) -> int | None:
         loop.add_reader(process.sentinel, ended.set)
         try:
             with suppress(TimeoutError):
-                await asyncio.wait_for(ended.wait(), _EXIT_S)
+                async with asyncio.timeout(_EXIT_S):
+                    await ended.wait()
         finally:
             loop.remove_reader(process.sentinel)
     return process.exitcode

@@ -35,7 +35,8 @@ async def check_broker(config: NodeConfig, metadata: NodeMetadata, authorizer: S
         return
     with suppress(TimeoutError):  # the registration reports that no controller responds
         timeout_s = config.values.number("initial.broker.registration.timeout.ms") / 1000
-        await asyncio.wait_for(metadata.caught_up.wait(), timeout_s)
+        async with asyncio.timeout(timeout_s):
+            await metadata.caught_up.wait()
         image = metadata.image
         has_followers = any(
             config.node_id in partition.replicas and len(partition.replicas) > 1

@@ -216,7 +216,8 @@ class TieredPartition:
             is_durable = asyncio.Event()
             partition.advance_log_start(start, is_durable.set)
             with suppress(TimeoutError):  # the directory has failed
-                await asyncio.wait_for(is_durable.wait(), _CHECKPOINT_S)
+                async with asyncio.timeout(_CHECKPOINT_S):
+                    await is_durable.wait()
             if needless and is_durable.is_set():
                 await self._tier.delete(needless)
                 del self.needless[:DELETIONS_MAX]
