@@ -111,9 +111,37 @@ groups:
         annotations:
           summary: "Less than a tenth of {{ $labels.directory }} is free on {{ $labels.instance }}."
           description: >-
-            When the disk is full, its directory goes offline, and the node stops if it was the last one or held
-            the metadata. Enlarge the volume, lower retention.ms or retention.bytes of the largest topics, or move
-            partitions to other brokers. Never delete files of a log by hand.
+            When the free space falls below the broker's reserve, producers are refused. Enlarge the volume, lower
+            retention.ms or retention.bytes of the largest topics, or move partitions to other brokers. Never delete
+            single files of a log by hand.
+
+      - alert: OttlaDiskFull
+        expr: max_over_time(ottla_disk_short[1m]) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.directory }} of {{ $labels.instance }} has only its reserve left."
+          description: >-
+            Producers of its partitions get KAFKA_STORAGE_ERROR; consumers go on. If the cluster can spare this one
+            broker, writes go on instead, until it halts. Lower retention.ms or retention.bytes of the largest topics,
+            delete records or topics, or enlarge the volume. Writes then resume without a restart.
+
+      - alert: OttlaDiskHangs
+        expr: max_over_time(ottla_disk_hanging[1m]) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has stepped down, because its disk completes no fsync."
+          description: >-
+            Other brokers lead its partitions. Those without another in-sync replica are offline. The log of the
+            broker names the directory. Repair the disk or its connection. The broker returns when the fsync ends.
+
+      - alert: OttlaBrokerRefusesClients
+        expr: max_over_time(ottla_broker_refusing_clients[1m]) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is fenced, and closes all connections of clients."
+          description: >-
+            Other brokers lead its partitions. Those without another in-sync replica are offline. Unless
+            OttlaDiskHangs fires too, repair its network to the controllers. Its next heartbeat then brings it back.
 
       - alert: OttlaUploadsBehind
         expr: ottla_tiering_due_bytes > 0

@@ -22,8 +22,8 @@ def test_a_broker_opens_one_connection_per_fetcher_to_each_leader(fetchers: int)
         await cluster.call(create_topic("copied", _PARTITIONS, 2))
         await asyncio.sleep(1)
         one, other = (machine.host for machine in members.brokers)
-        assert world.network.connections(one, other) == fetchers
-        assert world.network.connections(other, one) == fetchers
+        assert world.network.connections(one, other) == fetchers + 1  # one asks for the free space
+        assert world.network.connections(other, one) == fetchers + 1  # one asks for the free space
         await cluster.close()
         for machine in reversed(members.machines):
             await machine.stop()

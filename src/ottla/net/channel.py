@@ -17,6 +17,7 @@ from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
 
 _SHARE_OF_LIFETIME = 0.85
 """The fraction of a session's lifetime after which the client re-authenticates, as in Kafka's clients."""
+_OVERDUE_S = 3.0
 _ARRIVING_BYTES = 16 * 1024
 """Size of the receive buffer. The rest of a longer response is received directly into its own buffer."""
 
@@ -61,11 +62,15 @@ class Channel(asyncio.BufferedProtocol):
         self._ended = asyncio.Event()
         self._opened: asyncio.Future[None] | None = None
         self._waiting: dict[int, asyncio.Future[Any]] = {}
+        self._timers: dict[asyncio.Future[Any], asyncio.TimerHandle] = {}
+        """One for each call of `request`: first until its response is overdue, then until its timeout."""
         self._last_token = 0
         self._arriving = memoryview(bytearray(_ARRIVING_BYTES))
         self.closed = self._is_retired = False
         self.on_response: Callable[[float], None] | None = None
         """Called with the time in ms between each request and its response."""
+        self.on_overdue: Callable[[asyncio.Future[Any]], None] | None = None
+        """Called with the future response of each request that has waited for three seconds."""
         self.traffic: Traffic | None = None
         """If set, the channel adds its further requests to these totals."""
         self.valid_until_s = math.inf
@@ -152,11 +157,12 @@ class Channel(asyncio.BufferedProtocol):
         loop = asyncio.get_running_loop()
         sent_s = loop.time()
         future = self.send(request, version=version)
-        deadline = loop.call_later(timeout_s, self._give_up, future, timeout_s)
+        on_timer = self._report_overdue if timeout_s > _OVERDUE_S else self._give_up
+        self._timers[future] = loop.call_later(min(timeout_s, _OVERDUE_S), on_timer, future, timeout_s)
         try:
             response = await future
         finally:
-            deadline.cancel()
+            self._timers.pop(future).cancel()
         if self.on_response is not None:
             self.on_response((loop.time() - sent_s) * 1000)
         return response
@@ -265,6 +271,12 @@ class Channel(asyncio.BufferedProtocol):
         self._break(Disconnected(f"{self.host}:{self.port} closed the connection"))
         if self._on_close is not None:
             self._on_close()
+
+    def _report_overdue(self, future: "asyncio.Future[Any]", timeout_s: float) -> None:
+        loop = asyncio.get_running_loop()
+        self._timers[future] = loop.call_later(timeout_s - _OVERDUE_S, self._give_up, future, timeout_s)
+        if self.on_overdue is not None:
+            self.on_overdue(future)
 
     def _give_up(self, future: "asyncio.Future[Any]", timeout_s: float) -> None:
         if not future.done():

@@ -119,9 +119,12 @@ def large_and_repeat(api: str, topic_id: bytes) -> tuple[bytes, bytes]:
 
 @pytest.mark.parametrize("api", ["produce", "fetch"])
 def test_a_session_ends_although_a_large_request_is_under_way(api: str) -> None:
-    async def slow_thread(executor: object, work: Callable[[], Any]) -> Any:
+    async def slow_thread(work: Callable[[], Any]) -> Any:
         await asyncio.sleep(61)
         return work()
+
+    def start_slow_thread(executor: object, work: Callable[[], Any]) -> asyncio.Task[Any]:
+        return asyncio.create_task(slow_thread(work))
 
     async def story(channel: Channel) -> None:
         await create_topic("topic", 1, {}, History())
@@ -132,7 +135,7 @@ def test_a_session_ends_although_a_large_request_is_under_way(api: str) -> None:
         (topic,) = (await client.ask("metadata", 12, MetadataRequest(topics=None))).topics
         large, repeat = large_and_repeat(api, topic.topic_id)
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(asyncio.get_running_loop(), "run_in_executor", slow_thread)
+            patch.setattr(asyncio.get_running_loop(), "run_in_executor", start_slow_thread)
             await client.exchange(large)
         with closing(writer), pytest.raises(asyncio.IncompleteReadError):
             await client.exchange(repeat)

@@ -15,6 +15,7 @@ from ottla.sim.cluster.roles import Role, find_holder
 from ottla.sim.machine import SimMachine
 from ottla.sim.world import SimWorld
 from tests.sim.availability.traffic import PARTITIONS, Traffic, read
+from tests.sim.scenarios.tiering.store import SimObjects
 
 PROMISE_S = 15.0
 """The longest pause of a client, where the other replicas suffice."""
@@ -59,7 +60,9 @@ class BusyCluster:
 
     async def start(self) -> None:
         """Start the nodes and the traffic, and return at a random point between their timers."""
+        store = _WorkingStore(self.world.random, ())
         for machine in self.machines:
+            machine.object_store = store
             machine.format(self.members.cluster_id, standalone=False)
         await asyncio.gather(*(machine.start() for machine in self.machines))
         await self.admin.start()
@@ -128,6 +131,11 @@ class BusyCluster:
     @property
     def halts(self) -> int:
         return sum(len(machine.halted) for machine in self.machines)
+
+
+class _WorkingStore(SimObjects):
+    async def _travel(self) -> None:
+        await asyncio.sleep(0.01)
 
 
 def _add_node(

@@ -2,29 +2,28 @@
 
 from functools import partial
 
-from tests.sim.availability import full_disks, hanging_disks, lost_nodes
+from tests.sim.availability import full_disks, hanging_disks, lost_nodes, silent_brokers
 from tests.sim.availability.case import Case
 
 _SmallDisks = partial(Case, volume_bytes=full_disks.VOLUME_BYTES)
 _REBALANCING = {"leader.imbalance.check.interval.seconds": "10"}
 _WITHOUT_FSYNC = {"log.flush.interval.messages": str(2**63 - 1)}
 _ONE_LISTENER = {"inter.broker.listener.name": "CLIENTS"}
+_TWO_DISKS = {"log.dirs": "/data,/second"}
+_TIERED = {"ottla.remote.log.storage.url": "/store", "remote.log.manager.task.interval.ms": "5000"}
 _ALL = 1_000
 
 CASES = [
-    Case(1, hanging_disks.a_leaders_disk_hangs, is_slow=False, awaits_rule=1),
-    Case(1, hanging_disks.a_leaders_disk_hangs, is_combined=True, awaits_rule=1),
-    Case(1, hanging_disks.no_leadership_returns_before_the_disk, settings=_REBALANCING, awaits_rule=1),
-    Case(2, hanging_disks.a_leaders_disk_hangs_while_a_follower_restarts, awaits_rule=1),
-    Case(
-        3, lost_nodes.a_broker_is_cut_from_the_controllers, acks1_losses_max=2, is_slow=False, awaits_rule=2
-    ),
+    Case(1, hanging_disks.a_leaders_disk_hangs, is_slow=False),
+    Case(1, hanging_disks.a_leaders_disk_hangs, is_combined=True),
+    Case(1, hanging_disks.no_leadership_returns_before_the_disk, settings=_REBALANCING),
+    Case(2, hanging_disks.a_leaders_disk_hangs_while_a_follower_restarts),
+    Case(3, lost_nodes.a_broker_is_cut_from_the_controllers, acks1_losses_max=2, is_slow=False),
     Case(
         3,
         lost_nodes.a_broker_is_cut_from_the_controllers,
         acks1_losses_max=2,
         settings=_ONE_LISTENER,
-        awaits_rule=2,
     ),
     Case(4, hanging_disks.all_disks_hang, no_harm=True),
     Case(4, hanging_disks.the_disks_of_all_brokers_hang, no_harm=True, is_slow=False),
@@ -45,21 +44,33 @@ CASES = [
     Case(8, hanging_disks.a_disk_hangs_that_only_follows, no_harm=True),
     Case(8, hanging_disks.a_disk_hangs_without_fsync, no_harm=True, settings=_WITHOUT_FSYNC),
     Case(8, hanging_disks.the_network_between_the_brokers_is_overloaded, no_harm=True),
-    _SmallDisks(9, full_disks.equal_disks_fill, is_slow=False, awaits_rule=3),
-    _SmallDisks(9, full_disks.all_nodes_restart_with_full_disks, is_combined=True, awaits_rule=3),
-    _SmallDisks(10, full_disks.the_disks_of_the_followers_fill_first, awaits_rule=3),
-    _SmallDisks(10, full_disks.three_disks_fill_one_after_the_other, awaits_rule=3),
-    _SmallDisks(10, full_disks.two_disks_fill_one_after_the_other, awaits_rule=3),
+    Case(8, hanging_disks.a_disk_hangs_beside_a_working_one, no_harm=True, settings=_TWO_DISKS),
+    Case(8, hanging_disks.a_move_is_throttled, no_harm=True),
+    _SmallDisks(9, full_disks.equal_disks_fill, is_slow=False),
+    _SmallDisks(9, full_disks.all_nodes_restart_with_full_disks, is_combined=True),
+    _SmallDisks(10, full_disks.the_disks_of_the_followers_fill_first),
+    _SmallDisks(10, full_disks.three_disks_fill_one_after_the_other),
+    _SmallDisks(10, full_disks.two_disks_fill_one_after_the_other),
     _SmallDisks(11, full_disks.only_one_disk_fills, no_harm=True),
     _SmallDisks(12, full_disks.other_files_fill_96_percent_of_80_gib, no_harm=True, is_slow=False),
-    _SmallDisks(13, full_disks.transactions_end_and_groups_commit_with_full_disks, awaits_rule=3),
-    _SmallDisks(13, full_disks.a_topic_is_deleted_from_full_disks, awaits_rule=3),
-    _SmallDisks(13, full_disks.records_are_deleted_from_full_disks, awaits_rule=3),
-    _SmallDisks(13, full_disks.compaction_would_need_more_room_than_full_disks_have, awaits_rule=3),
-    _SmallDisks(13, full_disks.compaction_makes_room_on_full_disks, awaits_rule=3),
+    _SmallDisks(13, full_disks.transactions_end_and_groups_commit_with_full_disks),
+    _SmallDisks(13, full_disks.a_topic_is_deleted_from_full_disks),
+    _SmallDisks(13, full_disks.records_are_deleted_from_full_disks),
+    _SmallDisks(13, full_disks.compaction_would_need_more_room_than_full_disks_have),
+    _SmallDisks(13, full_disks.compaction_makes_room_on_full_disks),
+    _SmallDisks(13, full_disks.tiering_makes_room_on_full_disks, settings=_TIERED),
     _SmallDisks(14, full_disks.other_files_fill_a_disk_at_once, no_harm=True),
     # Damaged replicas
     # Silent brokers
-    Case(20, lost_nodes.a_leader_loses_power, acks1_losses_max=1, is_slow=False, awaits_rule=6),
-    Case(20, lost_nodes.a_leader_loses_power, acks1_losses_max=1, is_combined=True, awaits_rule=6),
+    Case(20, lost_nodes.a_leader_loses_power, acks1_losses_max=1, is_slow=False),
+    Case(20, lost_nodes.a_leader_loses_power, acks1_losses_max=1, is_combined=True),
+    Case(20, silent_brokers.the_coordinator_of_an_open_transaction_loses_power, acks1_losses_max=1),
+    Case(20, silent_brokers.a_leader_loses_power_before_it_gets_a_marker, acks1_losses_max=1),
+    Case(20, silent_brokers.the_bootstrap_server_of_an_idle_client_loses_power, acks1_losses_max=1),
+    Case(21, silent_brokers.a_fetch_takes_long, is_slow=False),
+    Case(21, silent_brokers.a_join_takes_long, settings={"group.initial.rebalance.delay.ms": "10000"}),
+    Case(21, silent_brokers.a_quota_delays_a_producer),
+    Case(21, silent_brokers.a_broker_is_slow),
+    Case(21, silent_brokers.a_broker_is_slow_while_another_stops),
+    Case(21, silent_brokers.the_only_broker_is_slow),
 ]

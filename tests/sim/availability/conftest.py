@@ -2,5 +2,5 @@
 
 import pytest
 
-_MODULES = ("case", "full_disks", "hanging_disks", "lost_nodes")
+_MODULES = ("case", "full_disks", "hanging_disks", "lost_nodes", "silent_brokers")
 pytest.register_assert_rewrite(*(f"tests.sim.availability.{module}" for module in _MODULES))

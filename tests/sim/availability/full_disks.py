@@ -20,7 +20,7 @@ _GIB = 2**30
 
 
 async def equal_disks_fill(cluster: BusyCluster) -> None:
-    await _fill(cluster, [1, 2, 3])
+    await fill(cluster, [1, 2, 3])
     seen = await cluster.observe(5)
     assert not cluster.halts
     assert not seen.unreadable
@@ -33,7 +33,7 @@ async def equal_disks_fill(cluster: BusyCluster) -> None:
 
 
 async def all_nodes_restart_with_full_disks(cluster: BusyCluster) -> None:
-    await _fill(cluster, [1, 2, 3])
+    await fill(cluster, [1, 2, 3])
     assert not cluster.halts
     for machine in cluster.machines:
         machine.kill()
@@ -44,7 +44,7 @@ async def all_nodes_restart_with_full_disks(cluster: BusyCluster) -> None:
 
 async def the_disks_of_the_followers_fill_first(cluster: BusyCluster) -> None:
     cluster.leader.disk.capacity_bytes = 2 * VOLUME_BYTES
-    await _fill(cluster, [1, 2, 3])
+    await fill(cluster, [1, 2, 3])
     assert not cluster.halts
 
 
@@ -60,7 +60,7 @@ async def _fill_unequally(cluster: BusyCluster, replicas: list[int]) -> None:
     first, second, smallest = cluster.brokers
     first.disk.capacity_bytes = VOLUME_BYTES + 900_000
     second.disk.capacity_bytes = VOLUME_BYTES + 600_000
-    await _fill(cluster, replicas)
+    await fill(cluster, replicas)
     assert not (await cluster.observe(10)).unreadable
     assert cluster.halts == len(smallest.halted) == 1
     await cluster.admin.alter_configs(_BULK.topic, {"retention.bytes": "1"})
@@ -74,7 +74,7 @@ async def _fill_unequally(cluster: BusyCluster, replicas: list[int]) -> None:
 async def only_one_disk_fills(cluster: BusyCluster) -> None:
     _enlarge(*cluster.brokers[:2])
     observing = asyncio.create_task(cluster.observe(15))
-    await _fill(cluster, [1, 2, 3])
+    await fill(cluster, [1, 2, 3])
     assert not (await observing).paused(2)
     assert cluster.halts == 1
 
@@ -91,7 +91,7 @@ async def transactions_end_and_groups_commit_with_full_disks(cluster: BusyCluste
     async with Producer(bootstrap_servers=cluster.bootstrap, transactional_id="billing") as producer:
         async with producer.transaction():
             await producer.send("bills", b"bill")
-            await _fill(cluster, [1, 2, 3])
+            await fill(cluster, [1, 2, 3])
             assert not cluster.halts
         assert await read(cluster.bootstrap, TopicPartition("bills", 0), {b"bill"})
     async with Consumer("bills", bootstrap_servers=cluster.bootstrap, group_id="new") as consumer:
@@ -100,21 +100,21 @@ async def transactions_end_and_groups_commit_with_full_disks(cluster: BusyCluste
 
 
 async def a_topic_is_deleted_from_full_disks(cluster: BusyCluster) -> None:
-    await _fill(cluster, [1, 2, 3])
+    await fill(cluster, [1, 2, 3])
     assert not cluster.halts
     await cluster.admin.delete_topics([_BULK.topic])
     await cluster.wait_for_all_flows(within_s=5)
 
 
 async def records_are_deleted_from_full_disks(cluster: BusyCluster) -> None:
-    await _fill(cluster, [1, 2, 3])
+    await fill(cluster, [1, 2, 3])
     assert not cluster.halts
     await cluster_of(cluster.admin).call(delete_records(1, {_BULK: 30}))
     await cluster.wait_for_all_flows(within_s=25)
 
 
 async def compaction_would_need_more_room_than_full_disks_have(cluster: BusyCluster) -> None:
-    await _fill(cluster, [1, 2, 3])
+    await fill(cluster, [1, 2, 3])
     assert not cluster.halts
     await cluster.admin.alter_configs(_BULK.topic, {"cleanup.policy": "compact"})
     await asyncio.sleep(20)
@@ -122,10 +122,18 @@ async def compaction_would_need_more_room_than_full_disks_have(cluster: BusyClus
 
 
 async def compaction_makes_room_on_full_disks(cluster: BusyCluster) -> None:
-    await _fill(cluster, [1, 2, 3], keys=1)
+    await fill(cluster, [1, 2, 3], keys=1)
     assert not cluster.halts
     await cluster.admin.alter_configs(_BULK.topic, {"cleanup.policy": "compact"})
     await cluster.wait_for_all_flows(within_s=30)
+
+
+async def tiering_makes_room_on_full_disks(cluster: BusyCluster) -> None:
+    await fill(cluster, [1, 2, 3])
+    tiered = {"remote.storage.enable": "true", "local.retention.bytes": "1"}
+    await cluster.admin.alter_configs(_BULK.topic, tiered)
+    await cluster.wait_for_all_flows(within_s=40)
+    assert not cluster.halts
 
 
 async def other_files_fill_a_disk_at_once(cluster: BusyCluster) -> None:
@@ -136,7 +144,7 @@ async def other_files_fill_a_disk_at_once(cluster: BusyCluster) -> None:
     assert cluster.halts == 1
 
 
-async def _fill(cluster: BusyCluster, replicas: list[int], keys: int = 1_000) -> None:
+async def fill(cluster: BusyCluster, replicas: list[int], keys: int = 1_000) -> None:
     """Start a producer that never stops. Return when it has tried to write more than `VOLUME_BYTES`."""
     configs = {"segment.bytes": "1048576", "min.insync.replicas": str(len(replicas) - 1)}
     await cluster.admin.create_topic(_BULK.topic, assignment={0: replicas}, configs=configs)

@@ -1,9 +1,16 @@
 """Disks that hang or are slow."""
 
 import asyncio
+from collections.abc import Sequence
+from contextvars import copy_context
 from functools import partial
 from unittest.mock import patch
 
+from ottla.client import TopicPartition
+from ottla.client.connecting.cluster import cluster_of
+from ottla.client.core.admin.reassignments import alter_reassignments
+from ottla.host.ports import Done, File
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.sim.machine import SimMachine
 from tests.sim.availability.busy_cluster import BusyCluster
 
@@ -91,6 +98,30 @@ async def the_network_between_the_brokers_is_overloaded(cluster: BusyCluster) ->
     cluster.repairs.callback(slow_routes.clear)
     await cluster.observe(15)
     assert not cluster.elections
+
+
+async def a_disk_hangs_beside_a_working_one(cluster: BusyCluster) -> None:
+    disk = cluster.leader.disk
+    sync_later = disk.sync_later
+
+    def hold_second_disk(files: Sequence[File], done: Done, directories: Sequence[str]) -> None:
+        if files[0].path.startswith("/second"):
+            cluster.repairs.callback(copy_context().run, sync_later, files, done, directories)
+        else:
+            sync_later(files, done, directories)
+
+    with patch.object(disk, "sync_later", hold_second_disk):
+        assert (await cluster.observe()).paused()
+    assert not cluster.elections
+
+
+async def a_move_is_throttled(cluster: BusyCluster) -> None:
+    await cluster.admin.alter_configs("single", {"leader.replication.throttled.replicas": "*"})
+    leader = ConfigResource(ConfigResourceType.BROKER, "1")
+    await cluster.admin.alter_configs(leader, {"leader.replication.throttled.rate": "1"})
+    await cluster_of(cluster.admin).call(alter_reassignments({TopicPartition("single", 0): [1, 2, 3]}))
+    await cluster.observe(15)
+    assert cluster.image.brokers.is_active(1)
 
 
 def _slow_down(cluster: BusyCluster, machine: SimMachine, least_s: float, most_s: float) -> None:

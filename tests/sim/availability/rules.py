@@ -1,7 +1,16 @@
 """Patches that remove the rules for availability. Without them, a case shows what Apache Kafka would do."""
 
-from tests.sim.planted.planting import Plant, all_of
+from ottla.client.connecting.second_opinion import SecondOpinion
+from ottla.server.core.replication.disk_space import DiskSpace
+from ottla.server.core.replication.fsync_progress import FsyncProgress
+from ottla.server.runtime.peers.fenced_broker import FencedBroker
+from tests.sim.planted.planting import Plant, all_of, instead
 
 
 def without_rules() -> Plant:
-    return all_of()
+    return all_of(
+        instead(FsyncProgress, "check", lambda *_: 0),
+        instead(FencedBroker, "_is_in_doubt", property(lambda _: False)),
+        instead(DiskSpace, "update", lambda *_: None),
+        instead(SecondOpinion, "add", lambda *_: None),
+    )

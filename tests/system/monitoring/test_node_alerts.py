@@ -191,6 +191,7 @@ def test_a_disk_that_fills_raises_an_alert(tmp_path: Path) -> None:
             prometheus.expect_none_of("OttlaDiskAlmostFull")
             for _ in range(15):
                 assert served.produce("vitals", 1_020_000) == ErrorCode.NONE
-            prometheus.expect("OttlaDiskAlmostFull")
+            prometheus.expect("OttlaDiskAlmostFull", "OttlaDiskFull")
+            assert served.produce("vitals") == ErrorCode.KAFKA_STORAGE_ERROR
     finally:
         node.kill()

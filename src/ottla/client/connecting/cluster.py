@@ -10,6 +10,7 @@ from typing import Any, Protocol, TypeVar
 from ottla.client.connecting.attempt import Attempt
 from ottla.client.connecting.notices import Notice, Surprise, TopicErrors, Unreachable
 from ottla.client.connecting.responsiveness import Responsiveness
+from ottla.client.connecting.second_opinion import SecondOpinion
 from ottla.client.connecting.security import NoToken, security_of
 from ottla.client.core.admin.cluster import CONTROLLERS, describe_cluster
 from ottla.client.core.call import (
@@ -88,6 +89,7 @@ class Cluster:
         self.is_closed = False
         self._responsiveness = Responsiveness(lambda: self.request(Anyone(), metadata_request([])))
         self._coordinators: dict[Coordinator, NodeAddress] = {}
+        self._second_opinion = SecondOpinion(self.view, self._new_channel, self._leave_unlisted)
 
     @property
     def address(self) -> str:
@@ -221,6 +223,7 @@ class Cluster:
     async def disconnect(self) -> None:
         """Send all pending data, and close the connections. The next call connects again."""
         channels = list(self._channels.values())
+        self._second_opinion.close()
         for channel in channels:
             channel.close()
         try:
@@ -330,6 +333,7 @@ class Cluster:
 
     async def _open(self, node: NodeAddress, connection_name: str) -> Channel:
         key = (connection_name, node.id)
+        was_listed = node.id in self.view.nodes
         async with self._opening.setdefault(key, asyncio.Lock()):
             known = self._channels.get(key)
             if known is not None and (known.host, known.port) == (node.host, node.port):
@@ -337,8 +341,11 @@ class Cluster:
                     await known.reauthenticate(self.settings.socket_connection_setup_timeout_ms / 1000)
                 if not known.closed:
                     return known
-            channel = Channel(node.host, node.port, self.settings.client_id, security=self._security)
-            channel.traffic = self._traffic
+            if was_listed:  # if it has left meanwhile, each waiting call would wait for its own timeout
+                self._node(node.id)
+            channel = self._new_channel(node)
+            if not self.uses_controllers:
+                channel.on_overdue = partial(self._second_opinion.add, node)
             channel.on_response = partial(self._on_response, node.id)
             self.check_open()
             await self._connect(channel, node)
@@ -351,6 +358,19 @@ class Cluster:
                 self._replaced = [channel for channel in (*self._replaced, known) if not channel.has_ended]
             self._channels[key] = channel
             return channel
+
+    def _new_channel(self, node: NodeAddress) -> Channel:
+        channel = Channel(node.host, node.port, self.settings.client_id, security=self._security)
+        channel.traffic = self._traffic
+        return channel
+
+    def _leave_unlisted(self, gone: Container[int]) -> None:
+        """Abort the connections to these brokers, and to bootstrap addresses that may lead to them."""
+        self._coordinators = {key: node for key, node in self._coordinators.items() if node.id not in gone}
+        listed = {(node.host, node.port) for node in self.view.nodes.values()}
+        for (_, node_id), channel in self._channels.items():
+            if node_id in gone or (node_id < 0 and (channel.host, channel.port) not in listed):
+                channel.abort()
 
     def _on_response(self, node_id: int, latency_ms: float) -> None:
         self._responsiveness.on_response()

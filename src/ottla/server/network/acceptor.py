@@ -4,7 +4,8 @@ import asyncio
 import math
 import ssl
 from collections import OrderedDict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from functools import partial
 from typing import Final
 
@@ -71,6 +72,7 @@ class Acceptor:
         self._servers: dict[asyncio.AbstractServer | TlsListener, Listener] = {}
         self._accepted = 0
         self._closed = False
+        self.refuses_clients = False
         self._sweep: Deadline | None = None
 
     def __len__(self) -> int:
@@ -128,6 +130,17 @@ class Acceptor:
         for connection in self._connections.values():
             connection.repeated = None
 
+    @contextmanager
+    def refuse_clients(self) -> Iterator[None]:
+        """Close the connections of the broker listeners, and each new one until the block ends."""
+        self.refuses_clients = True
+        for connection in list(self._clients):
+            connection.abort()
+        try:
+            yield
+        finally:
+            self.refuses_clients = False
+
     async def close_clients(self) -> None:
         """Stop serving clients. Responses that are ready are still written."""
         await _close([server for server, listener in self._servers.items() if listener.kind == "broker"])
@@ -169,7 +182,7 @@ class Acceptor:
         connection.last_active_ms = self._clock.mono_ms()
         self._connections[connection.identity] = connection
         self.by_listener[listener.name].add(connection)
-        if self._closed:
+        if self._closed or (self.refuses_clients and listener.kind == "broker"):
             connection.transport.abort()
             return
         is_for_controller = listener.kind == "controller"

@@ -57,6 +57,7 @@ class Broker:
     marker_writer: Callable[[], "MarkerWriter"]
     transaction_verifier: Callable[[], "TransactionVerifier"]
     directories: LogDirectories
+    is_disk_hanging: Callable[[], bool]
     lost_leaders: Callable[[], frozenset[int]]
     """Returns brokers that have probably failed, although they are not fenced in the metadata yet."""
     moves: DirectoryMoves

@@ -22,7 +22,9 @@ from ottla.server.core.metadata.partitions import (
     PartitionRegistration,
 )
 from ottla.server.core.metadata.replay import apply
+from ottla.server.core.replication.disk_space import DiskSpace
 from ottla.server.core.replication.follower import FollowerReplica
+from ottla.server.core.replication.fsync_progress import FsyncProgress
 from ottla.server.core.replication.leader import LeaderReplica, ProposeIsr
 from ottla.server.core.replication.topic_traffic import TopicTraffic
 from ottla.server.core.state_machine.decision import Command
@@ -144,6 +146,8 @@ class Surroundings:
 
     def __init__(self, host: CoordinatorHost) -> None:
         self.deadlines, self.now = host.deadlines, host.clock.now
+        self.fsyncs = FsyncProgress()
+        self.space = DiskSpace(lambda: EMPTY.brokers)
 
     def traffic_of(self, topic: str) -> TopicTraffic:
         return TopicTraffic()

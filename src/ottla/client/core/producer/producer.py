@@ -96,6 +96,8 @@ class ProducerCore:
         self._identity: ProducerIdentity | None = None
         self._batch_size_max: dict[str, int] = {}
         """Sizes that the brokers accept, by topic, learned from batches that they refused as too large."""
+        self._refusals: dict[TopicPartition, tuple[int, str]] = {}
+        """The time and the text of the last error response for each partition, to explain a timeout."""
         self.last_batch_number = 0
         self.topics_to_refresh: set[str] = set()
         """Topics whose metadata must be refreshed. The caller clears the set."""
@@ -260,6 +262,9 @@ class ProducerCore:
                     f"Expiring {batch.count} record(s) for {batch.partition}:"
                     f"{now_ms - batch.created_ms} ms has passed since batch creation"
                 )
+                refused_ms, reason = self._refusals.get(batch.partition, (-1, ""))
+                if refused_ms >= batch.created_ms:
+                    message += f". The last error was {reason}"
                 outcomes.append(self._fail(batch, ErrorCode.REQUEST_TIMED_OUT, message))
         return outcomes
 
@@ -345,6 +350,7 @@ class ProducerCore:
         if code is ErrorCode.MESSAGE_TOO_LARGE and batch.count > 1:
             self._split(batch)
             return []
+        self._refusals[batch.partition] = now_ms, f"{code.name}: {result.error_message or code.text}"
         return self._failed_attempt(batch, code, result.error_message, now_ms)
 
     def _written(self, batch: Batch, base_offset: int) -> Outcome:

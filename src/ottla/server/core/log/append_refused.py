@@ -9,7 +9,8 @@ class AppendRefused(Exception):
     """The log refuses to append. Nothing was written, and the client gets `error`.
 
     `record_errors` are pairs of record index and message (KIP-467). As in Kafka, the response contains
-    `message` only if there are record errors. Otherwise only the broker logs it.
+    `message` only if there are record errors. It also explains a refusal for lack of disk space, which Kafka
+    does not have.
     """
 
     def __init__(self, error: ErrorCode, message: str, record_errors: Sequence[tuple[int, str]] = ()) -> None:
@@ -21,4 +22,4 @@ class AppendRefused(Exception):
     @property
     def client_message(self) -> str | None:
         """The message for the response, or None."""
-        return self.message if self.record_errors else None
+        return self.message if self.record_errors or self.error is ErrorCode.KAFKA_STORAGE_ERROR else None

@@ -9,6 +9,7 @@ ones. After a crash at any point the log therefore has either the old segments o
 
 from collections.abc import Callable, Generator, Iterator, Sequence
 from functools import partial
+from math import inf
 from typing import Any, NamedTuple, TypeVar
 
 from ottla.host.ports import File
@@ -47,29 +48,44 @@ class CleaningAborted(Exception):
     """The log was truncated or deleted during a round. The round has changed nothing."""
 
 
+class NoRoomToClean(Exception):
+    """A cleaned segment would be larger than the room on the disk. Its old segments stay."""
+
+
 Pause = Sequence[File] | Job[Any] | None
 Cleaning = Generator[Pause, None, Cleaned]
 
 
 def clean(
-    cleanable: Cleanable, offsets: OffsetMap, now: Now, on_io: Callable[[int], None] = lambda size: None
+    cleanable: Cleanable,
+    offsets: OffsetMap,
+    now: Now,
+    on_io: Callable[[int], None] = lambda size: None,
+    room_bytes: Callable[[], float] = lambda: inf,
 ) -> Cleaning:
     """Clean a log in short steps.
 
     A step yields None, a job for a worker thread, or files to sync with their directory before the next step.
     `on_io` is called with the size in bytes of each read and write.
-    Raises CleaningAborted, CorruptBatch, InvalidRecord and OSError. Then the log has not changed.
+    `room_bytes` returns how large the cleaned segment may become that is being written.
+    Raises CleaningAborted, NoRoomToClean, CorruptBatch, InvalidRecord and OSError, and drops that segment.
     """
-    return (yield from _Round(cleanable, offsets, now, on_io).run())
+    return (yield from _Round(cleanable, offsets, now, on_io, room_bytes).run())
 
 
 class _Round:
     """One compaction round of one log."""
 
     def __init__(
-        self, cleanable: Cleanable, offsets: OffsetMap, now: Now, on_io: Callable[[int], None]
+        self,
+        cleanable: Cleanable,
+        offsets: OffsetMap,
+        now: Now,
+        on_io: Callable[[int], None],
+        room_bytes: Callable[[], float],
     ) -> None:
         self._on_io = on_io
+        self._room_bytes = room_bytes
         self._cleanable = cleanable
         self._log = cleanable.log
         self._offsets = offsets
@@ -203,6 +219,8 @@ class _Round:
 
     def _write(self, cleaned: Segment, chunk: bytearray, summaries: list[BatchSummary]) -> None:
         assert bool(chunk) == bool(summaries), "each batch that is kept has a summary"
+        if cleaned.size + len(chunk) > self._room_bytes():
+            raise NoRoomToClean
         if summaries:
             cleaned.append_run([chunk], summaries)
             self._bytes_written += len(chunk)

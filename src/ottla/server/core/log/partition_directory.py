@@ -121,8 +121,9 @@ class PartitionDirectory:
 
     def remove_soon(self) -> None:
         """Remove the files of all deleted segments in the background, without their delay."""
-        self.disk.remove_later([path for _, path in self._to_remove])
-        self._to_remove = []
+        if self._to_remove:
+            self.disk.remove_later([path for _, path in self._to_remove])
+            self._to_remove = []
 
     def rename_for_deletion(self, partition: TopicPartition) -> None:
         """Rename the directory, so that the log is not loaded at the next startup."""

@@ -547,7 +547,11 @@ class PartitionLog(ReadableLog):
                 self._producers.snapshots.remove(segment.base_offset)
         self.segments.add(cleaned)
         if self.config.has_compaction_deadline:
-            self.changes.then(lambda _: self._partition_dir.remove_soon())
+            self.remove_deleted_files()
+
+    def remove_deleted_files(self) -> None:
+        """Remove the files of deleted segments without waiting for `file.delete.delay.ms`."""
+        self.changes.then(lambda _: self._partition_dir.remove_soon())
 
     def discard_cleaned(self, cleaned: Segment) -> None:
         """Remove the files of a segment that compaction has not completed."""

@@ -25,6 +25,7 @@ from ottla.server.core.replication.follower_state import NEVER_MS, UNKNOWN, Foll
 from ottla.server.core.state_machine.now import Now
 
 _ANY_EPOCH = -1
+_RECENT_FETCH_MS = 2_000
 _NOT_APPLIED = frozenset({ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED})
 _OVERTAKEN = frozenset(
     {
@@ -177,6 +178,15 @@ class LeaderReplica:
     def has_in_sync(self, follower: int) -> bool:
         """Return whether the follower is in the ISR and no change of the ISR is proposed."""
         return follower in self.isr and self._proposal is None
+
+    def is_overtaken(self, recovery_point: Offset, now: Now) -> bool:
+        """Return whether there are in-sync followers, and all fetch records beyond those on this disk."""
+        in_sync = [follower for follower in self._followers.values() if follower.broker_id in self.isr]
+        return bool(in_sync) and all(
+            follower.log_end_offset > recovery_point
+            and now.mono_ms - self._last_fetch_ms.get(follower.broker_id, NEVER_MS) <= _RECENT_FETCH_MS
+            for follower in in_sync
+        )
 
     def appended(self, log_end: Offset, now: Now) -> bool:
         """Record that the leader's log ends at `log_end`. Return whether the high watermark advanced.

@@ -14,6 +14,7 @@ from ottla.metrics.prometheus import Family, gauge, lines
 from ottla.metrics.sensors import Rates
 from ottla.server.core.state_machine.now import Now
 from ottla.server.node.monitoring import (
+    availability,
     certificates,
     disks,
     partitions,
@@ -113,6 +114,7 @@ class Scrapes:
             families += await partitions.families(broker, slices)
             families += await transactions.families(broker, self._clock.now().wall_ms, slices)
             families += disks.failures(broker.directories.all())
+            families += availability.families(broker, self._resources.acceptor)
             if broker.tiering is not None:
                 families += await tiering.families(broker.tiering, self._clock.now().wall_ms, slices)
         return families

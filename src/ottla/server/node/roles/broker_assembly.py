@@ -58,7 +58,10 @@ from ottla.server.runtime.peers.broker_channels import BrokerChannels
 from ottla.server.runtime.peers.broker_lifecycle import BrokerLifecycle
 from ottla.server.runtime.peers.controller_channel import ControllerChannel
 from ottla.server.runtime.peers.directory_assignments import DirectoryAssignments
+from ottla.server.runtime.peers.disk_space_watch import DiskSpaceWatch
 from ottla.server.runtime.peers.failed_directories import FailedDirectories
+from ottla.server.runtime.peers.fenced_broker import FencedBroker
+from ottla.server.runtime.peers.hanging_disk import step_down_while_disk_hangs
 from ottla.server.runtime.peers.metadata_barrier import catch_up
 from ottla.server.runtime.peers.producer_ids import ProducerIds
 from ottla.server.runtime.peers.replica_fetchers import ReplicaFetchers
@@ -132,6 +135,30 @@ class _Assembly:
             upkeep,
             self._fetchers,
             self._moves,
+            watches=[
+                partial(step_down_while_disk_hangs, self._partitions, self._lifecycle),
+                self._fenced_broker().run,
+                self._disk_space_watch().run,
+            ],
+        )
+
+    def _fenced_broker(self) -> FencedBroker:
+        return FencedBroker(
+            self._lifecycle,
+            self._services.cluster_id,
+            image=lambda: self._metadata.image,
+            channels=self._broker_channels("fencing"),
+            refuse_clients=self._resources.acceptor.refuse_clients,
+        )
+
+    def _disk_space_watch(self) -> DiskSpaceWatch:
+        return DiskSpaceWatch(
+            self._id,
+            self._partitions.space,
+            self._logs,
+            image=lambda: self._metadata.image,
+            channels=self._broker_channels("disk-space"),
+            tasks=self._tasks,
         )
 
     @cached_property
@@ -347,7 +374,9 @@ class _Assembly:
         """
         listener = inter_broker_listener(self._config.values, self._config.protocols)
         client_id = f"broker-{self._id}-{purpose}"
-        return BrokerChannels(lambda: self._metadata.image, listener, client_id, self._resources.dialer)
+        channels = BrokerChannels(lambda: self._metadata.image, listener, client_id, self._resources.dialer)
+        self._metadata.subscribe(channels.publish)
+        return channels
 
     @cached_property
     def _producer_ids(self) -> ProducerIds:
@@ -414,6 +443,7 @@ class _Assembly:
             marker_writer=lambda: self._marker_writer,
             transaction_verifier=lambda: self._transaction_verifier,
             directories=self._logs,
+            is_disk_hanging=lambda: self._lifecycle.is_disk_hanging,
             lost_leaders=lambda: self._fetchers.lost_leaders() if notices_death else frozenset(),
             moves=self._moves,
             workers=self._workers,

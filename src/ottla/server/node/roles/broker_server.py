@@ -1,5 +1,7 @@
 """The broker role of a node: registers the broker, loads its logs, and opens its listeners."""
 
+import asyncio
+from collections.abc import Callable, Coroutine, Sequence
 from functools import partial
 
 import ottla.server.requests.apis
@@ -35,13 +37,17 @@ class BrokerServer:
         upkeep: Upkeep,
         fetchers: ReplicaFetchers,
         moves: DirectoryMoves,
+        watches: Sequence[Callable[[], Coroutine[None, None, None]]],
     ) -> None:
+        """`watches` run as tasks while the broker serves clients."""
         self._resources = resources
         self._services = services
         self._logs = logs
         self._upkeep = upkeep
         self._fetchers = fetchers
         self._moves = moves
+        self._watches = watches
+        self._watching: list[asyncio.Task[None]] = []
         self.lifecycle = lifecycle
         self._configs = configs
         self._publisher = publisher
@@ -79,6 +85,7 @@ class BrokerServer:
         lifecycle.set_ready()
         await lifecycle.unfenced.wait()
         await self._open_listeners(listen)
+        self._watching = [self._resources.tasks.start(watch()) for watch in self._watches]
         self._upkeep.start()
         self._moves.resume()
         if broker.tiering is not None:
@@ -92,6 +99,7 @@ class BrokerServer:
         broker = self._services.broker
         assert broker is not None, "built before it is stopped"
         await self._resources.acceptor.close_clients()
+        await self._resources.tasks.end(self._watching)
         await broker.workers.stop()
         await self._publisher.stop()
         await self._upkeep.stop()

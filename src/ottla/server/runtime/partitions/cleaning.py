@@ -9,7 +9,7 @@ from functools import partial
 from ottla.host.ports import Disk
 from ottla.protocol.records.work import Job
 from ottla.server.core.log.cleanable import Cleanable, cleanable, filthiest, must_roll
-from ottla.server.core.log.cleaner import Cleaned, Cleaning, CleaningAborted, clean
+from ottla.server.core.log.cleaner import Cleaned, Cleaning, CleaningAborted, NoRoomToClean, clean
 from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, wait_for
 from ottla.server.core.log.offset_map import OffsetMap
 from ottla.server.core.log.partition_log import PartitionLog
@@ -25,6 +25,7 @@ from ottla.server.runtime.partitions.partitions import Partitions
 _log = logging.getLogger("kafka.log.LogCleaner")
 _SLICE_MS = 10
 _THROTTLE_PAUSE_S = 0.1
+_NO_ROOM_PAUSE_MS = 60_000
 
 
 class Cleaner:
@@ -51,6 +52,10 @@ class Cleaner:
         self._unthrottled_bytes = 0.0
         """Bytes that were read or written, and for which the cleaner has not paused yet."""
         self._given_up: set[str] = set()
+        self._skipped_until_ms: dict[str, int] = {}
+        """By its directory, when to try a log again whose copy did not fit."""
+        self._room_bytes = 0
+        """How large the cleaned segment may become that is being written."""
 
     async def run(self) -> None:
         """Compact logs until no log needs it, then wait `log.cleaner.backoff.ms` and repeat."""
@@ -85,9 +90,13 @@ class Cleaner:
 
     def _candidates(self) -> Iterator[Cleanable]:
         now = self._clock.now()
+        self._skipped_until_ms = {
+            path: end for path, end in self._skipped_until_ms.items() if end > now.mono_ms
+        }
+        skipped = {*self._given_up, *self._skipped_until_ms}
         for partition in self._partitions:
             log = partition.log
-            if not log.config.compacts or partition.is_offline or log.directory in self._given_up:
+            if not log.config.compacts or partition.is_offline or log.directory in skipped:
                 continue
             if len(log.segments) > 1 and not self._directories.is_moving(log.partition):
                 checkpoint = self._directories.cleaned_offset(partition.topic_partition)
@@ -105,13 +114,26 @@ class Cleaner:
             # Compaction leaves gaps. After a crash, a follower would mistake a gap above the checkpointed
             # recovery point for lost records, and truncate its log there.
             await complete(self._directories.checkpoint_recovery_point(log.partition))
+            await self._measure_room(log)
             if log.truncations != truncations:
                 return False
-            with closing(
-                clean(found, OffsetMap(self.buffer_bytes), self._clock.now(), self._count_io)
-            ) as steps:
+            offsets = OffsetMap(self.buffer_bytes)
+            steps = clean(
+                found, offsets, self._clock.now(), on_io=self._count_io, room_bytes=lambda: self._room_bytes
+            )
+            with closing(steps):
                 cleaned = await self._drive(found, steps)
         except CleaningAborted:
+            return False
+        except NoRoomToClean:
+            _log.warning(
+                "Compaction skips %s for now: its copy needs more than %d bytes, half of the free space.",
+                log.partition,
+                self._room_bytes,
+            )
+            self._skipped_until_ms[log.directory] = (
+                self._clock.mono_ms() + self.backoff_ms + _NO_ROOM_PAUSE_MS
+            )
             return False
         except OSError as error:
             log.fail(error)
@@ -136,6 +158,15 @@ class Cleaner:
             cleaned.records_written,
         )
         return True
+
+    async def _measure_room(self, log: PartitionLog) -> None:
+        """Let the next segment use half of the free space. A full disk would fail the whole directory."""
+        directory = self._directories.directory_of(log.partition)
+        usage = None if directory is None else await directory.measure()
+        if usage is None:
+            raise CleaningAborted(f"{log.partition} was deleted, or its directory has failed")
+        _, free_bytes = usage
+        self._room_bytes = free_bytes // 2
 
     def _count_io(self, size: int) -> None:
         if 0 < self.bytes_per_s < UNLIMITED:
@@ -165,6 +196,7 @@ class Cleaner:
             elif pause is not None:
                 sync = partial(self._disk.sync_later, pause, directories=[found.log.directory])
                 await complete(wait_for(sync))
+                await self._measure_room(found.log)
             elif self._clock.mono_ms() - began_ms >= _SLICE_MS:
                 await asyncio.sleep(0)
                 began_ms = self._clock.mono_ms()

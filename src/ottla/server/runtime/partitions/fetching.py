@@ -3,7 +3,7 @@
 A read only finds the slices of segment files. Their bytes are read once, when the response is written. In a
 fetch session only partitions that may have changed are read, so idle partitions cost nothing.
 
-Records that are not in the page cache are left out until a worker has loaded them. A request that has found
+Records that are not in the page cache are left out until a worker has loaded them. A consumer that has found
 no other records waits for that worker, even beyond its `max_wait_ms`. For an object store, it waits only for
 the longer of that time and `remote.fetch.max.wait.ms`.
 """
@@ -190,6 +190,8 @@ class PendingFetch:
             if result.is_urgent or (awaits_commits and result.has_unsent_high_watermark):
                 return True
             size += result.size
+        if self._is_overdue and self._params.follower is not None:
+            return True  # its next fetch shows that it is alive, even if this disk hangs (`hanging_disk.py`)
         return not self._is_loading and (self._is_overdue or size >= self._params.min_bytes)
 
     # Reading

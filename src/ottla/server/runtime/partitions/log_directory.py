@@ -4,8 +4,9 @@ At startup, the node opens all logs and recovers them after a crash. A running n
 recovery points, log start offsets and high watermarks. A clean shutdown writes `.kafka_cleanshutdown` last.
 """
 
+import asyncio
 import logging
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Container, Generator, Iterable, Iterator
 from functools import partial
 from itertools import takewhile
 
@@ -106,6 +107,7 @@ class LogDirectory:
         """Whether a disk operation has failed, after which the directory is not used any more."""
         self.previous_broker_epoch: int | None = None
         """The broker epoch at the last clean shutdown, or None after a crash."""
+        self._measuring: asyncio.Future[tuple[int, int] | None] | None = None
         self.found = 0
         """Number of logs to load."""
 
@@ -263,13 +265,30 @@ class LogDirectory:
         """Return the topic id of a partition, or None if unknown."""
         return self._topic_ids[partition]
 
-    def sizes(self) -> dict[TopicPartition, int]:
-        """Return the size in bytes of each partition."""
-        return {partition: self._logs[partition].size for partition in self.partitions()}
+    def sizes(self, only: Container[tuple[str, int]] | None = None) -> dict[TopicPartition, int]:
+        """Return the size in bytes of each partition, or `only` of some."""
+        partitions = sorted(partition for partition in self._logs if only is None or partition in only)
+        return {partition: self._logs[partition].size for partition in partitions}
 
     def usage(self) -> tuple[int, int]:
         """Return the total and usable bytes of the volume."""
         return self._disk.usage(self.path)
+
+    def measure(self) -> asyncio.Future[tuple[int, int] | None]:
+        """Read `usage` in a worker. The result is None if the directory has failed.
+
+        Concurrent calls share one measurement, so a hanging disk holds only one thread.
+        """
+
+        def read() -> tuple[int, int] | None:
+            try:
+                return None if self.offline else self.usage()
+            except OSError:
+                return None
+
+        if self._measuring is None or self._measuring.done():
+            self._measuring = asyncio.get_running_loop().run_in_executor(None, read)
+        return asyncio.shield(self._measuring)
 
     def partitions(self) -> list[TopicPartition]:
         return sorted(self._logs)

@@ -17,9 +17,11 @@ from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.partition_log import Appended, Origin, PartitionLog
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.replication.ack_waiters import AckWaiters, Committed, Deposed, Respond, Ticked, Wait
+from ottla.server.core.replication.disk_space import DiskSpace
 from ottla.server.core.replication.fetch_plan import epoch_error
 from ottla.server.core.replication.fetch_sessions import FetchSession
 from ottla.server.core.replication.follower import FollowerReplica
+from ottla.server.core.replication.fsync_progress import FsyncProgress
 from ottla.server.core.replication.leader import Effect, Event, LeaderReplica, ProposeIsr
 from ottla.server.core.replication.topic_traffic import TopicTraffic
 from ottla.server.core.state_machine.deferred import Deferred
@@ -35,6 +37,8 @@ class Host(Protocol):
     """What a partition needs from its broker."""
 
     deadlines: Deadlines
+    fsyncs: FsyncProgress
+    space: DiskSpace
 
     def now(self) -> Now: ...
     def traffic_of(self, topic: str) -> TopicTraffic: ...
@@ -167,7 +171,7 @@ class Partition:
 
         `required_acks` is -1 if all in-sync replicas must acknowledge the records.
         """
-        leader = self._leader_for(required_acks)
+        leader = self._leader_for(required_acks, origin)
         try:
             appended = self.log.append(
                 data,
@@ -192,7 +196,7 @@ class Partition:
 
         Returns the first offset of each appended batch. Raises AppendRefused, and OSError if the disk fails.
         """
-        leader = self._leader_for(required_acks)
+        leader = self._leader_for(required_acks, Origin.CLIENT)
         try:
             offsets = self.log.append_run(batches, leader_epoch=leader.epoch, now=now)
         except OSError as error:
@@ -206,8 +210,8 @@ class Partition:
             self._appended(leader, now)
         return offsets
 
-    def _leader_for(self, required_acks: int) -> LeaderReplica:
-        """Return the leader. Raises AppendRefused if fewer than `min.insync.replicas` can acknowledge."""
+    def _leader_for(self, required_acks: int, origin: Origin) -> LeaderReplica:
+        """Return the leader. Raises AppendRefused if too few replicas are in sync, or disks are full."""
         leader = self.leader
         assert leader is not None, "only the leader appends records of clients"
         if required_acks == ALL_IN_SYNC and not leader.has_enough_in_sync_replicas:
@@ -216,11 +220,15 @@ class Partition:
                 f"The size of the current ISR {len(leader.isr)} is insufficient to satisfy the min.isr "
                 f"requirement of {leader.min_isr} for partition {self.topic_partition}",
             )
+        space = self._host.space
+        if space.shortages and origin is Origin.CLIENT:
+            space.check_room(self.topic_partition, leader)
         return leader
 
     def _appended(self, leader: LeaderReplica, now: Now) -> None:
         """Update the high watermark after an append, or start the flush that must come first."""
         if self.log.must_flush:
+            self._host.fsyncs.awaited[self.topic_partition] = None
             self.log.sync_later(partial(self._flushed, leader, self.log.log_end_offset))
         elif leader.appended(self.log.log_end_offset, now):
             self._committed(now)
@@ -232,6 +240,7 @@ class Partition:
 
         An error was already reported to `disk_failed`.
         """
+        self._host.fsyncs.has_progressed = True
         now = self._host.now()
         if error is None and self.leader is leader and end > leader.log_end and leader.appended(end, now):
             self._committed(now)

@@ -1,6 +1,6 @@
 """All partitions of this broker: creates, finds and deletes them, and applies their state in the metadata."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from functools import partial
 
 from ottla.protocol.errors import NO_ERROR, ErrorCode
@@ -14,7 +14,9 @@ from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.partitions import NO_LEADER, PartitionRegistration
 from ottla.server.core.metadata.topics import Topic
 from ottla.server.core.replication.config import ReplicationConfig
+from ottla.server.core.replication.disk_space import DiskSpace
 from ottla.server.core.replication.follower import FollowerReplica
+from ottla.server.core.replication.fsync_progress import FsyncProgress
 from ottla.server.core.replication.leader import LeaderReplica, ProposeIsr, StateChanged
 from ottla.server.core.replication.throttle import Throttle, is_throttled, throttles
 from ottla.server.core.replication.topic_traffic import TopicTraffic
@@ -66,6 +68,8 @@ class Partitions:
         self.traffic_of_removed = TopicTraffic()
         """Traffic of topics that have left this broker, so that the broker's totals never decrease."""
         self.throttles = throttles(config)
+        self.fsyncs = FsyncProgress()
+        self.space = DiskSpace(self._brokers)
         self.last_fetch_ms: dict[int, int] = {}
         """Monotonic time of the last fetch of each follower."""
         self._on_disk_failure = on_disk_failure
@@ -255,6 +259,11 @@ class Partitions:
         topic = self._image().topics.by_id(partition.topic_id)
         state = None if topic is None else topic.partitions.get(partition.topic_partition.partition)
         return state is not None and len(state.isr) == len(state.replicas)
+
+    @property
+    def short_directories(self) -> Collection[str]:
+        """The paths of this broker's log directories that are short of space."""
+        return self.space.shortages.get(self._broker, {})
 
     def leader_throttle(self, partition: Partition) -> Throttle | None:
         """Return the throttle for followers that copy the partition from this broker, or None."""

@@ -19,6 +19,7 @@ _log = logging.getLogger("kafka.log.UnifiedLog")
 _SLICE_MS = 20
 _HIGH_WATERMARKS_PER_STEP = 1_000
 _NEVER_MS = 2**31
+_SHORT_RETENTION_CHECK_MS = 10_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +71,7 @@ class Upkeep:
         self._checkpoint_high_watermarks_later()
         self._every(schedule.offset_checkpoint_ms, lambda: self._start(self._checkpoint_logs()))
         self._walk_every(schedule.retention_check_ms, self._delete_expired)
+        self._start(self._make_room_while_short())
         self._walk_every(schedule.producer_expiration_check_ms, self._expire_producers)
         self._walk_every(schedule.flush_check_ms, self._flush)
         if self._cleaner is not None:
@@ -108,6 +110,18 @@ class Upkeep:
         for directory in self._directories.all():
             directory.checkpoint_high_watermarks()
         self._checkpoint_high_watermarks_later()
+
+    async def _make_room_while_short(self) -> None:
+        """Apply the retention often while any broker is short of space, because producers wait for it."""
+        while True:
+            await asyncio.sleep(_SHORT_RETENTION_CHECK_MS / 1000)
+            if self._partitions.space.shortages:
+                await self._walk(self._make_room)
+
+    async def _make_room(self, partition: Partition) -> None:
+        if self._partitions.short_directories:
+            partition.log.remove_deleted_files()  # first, so that responses can still read the next ones
+        await self._delete_expired(partition)
 
     async def _delete_expired(self, partition: Partition) -> None:
         await complete(partition.preload(lambda log: [segment.largest for segment in log.segments]))

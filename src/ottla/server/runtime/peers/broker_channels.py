@@ -8,7 +8,12 @@ from typing import Any
 from ottla.net.channel import Channel, Disconnected
 from ottla.net.dialer import Dialer
 from ottla.protocol.wire.message import Message
+from ottla.protocol.wire.primitives import UnsupportedVersion
+from ottla.server.core.metadata.brokers import Endpoint
+from ottla.server.core.metadata.delta import MetadataDelta
 from ottla.server.core.metadata.image import MetadataImage
+
+_CONNECT_S = 30.0
 
 
 class BrokerChannels:
@@ -28,26 +33,46 @@ class BrokerChannels:
         self._dialer = dialer
         self._channels: dict[int, Channel] = {}
         self._opening: defaultdict[int, asyncio.Lock] = defaultdict(asyncio.Lock)
+        self._attempts: dict[int, asyncio.Timeout] = {}
+        """The connection attempts that are under way, by broker."""
 
     async def request(self, broker_id: int, request: Message, timeout_s: float) -> Any:
-        """Return the response. Raises Disconnected."""
-        channel = await self._open(broker_id)
+        """Return the response. Raises Disconnected, at once if the broker is or becomes fenced."""
+        channel = await self._open(broker_id, _CONNECT_S, may_be_fenced=False)
         try:
             return await channel.request(request, timeout_s=timeout_s)
         except Disconnected:
             channel.close()  # if it is only slow, its responses are no longer expected
             raise
 
+    async def probe(self, broker_id: int, request: Message, timeout_s: float) -> Any:
+        """Return the response, or None if there is none. `timeout_s` also limits the time to connect."""
+        try:
+            channel = await self._open(broker_id, timeout_s, may_be_fenced=True)
+            return await channel.request(request, timeout_s=timeout_s)
+        except (Disconnected, UnsupportedVersion):
+            return None
+
+    def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:
+        """Stop waiting for brokers that were just fenced. After a power loss, their connections stay open."""
+        for change in delta.brokers():
+            if change.after is not None and change.after.fenced:
+                if (channel := self._channels.get(change.after.id)) is not None:
+                    channel.abort()
+                if (attempt := self._attempts.get(change.after.id)) is not None and not attempt.expired():
+                    attempt.reschedule(0)
+
     def close(self) -> None:
         for channel in self._channels.values():
             channel.close()
 
-    async def _open(self, broker_id: int) -> Channel:
-        broker = self._image().brokers.get(broker_id)
-        endpoint = None if broker is None else broker.endpoint(self._listener)
-        if endpoint is None:
-            raise Disconnected(f"Broker {broker_id} is not registered")
+    async def _open(self, broker_id: int, timeout_s: float, *, may_be_fenced: bool) -> Channel:
         async with self._opening[broker_id]:
+            broker = self._image().brokers.get(broker_id)
+            if broker is None or (endpoint := broker.endpoint(self._listener)) is None:
+                raise Disconnected(f"Broker {broker_id} is not registered")
+            if broker.fenced and not may_be_fenced:
+                raise Disconnected(f"Broker {broker_id} is fenced")
             channel = self._channels.get(broker_id)
             if (
                 channel is None
@@ -56,8 +81,17 @@ class BrokerChannels:
             ):
                 if channel is not None:
                     channel.close()
-                channel = await self._dialer.connect(
-                    endpoint.listener, endpoint.host, endpoint.port, self._client_id
-                )
-                self._channels[broker_id] = channel
+                channel = self._channels[broker_id] = await self._connect(broker_id, endpoint, timeout_s)
             return channel
+
+    async def _connect(self, broker_id: int, endpoint: Endpoint, timeout_s: float) -> Channel:
+        attempt = self._attempts[broker_id] = asyncio.timeout(None)
+        try:
+            async with attempt:
+                return await self._dialer.connect(
+                    endpoint.listener, endpoint.host, endpoint.port, self._client_id, timeout_s=timeout_s
+                )
+        except TimeoutError:
+            raise Disconnected(f"Broker {broker_id} is fenced") from None
+        finally:
+            del self._attempts[broker_id]

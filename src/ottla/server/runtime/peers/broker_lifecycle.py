@@ -51,6 +51,8 @@ class BrokerLifecycle:
     epoch: int = -1
     ready: bool = False
     """Whether the logs are recovered, so that the broker can be unfenced."""
+    is_disk_hanging: bool = False
+    """Whether the broker asks to be fenced, because its disk hangs (`hanging_disk.py`)."""
     leaving: bool = False
     caught_up: asyncio.Event = field(default_factory=asyncio.Event)
     unfenced: asyncio.Event = field(default_factory=asyncio.Event)
@@ -58,6 +60,7 @@ class BrokerLifecycle:
     _is_refused: bool = False
     """Whether the controller has refused the last heartbeat with a non-retriable error."""
     _wake: asyncio.Event = field(default_factory=asyncio.Event)
+    _renewed: asyncio.Event = field(default_factory=asyncio.Event)
     _session_end_ms: float = -inf
     """The monotonic time up to which the last heartbeat keeps the broker unfenced."""
 
@@ -108,6 +111,15 @@ class BrokerLifecycle:
         self.ready = True
         self._wake.set()
 
+    def set_disk_hanging(self, *, is_hanging: bool) -> None:
+        self.is_disk_hanging = is_hanging
+        self._wake.set()
+
+    async def wait_for_session(self) -> None:
+        """Wait until a controller responds to a heartbeat that the broker is not fenced."""
+        self._renewed.clear()
+        await self._renewed.wait()
+
     async def leave(self) -> bool:
         """Ask the controller for a controlled shutdown. Return whether it let the broker stop."""
         _log.info("Beginning controlled shutdown.")
@@ -135,7 +147,7 @@ class BrokerLifecycle:
             broker_id=self.broker_id,
             broker_epoch=self.epoch,
             current_metadata_offset=self.metadata_offset(),
-            want_fence=not self.ready,
+            want_fence=not self.ready or self.is_disk_hanging,
             want_shut_down=self.leaving,
             offline_log_dirs=[*offline],
         )
@@ -156,6 +168,8 @@ class BrokerLifecycle:
             return False
         self.reported_offline.update(offline)
         self._session_end_ms = -inf if response.is_fenced else self.clock.mono_ms() + self.session_timeout_ms
+        if not response.is_fenced:
+            self._renewed.set()
         if response.is_caught_up and not self.caught_up.is_set():
             _log.info("The broker has caught up. Transitioning from STARTING to RECOVERY.")
             self.caught_up.set()

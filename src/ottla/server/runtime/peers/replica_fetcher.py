@@ -56,6 +56,7 @@ class ReplicaFetcher:
         self._skip_remote_prefix = skip_remote_prefix
         self._skipping: dict[asyncio.Task[None], None] = {}
         self._timeout_s = partitions.config.replica_socket_timeout_ms / 1000
+        self._fsyncs = partitions.fsyncs
         self._partitions: dict[Key, Partition] = {}
 
         def is_throttled(key: Key) -> bool:
@@ -97,6 +98,7 @@ class ReplicaFetcher:
         while True:
             while self._flushes:
                 await self._flushes.pop().wait()
+                self._fsyncs.has_progressed = True
             self._changed.clear()
             request = self._core.next_request(self._clock.now())
             if request is None:

@@ -7,6 +7,7 @@ Permission: DESCRIBE on the cluster.
 """
 
 from collections.abc import Mapping
+from functools import partial
 
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
@@ -19,37 +20,42 @@ from ottla.protocol.wire.messages.describe_log_dirs_response import (
     DescribeLogDirsTopic,
 )
 from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.state_machine.deferred import Deferred, all_of
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.permissions import check_cluster
 from ottla.server.runtime.partitions.log_directory import LogDirectory
 
 
-def describe_log_dirs(request: DescribeLogDirsRequest, context: RequestContext) -> DescribeLogDirsResponse:
+def describe_log_dirs(
+    request: DescribeLogDirsRequest, context: RequestContext
+) -> Deferred[DescribeLogDirsResponse]:
     check_cluster(Operation.DESCRIBE, context)
     requested = None
     if request.topics is not None:
         requested = {(topic.topic, index) for topic in request.topics for index in topic.partitions}
-    directories = context.broker.directories.all()
-    return DescribeLogDirsResponse(
-        results=[_directory(directory, requested, context) for directory in directories]
-    )
+    results = [
+        _usage(directory).then(partial(_directory, directory, requested, context))
+        for directory in context.broker.directories.all()
+    ]
+    return all_of(results).then(lambda described: DescribeLogDirsResponse(results=described))
+
+
+def _usage(directory: LogDirectory) -> Deferred[tuple[int, int] | None]:
+    usage: Deferred[tuple[int, int] | None] = Deferred()
+    directory.measure().add_done_callback(lambda measured: usage.settle(measured.result()))
+    return usage
 
 
 def _directory(
-    directory: LogDirectory, requested: set[tuple[str, int]] | None, context: RequestContext
+    directory: LogDirectory,
+    requested: set[tuple[str, int]] | None,
+    context: RequestContext,
+    usage: tuple[int, int] | None,
 ) -> DescribeLogDirsResult:
-    failed = DescribeLogDirsResult(log_dir=directory.path, error_code=ErrorCode.KAFKA_STORAGE_ERROR)
-    if directory.offline:
-        return failed
-    try:
-        total, usable = directory.usage()
-    except OSError:
-        return failed
-    sizes = {
-        partition: size
-        for partition, size in directory.sizes().items()
-        if requested is None or partition in requested
-    }
+    if usage is None:
+        return DescribeLogDirsResult(log_dir=directory.path, error_code=ErrorCode.KAFKA_STORAGE_ERROR)
+    total, usable = usage
+    sizes = directory.sizes(requested)
     topics = _topics(sizes, context)
     for partition, future in directory.futures.items():
         if requested is None or partition in requested:

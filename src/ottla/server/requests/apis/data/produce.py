@@ -10,7 +10,7 @@ zstd before version 7; INVALID_TXN_STATE, TRANSACTION_ABORTABLE, INVALID_PRODUCE
 INVALID_PRODUCER_ID_MAPPING for batches that are not part of a transaction. For the whole request:
 CORRUPT_MESSAGE for bytes that are not batches, TRANSACTIONAL_ID_AUTHORIZATION_FAILED for a transactional
 batch without an id, INVALID_REQUEST for a partition that is named twice. With acks=0 an error closes the
-connection.
+connection. KAFKA_STORAGE_ERROR also means that the disks of the replicas are almost full.
 Permissions: WRITE on topics, and on the transactional id for transactional batches.
 """
 

@@ -1,0 +1,87 @@
+"""Decides when producers are refused, so that full disks cost at most one broker.
+
+A log directory is *short* if its free bytes are below its reserve: a tenth of its own logs, and at most
+5 GiB. A share of the volume would refuse producers on any laptop that other files fill.
+
+Replicas get the same records, so their disks fill together. A leader therefore refuses producers as soon as
+any in-sync replica is short. The exception is a single short broker that the cluster can spare: it halts when
+its disk is full, and the other brokers go on.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.metadata.brokers import BrokersImage
+from ottla.server.core.replication.leader import LeaderReplica
+
+RESERVE_BYTES_MAX: Final = 5 * 2**30
+_LOG_BYTES_PER_RESERVED_BYTE: Final = 10
+_FILL_BYTES_PER_S_MAX: Final = 2**29
+CHECK_INTERVAL_S_MIN: Final = 1.0
+_CHECK_INTERVAL_S_MAX: Final = 15.0
+
+
+class DirectorySpace(NamedTuple):
+    """One measurement of a log directory."""
+
+    path: str
+    free_bytes: int
+    sizes: Mapping[TopicPartition, int]
+    """The bytes of each log. May be empty if at least RESERVE_BYTES_MAX are free."""
+
+
+class Shortage(NamedTuple):
+    """A short log directory."""
+
+    space: DirectorySpace
+    reserve_bytes: int
+    """Does not shrink while the directory is short: logs get smaller before their files are removed."""
+
+
+class DiskSpace:
+    """The short log directories of all brokers, according to their last responses."""
+
+    __slots__ = ("_brokers", "shortages")
+
+    def __init__(self, brokers: Callable[[], BrokersImage]) -> None:
+        """`brokers` returns the brokers in the current metadata."""
+        self._brokers = brokers
+        self.shortages: dict[int, dict[str, Shortage]] = {}
+        """By broker and path. A broker without a short directory has no entry."""
+
+    def update(self, broker: int, directories: Sequence[DirectorySpace]) -> None:
+        """Replace the measurements of one broker."""
+        before = self.shortages.pop(broker, {})
+        for space in directories:
+            reserve = min(RESERVE_BYTES_MAX, sum(space.sizes.values()) // _LOG_BYTES_PER_RESERVED_BYTE)
+            if space.path in before:
+                reserve = max(reserve, before[space.path].reserve_bytes)
+            if space.free_bytes < reserve:
+                self.shortages.setdefault(broker, {})[space.path] = Shortage(space, reserve)
+
+    def is_short(self, broker: int, partition: TopicPartition) -> bool:
+        """Return whether the broker's replica of the partition is in a short directory."""
+        return any(partition in shortage.space.sizes for shortage in self.shortages.get(broker, {}).values())
+
+    def check_room(self, partition: TopicPartition, leader: LeaderReplica) -> None:
+        """Raise AppendRefused if the leader must refuse the records of producers."""
+        short = sorted(broker for broker in leader.isr if self.is_short(broker, partition))
+        is_exempt = partition.topic.startswith("__")  # tiered storage needs its topic to make room
+        if short and not is_exempt and not self._can_spare_one(leader):
+            raise AppendRefused(
+                ErrorCode.KAFKA_STORAGE_ERROR,
+                f"The disks of the brokers {short} are too full for more records of {partition}.",
+            )
+
+    def _can_spare_one(self, leader: LeaderReplica) -> bool:
+        impaired = {*self.shortages, *(broker.id for broker in self._brokers().sorted() if broker.fenced)}
+        return len(impaired) == 1 and len(leader.isr) > leader.min_isr
+
+
+def check_interval_s(directories: Sequence[DirectorySpace]) -> float:
+    """Return when to measure a broker again: before its fullest directory can have reached a reserve."""
+    spare_bytes = min((space.free_bytes for space in directories), default=0) - RESERVE_BYTES_MAX
+    return max(CHECK_INTERVAL_S_MIN, min(_CHECK_INTERVAL_S_MAX, spare_bytes / _FILL_BYTES_PER_S_MAX))

@@ -1,0 +1,25 @@
+"""Metrics of a broker that protects its cluster from a full or hanging disk, or from stale metadata."""
+
+from ottla.metrics.prometheus import Family, gauge
+from ottla.server.network.acceptor import Acceptor
+from ottla.server.requests.broker import Broker
+
+
+def families(broker: Broker, acceptor: Acceptor) -> list[Family]:
+    short = [
+        ({"directory": directory.path}, directory.path in broker.partitions.short_directories)
+        for directory in broker.directories.all()
+    ]
+    return [
+        gauge("ottla_disk_short", "1 if the free space of a log directory is below its reserve.", short),
+        gauge(
+            "ottla_disk_hanging",
+            "1 if the broker has stepped down, because no fsync ends.",
+            broker.is_disk_hanging(),
+        ),
+        gauge(
+            "ottla_broker_refusing_clients",
+            "1 if the fenced broker closes all connections.",
+            acceptor.refuses_clients,
+        ),
+    ]

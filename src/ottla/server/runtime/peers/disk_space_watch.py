@@ -1,0 +1,131 @@
+"""Measures the free space of all brokers for `core/replication/disk_space.py`."""
+
+import asyncio
+import logging
+from collections.abc import Callable, Sequence
+
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDirsRequest
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.replication.disk_space import (
+    CHECK_INTERVAL_S_MIN,
+    RESERVE_BYTES_MAX,
+    DirectorySpace,
+    DiskSpace,
+    check_interval_s,
+)
+from ottla.server.runtime.loop.tasks import Tasks
+from ottla.server.runtime.partitions.log_directories import LogDirectories
+from ottla.server.runtime.peers.broker_channels import BrokerChannels
+
+_log = logging.getLogger("kafka.server.ReplicaManager")
+_TIMEOUT_S = 5.0
+_DENIED_PAUSE_S = 600.0
+
+
+class DiskSpaceWatch:
+    """Has a task for each broker, so that a silent broker delays no other. Its last response then holds."""
+
+    def __init__(
+        self,
+        broker: int,
+        space: DiskSpace,
+        directories: LogDirectories,
+        image: Callable[[], MetadataImage],
+        channels: BrokerChannels,
+        tasks: Tasks,
+    ) -> None:
+        self._broker = broker
+        self._space = space
+        self._directories = directories
+        self._image = image
+        self._channels = channels
+        self._tasks = tasks
+        self._watching: dict[int, asyncio.Task[None]] = {}
+
+    async def run(self) -> None:
+        """Watch each registered broker as soon as this broker has a log, until the task is cancelled."""
+        try:
+            while True:
+                for broker in self._image().brokers.sorted():
+                    if broker.id not in self._watching and any(map(len, self._directories.all())):
+                        self._watching[broker.id] = self._tasks.start(self._watch(broker.id))
+                await asyncio.sleep(CHECK_INTERVAL_S_MIN)
+        finally:
+            for task in self._watching.values():
+                task.cancel()
+
+    async def _watch(self, broker: int) -> None:
+        while self._image().brokers.get(broker) is not None:
+            directories = await (self._measure() if broker == self._broker else self._ask(broker))
+            if directories is not None:
+                self._update(broker, directories)
+            await asyncio.sleep(check_interval_s(directories or []))
+        self._space.update(broker, [])
+        del self._watching[broker]
+
+    async def _measure(self) -> list[DirectorySpace]:
+        measured = []
+        for directory in self._directories.all():
+            if (usage := await directory.measure()) is not None:
+                _, free_bytes = usage
+                sizes = directory.sizes() if free_bytes < RESERVE_BYTES_MAX else {}
+                measured.append(DirectorySpace(directory.path, free_bytes, sizes))
+        return measured
+
+    async def _ask(self, broker: int) -> list[DirectorySpace] | None:
+        """Return the directories of another broker, or None without a response."""
+        if not self._image().brokers.is_active(broker):
+            return None
+        directories = await self._describe(broker, DescribeLogDirsRequest(topics=[]))
+        if any(space.free_bytes < RESERVE_BYTES_MAX for space in directories or ()):
+            return await self._describe(broker, DescribeLogDirsRequest(topics=None))
+        return directories
+
+    async def _describe(self, broker: int, request: DescribeLogDirsRequest) -> list[DirectorySpace] | None:
+        response = await self._channels.probe(broker, request, _TIMEOUT_S)
+        if response is not None and response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
+            _log.warning(
+                "Broker %d does not report its free space, so producers can fill its disk. Allow the brokers "
+                "the operation Describe on the cluster, or add them to super.users.",
+                broker,
+            )
+            self._space.update(broker, [])
+            await asyncio.sleep(_DENIED_PAUSE_S)
+        if response is None or response.error_code:
+            return None
+        return [
+            DirectorySpace(
+                result.log_dir,
+                result.usable_bytes,
+                {
+                    TopicPartition(topic.name, partition.partition_index): partition.partition_size
+                    for topic in result.topics
+                    for partition in topic.partitions
+                    if not partition.is_future_key
+                },
+            )
+            for result in response.results
+            if not result.error_code and result.usable_bytes >= 0
+        ]
+
+    def _update(self, broker: int, directories: Sequence[DirectorySpace]) -> None:
+        before = self._space.shortages.get(broker, {})
+        self._space.update(broker, directories)
+        after = self._space.shortages.get(broker, {})
+        for path, free_bytes, _ in directories:
+            if path in after and path not in before:
+                _log.error(
+                    "Log directory %s of broker %d is short of space: %d bytes are free, and its reserve is "
+                    "%d. Producers of its partitions are refused, unless the cluster can spare that broker. "
+                    "Lower the retention of large topics, or enlarge the volume.",
+                    path,
+                    broker,
+                    free_bytes,
+                    after[path].reserve_bytes,
+                )
+            elif path in before and path not in after:
+                _log.warning(
+                    "Log directory %s of broker %d has room again: %d bytes.", path, broker, free_bytes
+                )

@@ -1,0 +1,77 @@
+"""Disconnects the clients of a fenced broker, so that they look for the new leaders.
+
+A broker that is cut off from the controllers, or whose disk hangs, gets no new metadata. It would keep
+telling its clients that it leads. An expired session alone proves nothing: without a quorum, all sessions
+expire, and the leaders must go on. So the broker acts only on the responses of other brokers.
+"""
+
+import asyncio
+import logging
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+
+from ottla.protocol.wire.messages.metadata_request import MetadataRequest
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.runtime.peers.broker_channels import BrokerChannels
+from ottla.server.runtime.peers.broker_lifecycle import BrokerLifecycle
+
+_log = logging.getLogger("kafka.server.BrokerLifecycleManager")
+_INTERVAL_S = 1.0
+_TIMEOUT_S = 2.0
+
+
+class FencedBroker:
+    """Asks the other brokers whether this broker is fenced, while its session is not valid."""
+
+    def __init__(
+        self,
+        lifecycle: BrokerLifecycle,
+        cluster_id: str,
+        image: Callable[[], MetadataImage],
+        channels: BrokerChannels,
+        refuse_clients: Callable[[], AbstractContextManager[None]],
+    ) -> None:
+        """Within `refuse_clients`, the broker listeners close all their connections."""
+        self._lifecycle = lifecycle
+        self._cluster_id = cluster_id
+        self._image = image
+        self._channels = channels
+        self._refuse_clients = refuse_clients
+
+    async def run(self) -> None:
+        """Watch the session until the task is cancelled."""
+        lifecycle = self._lifecycle
+        while True:
+            await asyncio.sleep(_INTERVAL_S)
+            if not self._is_in_doubt:
+                continue
+            witnesses = await self._find_witnesses()
+            if witnesses and self._is_in_doubt:
+                _log.error(
+                    "The session of broker %d has ended, and the brokers %s no longer list it. It closes all "
+                    "connections of clients until a controller unfences it.",
+                    lifecycle.broker_id,
+                    witnesses,
+                )
+                with self._refuse_clients():
+                    await lifecycle.wait_for_session()
+                _log.warning("Broker %d is unfenced, and accepts clients again.", lifecycle.broker_id)
+
+    @property
+    def _is_in_doubt(self) -> bool:
+        return self._lifecycle.may_be_fenced and not self._lifecycle.leaving
+
+    async def _find_witnesses(self) -> list[int]:
+        """Return the unfenced brokers that respond, unless one of them still lists this broker."""
+        own_id = self._lifecycle.broker_id
+        others = [broker.id for broker in self._image().brokers.sorted() if broker.id != own_id]
+        lists = await asyncio.gather(*map(self._listed_by, others))
+        valid = {other: listed for other, listed in zip(others, lists, strict=True) if other in listed}
+        return [] if any(own_id in listed for listed in valid.values()) else list(valid)
+
+    async def _listed_by(self, broker_id: int) -> set[int]:
+        """Return the unfenced brokers according to one broker, or none if it does not respond."""
+        response = await self._channels.probe(broker_id, MetadataRequest(topics=[]), _TIMEOUT_S)
+        if response is None or response.cluster_id != self._cluster_id:
+            return set()
+        return {broker.node_id for broker in response.brokers}

@@ -1,0 +1,58 @@
+"""Lets a broker step down while its disk hangs. Its heartbeats would otherwise keep it the leader.
+
+The broker asks to be fenced if all of this holds:
+
+1. For `broker.session.timeout.ms`, acknowledgements have waited for an fsync, and no log has completed one.
+2. In one such partition, the followers have overtaken the leader. That proves that their disks work, so a
+   cluster whose disks all hang keeps its leaders.
+3. The session is valid, so a controller can elect the successors.
+"""
+
+import asyncio
+import logging
+
+from ottla.server.runtime.partitions.partition import Partition
+from ottla.server.runtime.partitions.partitions import Partitions
+from ottla.server.runtime.peers.broker_lifecycle import BrokerLifecycle
+
+_log = logging.getLogger("kafka.server.BrokerLifecycleManager")
+_CHECK_INTERVAL_MS = 1_000
+
+
+async def step_down_while_disk_hangs(partitions: Partitions, lifecycle: BrokerLifecycle) -> None:
+    """Check the disk once a second, until the task is cancelled."""
+    while True:
+        await asyncio.sleep(_CHECK_INTERVAL_MS / 1000)
+        waiting = [
+            partition
+            for topic_partition in partitions.fsyncs.awaited
+            if (partition := partitions.find(*topic_partition)) is not None
+            if partition.leader is not None and partition.log.must_flush
+        ]
+        checks = partitions.fsyncs.check([partition.topic_partition for partition in waiting])
+        if checks * _CHECK_INTERVAL_MS < lifecycle.session_timeout_ms or lifecycle.may_be_fenced:
+            continue
+        now = partitions.now()
+        for partition in waiting:
+            if partition.leader is not None and partition.leader.is_overtaken(
+                partition.log.recovery_point, now
+            ):
+                await _step_down(partition, lifecycle)
+                break
+
+
+async def _step_down(partition: Partition, lifecycle: BrokerLifecycle) -> None:
+    """Keep the broker fenced until the fsync of `partition` has ended."""
+    directory = partition.log.directory
+    _log.error(
+        "The disk hangs: no fsync has completed for %d ms, and the followers already have the records that "
+        "wait in %s. The broker asks to be fenced, so that other brokers lead.",
+        lifecycle.session_timeout_ms,
+        directory,
+    )
+    lifecycle.set_disk_hanging(is_hanging=True)
+    has_ended = asyncio.Event()
+    partition.log.sync_later(lambda _: has_ended.set())  # the log itself reports a failure
+    await has_ended.wait()
+    _log.warning("The fsync in %s has ended. The broker asks to be unfenced.", directory)
+    lifecycle.set_disk_hanging(is_hanging=False)

@@ -1,0 +1,78 @@
+"""The table of cases finds simpler forms of the rules, which do harm."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Any
+
+import pytest
+
+from ottla.client.connecting.second_opinion import SecondOpinion
+from ottla.server.core.replication.disk_space import DirectorySpace, DiskSpace, Shortage
+from ottla.server.core.replication.leader import LeaderReplica
+from ottla.server.runtime.partitions.cleaning import Cleaner
+from ottla.server.runtime.peers.disk_space_watch import DiskSpaceWatch
+from ottla.server.runtime.peers.fenced_broker import FencedBroker
+from tests.sim.availability import full_disks, hanging_disks, lost_nodes, silent_brokers
+from tests.sim.availability.cases import CASES
+from tests.sim.planted.planting import Plant, instead
+
+pytestmark = pytest.mark.integration
+
+
+def a_leader_steps_down_without_being_overtaken() -> Plant:
+    return instead(LeaderReplica, "is_overtaken", lambda *_: True)
+
+
+def a_broker_takes_silence_for_a_response() -> Plant:
+    listed_by = FencedBroker._listed_by
+
+    async def guess(self: FencedBroker, broker_id: int) -> set[int]:
+        return await listed_by(self, broker_id) or {broker_id}
+
+    return instead(FencedBroker, "_listed_by", guess)
+
+
+def the_reserve_is_a_share_of_the_volume() -> Plant:
+    def update(self: DiskSpace, broker: int, directories: Sequence[DirectorySpace]) -> None:
+        (space,) = directories
+        reserve = 80 * 2**30 // 20
+        if full_disks.VOLUME_BYTES < space.free_bytes < reserve:  # the case has enlarged the volume
+            self.shortages[broker] = {space.path: Shortage(space, reserve)}
+
+    return instead(DiskSpace, "update", update)
+
+
+def a_leader_looks_only_at_its_own_disk() -> Plant:
+    async def ask(*_: object) -> None:
+        return None
+
+    return instead(DiskSpaceWatch, "_ask", ask)
+
+
+def the_cleaner_ignores_the_free_space() -> Plant:
+    async def measure_room(self: Cleaner, _: object) -> None:
+        self._room_bytes = 2**40
+
+    return instead(Cleaner, "_measure_room", measure_room)
+
+
+def a_client_aborts_without_asking() -> Plant:
+    return instead(SecondOpinion, "add", lambda self, node, _: self._leave({node.id}))
+
+
+@pytest.mark.parametrize(
+    ("bug", "story"),
+    [
+        (a_leader_steps_down_without_being_overtaken, hanging_disks.the_disks_of_all_brokers_hang),
+        (a_broker_takes_silence_for_a_response, lost_nodes.the_quorum_is_lost),
+        (the_reserve_is_a_share_of_the_volume, full_disks.other_files_fill_96_percent_of_80_gib),
+        (a_leader_looks_only_at_its_own_disk, full_disks.the_disks_of_the_followers_fill_first),
+        (the_cleaner_ignores_the_free_space, full_disks.compaction_would_need_more_room_than_full_disks_have),
+        (a_client_aborts_without_asking, silent_brokers.a_broker_is_slow),
+    ],
+)
+def test_a_case_finds_a_planted_bug(
+    bug: Callable[[], Plant], story: Callable[[Any], Awaitable[None]]
+) -> None:
+    *_, case = (case for case in CASES if case.story is story)
+    with bug(), pytest.raises(AssertionError):
+        case.judge(seed=1)
