@@ -112,6 +112,8 @@ class SimDisk:
         """Size of the volume; None for no limit. In contrast to `free_bytes`, removing files makes room."""
         self.foreign_bytes = 0
         """The part of the volume that the files of other programs fill."""
+        self.usable_bytes_max = _VOLUME_BYTES
+        """Limits only what `usage` reports, like the blocks that a file system keeps for root."""
         self._hangs = 0
         """Number of faults that make the disk hang now."""
         self._held: list[tuple[Callable[[], None], Context]] = []
@@ -214,7 +216,8 @@ class SimDisk:
 
     def usage(self, path: str) -> tuple[int, int]:
         total = self.capacity_bytes or _VOLUME_BYTES
-        return total, max(0, total - self.used_bytes) if self.free_bytes is None else self.free_bytes
+        free = max(0, total - self.used_bytes) if self.free_bytes is None else self.free_bytes
+        return total, min(free, self.usable_bytes_max)
 
     @property
     def used_bytes(self) -> int:

@@ -8,6 +8,7 @@ from ottla.sim.cluster.timeline import Timeline
 from ottla.sim.invariants import Violation
 from tests.sim.scenarios.backup.scenario import BackupRun
 from tests.sim.scenarios.chain.scenarios import ClusterChainRun, NodeChainRun
+from tests.sim.scenarios.cluster.bad_disks_scenario import BadDisksRun
 from tests.sim.scenarios.cluster.growth_scenario import GrowthRun
 from tests.sim.scenarios.cluster.lost_disk_scenario import LostDiskRun
 from tests.sim.scenarios.cluster.power_cut_scenario import PowerCutRun
@@ -63,11 +64,11 @@ class World(NamedTuple):
 
 WORLDS: Final = {
     NODE: World(NodeRun, "One node that is controller and broker.", seconds=15.0),
-    CLUSTER: World(ClusterRun, "Three controllers and three brokers."),
+    CLUSTER: World(BadDisksRun, "Three controllers and three brokers, whose disks also hang or fill."),
     DISKS: World(LostDiskRun, "A cluster in which the last replica in sync loses its disk or its power."),
     TIERS: World(
         TieredRun,
-        "`cluster` with tiered topics, a store that fails, and moves between log directories.",
+        "A cluster with tiered topics, a store that fails, and moves between log directories.",
         seconds=15.0,
     ),
     TIERED_DISKS: World(TieredLostDiskRun, "`tiers` with the faults of `disks`."),

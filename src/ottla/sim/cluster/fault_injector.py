@@ -95,6 +95,8 @@ class FaultInjector:
             await self._stop_and_restart(fault, machine)
         elif fault.kind is Kind.ROT:
             await self._corrupt(fault, machine)
+        elif fault.kind is Kind.FULL:
+            await self._fill_disk(fault, machine)
         else:
             self._begin(fault, machine)
             await asyncio.sleep(fault.lasts_s)
@@ -105,6 +107,12 @@ class FaultInjector:
             await self._record_deletion.expire(fault.lasts_s)
         else:
             await self._record_deletion.delete(machine)
+
+    async def _fill_disk(self, fault: Fault, machine: SimMachine) -> None:
+        before = machine.disk.usable_bytes_max
+        machine.disk.usable_bytes_max = self._random.randrange(_ROOM_MAX_BYTES)
+        await asyncio.sleep(fault.lasts_s)
+        machine.disk.usable_bytes_max = before
 
     async def _corrupt(self, fault: Fault, machine: SimMachine) -> None:
         self._down.add(machine.host)
@@ -172,6 +180,8 @@ class FaultInjector:
                 network.break_some(host, 0.5)
             case Kind.SLOW:
                 machine.disk.mean_sync_s *= 200
+            case Kind.HANG:
+                machine.disk.hang()
             case Kind.CLOCK:
                 machine.clock_error_s = self._random.uniform(-_WRONG_S, _WRONG_S)
             case _:
@@ -185,6 +195,8 @@ class FaultInjector:
                 self._world.network.break_some(machine.host, 0.5)
             case Kind.SLOW:
                 machine.disk.mean_sync_s /= 200
+            case Kind.HANG:
+                machine.disk.release()
             case Kind.CLOCK:
                 machine.clock_error_s = 0.0
             case _:

@@ -50,6 +50,14 @@ class Kind(Enum):
     """Send DeleteRecords for a part of the first partition."""
     EXPIRE = "shorten the retention of"
     """Set a very low `retention.bytes` for a while."""
+    HANG = "hang the disk of"
+    """Hold all syncs and other background work."""
+    FULL = "fill the disk of"
+    """Leave less free space than a broker's reserve. DISK also fills the last byte."""
+
+
+_GENERAL_KINDS = [kind for kind in Kind if kind not in (Kind.HANG, Kind.FULL)]
+"""The others must last long to have an effect, so `draw_disk_faults` draws them."""
 
 
 class Fault(NamedTuple):
@@ -74,7 +82,9 @@ def draw_plan(
     acknowledge never lose power: as with Apache Kafka, all replicas could lose the same record.
     `lost_disk_scenario.py` draws both faults, for one broker at a time.
     """
-    kinds = [kind for kind in Kind if random.random() < 0.5 and kind is not Kind.WIPE] or [Kind.KILL]
+    kinds = [kind for kind in _GENERAL_KINDS if random.random() < 0.5 and kind is not Kind.WIPE] or [
+        Kind.KILL
+    ]
     every_s = random.choice([1.0, 3.0, 6.0])
     lasts_s = random.choice([0.3, 2.0, 8.0])
     faults = []
@@ -86,6 +96,20 @@ def draw_plan(
         faults.append(Fault(at_s, kind, target, min(longest_s, random.expovariate(1 / lasts_s))))
         at_s += random.expovariate(1 / every_s)
     return tuple(faults)
+
+
+def draw_disk_faults(random: Random, hosts: Sequence[str], seconds: float) -> list[Fault]:
+    """Draw hanging and full disks. Several may begin at about the same time, as with shared storage."""
+    faults = []
+    for kind, share in ((Kind.HANG, 0.3), (Kind.FULL, 0.7)):
+        if random.random() < 0.5:
+            at_s = random.uniform(0, seconds / 2)
+            faults += [
+                Fault(at_s + random.random(), kind, host, random.uniform(0.1, 0.45) * seconds)
+                for host in hosts
+                if random.random() < share
+            ]
+    return faults
 
 
 def _victims(
