@@ -61,7 +61,7 @@ class SimMachine:
         assert self.node is not None, "the node is down"
         return self.node
 
-    def format(self, cluster_id: str, *, standalone: bool) -> None:
+    def format(self, cluster_id: str, *, standalone: bool, release: str | None = None) -> None:
         """Format the log directories, as `kafka-storage format` does."""
         config = self.config
         for directory in config.log_dirs:
@@ -78,7 +78,7 @@ class SimMachine:
                 None if listener is None else (listener.host, listener.port),
                 has_static_voters=bool(config.voters),
             ),
-            FormatOptions(cluster_id=cluster_id, standalone=standalone),
+            FormatOptions(cluster_id=cluster_id, standalone=standalone, release_version=release),
             Mount(self.disk),
             self.entropy,
             self.clock.now().wall_ms,

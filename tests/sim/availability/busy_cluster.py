@@ -58,12 +58,12 @@ class BusyCluster:
         self.repairs = ExitStack()
         """Callbacks that end the faults."""
 
-    async def start(self) -> None:
+    async def start(self, release: str | None = None) -> None:
         """Start the nodes and the traffic, and return at a random point between their timers."""
         store = _WorkingStore(self.world.random, ())
         for machine in self.machines:
             machine.object_store = store
-            machine.format(self.members.cluster_id, standalone=False)
+            machine.format(self.members.cluster_id, standalone=False, release=release)
         await asyncio.gather(*(machine.start() for machine in self.machines))
         await self.admin.start()
         await self.traffic.start(self.admin)

@@ -24,6 +24,10 @@ class Case:
     """The size of each broker's volume."""
     acks1_losses_max: int = 0
     """How many records may be lost that were written with acks=1, one each second."""
+    loses: str = ""
+    """The partition that may lose records, because the fault leaves no way to keep them."""
+    release: str | None = None
+    """The release whose features the cluster has. Default: the latest."""
     is_slow: bool = True
     """Whether even its first seed runs only in the nightly run."""
     awaits_rule: int = 0
@@ -49,7 +53,7 @@ class Case:
             cluster = BusyCluster(world, self.settings, is_combined=self.is_combined)
             for broker in cluster.brokers:
                 broker.disk.capacity_bytes = self.volume_bytes
-            await cluster.start()
+            await cluster.start(self.release)
             await self.story(cluster)
             harm.update(elections=cluster.elections, halts=cluster.halts)
             for seen in cluster.observations:
@@ -59,7 +63,7 @@ class Case:
             await cluster.repair()
             losses = await cluster.traffic.count_losses()
             assert losses.pop("acks1-0", 0) <= self.acks1_losses_max
-            assert not losses
+            assert losses.keys() <= {self.loses}, losses
 
         world.run(live())
         return +harm

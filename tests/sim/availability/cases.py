@@ -2,10 +2,11 @@
 
 from functools import partial
 
-from tests.sim.availability import full_disks, hanging_disks, lost_nodes, silent_brokers
+from tests.sim.availability import damaged_replicas, full_disks, hanging_disks, lost_nodes, silent_brokers
 from tests.sim.availability.case import Case
 
 _SmallDisks = partial(Case, volume_bytes=full_disks.VOLUME_BYTES)
+_Damage = partial(Case, settings=damaged_replicas.SETTINGS, acks1_losses_max=1)
 _REBALANCING = {"leader.imbalance.check.interval.seconds": "10"}
 _WITHOUT_FSYNC = {"log.flush.interval.messages": str(2**63 - 1)}
 _ONE_LISTENER = {"inter.broker.listener.name": "CLIENTS"}
@@ -61,6 +62,24 @@ CASES = [
     _SmallDisks(13, full_disks.tiering_makes_room_on_full_disks, settings=_TIERED),
     _SmallDisks(14, full_disks.other_files_fill_a_disk_at_once, no_harm=True),
     # Damaged replicas
+    _Damage(17, damaged_replicas.a_bit_flips_in_the_last_leader, awaits_rule=5),
+    _Damage(17, damaged_replicas.all_nodes_crash_again_before_the_election, is_slow=False, awaits_rule=5),
+    _Damage(17, damaged_replicas.all_nodes_crash_again_before_the_election, release="3.9", awaits_rule=5),
+    _Damage(17, damaged_replicas.all_brokers_restart_in_turn_before_the_election, awaits_rule=5),
+    _Damage(17, damaged_replicas.the_directory_of_the_last_leader_is_removed, awaits_rule=5),
+    _Damage(18, damaged_replicas.a_bit_flips_in_a_follower, no_harm=True),
+    _Damage(18, damaged_replicas.a_bit_flips_in_a_leader_that_crashes_alone, no_harm=True),
+    _Damage(18, damaged_replicas.a_bit_flips_in_the_only_replica, no_harm=True, loses="single-0"),
+    _Damage(18, damaged_replicas.a_bit_flips_in_all_replicas, loses="triple-0", awaits_rule=5),
+    _Damage(18, damaged_replicas.the_intact_replicas_are_gone_for_good, loses="triple-0"),
+    _Damage(18, damaged_replicas.an_operator_removes_a_damaged_replica, no_harm=True),
+    _Damage(19, damaged_replicas.a_write_is_torn_above_the_recovery_point, no_harm=True),
+    _Damage(19, damaged_replicas.the_checkpoint_is_missing, no_harm=True),
+    _Damage(19, damaged_replicas.the_checkpoint_is_too_high, awaits_rule=5),
+    _Damage(
+        19, damaged_replicas.a_bit_flips_before_the_metadata_has_directories, release="3.6", loses="triple-0"
+    ),
+    _Damage(19, damaged_replicas.a_topic_is_created_again_just_before_the_crash, loses="double-0"),
     # Silent brokers
     Case(20, lost_nodes.a_leader_loses_power, acks1_losses_max=1, is_slow=False),
     Case(20, lost_nodes.a_leader_loses_power, acks1_losses_max=1, is_combined=True),
