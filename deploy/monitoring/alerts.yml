@@ -95,6 +95,15 @@ groups:
             Only a bare majority of the controllers takes part in the quorum. Do not stop or restart any
             controller now. Start the missing one; `ottla cluster` names it. A quorum of two needs a third voter.
 
+      - alert: OttlaReplicaShortened
+        expr: ottla_log_shortened_replicas > 0 unless ottla_log_shortened_replicas offset 1h > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A log of {{ $labels.instance }} has lost records that were on disk."
+          description: >-
+            The log of the broker names the partition. If it has no leader, `ottla cluster` says how to elect an
+            intact replica. Check the disk. This alert ends after an hour.
+
       - alert: OttlaLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         labels: {severity: critical}

@@ -3,6 +3,7 @@
 from ottla.client.connecting.second_opinion import SecondOpinion
 from ottla.server.core.replication.disk_space import DiskSpace
 from ottla.server.core.replication.fsync_progress import FsyncProgress
+from ottla.server.runtime.peers import directory_assignments
 from ottla.server.runtime.peers.fenced_broker import FencedBroker
 from tests.sim.planted.planting import Plant, all_of, instead
 
@@ -12,5 +13,6 @@ def without_rules() -> Plant:
         instead(FsyncProgress, "check", lambda *_: 0),
         instead(FencedBroker, "_is_in_doubt", property(lambda _: False)),
         instead(DiskSpace, "update", lambda *_: None),
+        instead(directory_assignments, "must_withhold", lambda *_, **__: False),
         instead(SecondOpinion, "add", lambda *_: None),
     )

@@ -17,7 +17,7 @@ from ottla.protocol.errors import ErrorCode
 from tests.cli.test_explain import hang_a_transaction
 from tests.overview.letters import write_letters
 from tests.support.console import console
-from tests.support.nodes.ottla_node import OttlaNode
+from tests.support.nodes.ottla_node import OttlaNode, ottla_node
 from tests.support.nodes.served import Served, serving
 from tests.support.oracle.ports import free_ports
 from tests.support.repeated import Repeated
@@ -49,6 +49,23 @@ def test_a_failed_log_directory_raises_an_alert(tmp_path: Path) -> None:
         break_big_files(node)
         assert node.produce(topic) == ErrorCode.KAFKA_STORAGE_ERROR
         prometheus.expect("OttlaLogDirectoryOffline")
+
+
+def test_a_shortened_log_raises_an_alert(tmp_path: Path) -> None:
+    address = f"127.0.0.1:{free_ports(1)[0]}"
+    with (
+        ottla_node(tmp_path / "node", overrides=[f"ottla.metrics.listener={address}"]) as node,
+        watching(tmp_path, [address]) as prometheus,
+    ):
+        with Producer(bootstrap_servers=node.bootstrap) as producer:
+            producer.send("a", b"72")
+        prometheus.expect_none_of("OttlaReplicaShortened")
+        node.stop()
+        (segment,) = tmp_path.glob("**/a-0/*.log")
+        segment.write_bytes(segment.read_bytes()[:-1])
+        node.start()
+        prometheus.expect("OttlaReplicaShortened")
+        assert b"it ends at offset 0, but was on disk up to offset 1" in node.output_since_start
 
 
 def test_a_certificate_raises_an_alert_from_a_month_before_its_expiry_until_its_renewal(

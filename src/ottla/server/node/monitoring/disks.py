@@ -25,4 +25,8 @@ def space(disk: Disk, paths: Iterable[str]) -> list[Family]:
 
 def failures(directories: Sequence[LogDirectory]) -> list[Family]:
     offline = sum(directory.offline for directory in directories)
-    return [gauge("kafka_log_logmanager_offlinelogdirectorycount", "Failed log directories.", offline)]
+    shortened = sum(len(directory.shortened) for directory in directories)
+    return [
+        gauge("kafka_log_logmanager_offlinelogdirectorycount", "Failed log directories.", offline),
+        gauge("ottla_log_shortened_replicas", "Logs that lacked flushed records at the start.", shortened),
+    ]

@@ -77,6 +77,7 @@ class BrokerServer:
             )
         )
         self._logs.finish_moves(partial(_reported_directory, broker.image, self._resources.config.node_id))
+        self._logs.find_incomplete()
         self._publisher.publish(broker.image, between(EMPTY, broker.image))
         broker.metadata.subscribe(self._publisher.publish)
         await self._publisher.wait()

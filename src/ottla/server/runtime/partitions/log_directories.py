@@ -28,6 +28,8 @@ class LogDirectories:
         self._directories = directories
         self._clock = clock
         self._preferred: dict[TopicPartition, LogDirectory] = {}
+        self.incomplete: set[TopicPartition] = set()
+        """Partitions whose logs were shortened or missing at the start."""
 
     async def load(self, keep: Callable[[TopicPartition, Uuid | None], bool]) -> None:
         """Open all logs, and recover them after a crash. Logs that `keep` refuses are marked as stray."""
@@ -103,6 +105,26 @@ class LogDirectories:
         kept.advance_log_start(min(deleted.log_start_offset, kept.log_end_offset))
         if not old.offline:
             old.delete(partition, self._clock.now())
+
+    def find_incomplete(self) -> None:
+        """Find the logs that have lost flushed records. Call this after `finish_moves`.
+
+        A missing log is no error: its topic may be deleted, or an operator may have removed it.
+        """
+        for directory in self._directories:
+            self.incomplete.update(
+                partition for partition in directory.missing if self.directory_of(partition) is None
+            )
+            for partition, recovery_point in directory.shortened.items():
+                self.incomplete.add(partition)
+                log, _ = directory.loaded_log(partition)
+                _log.error(
+                    "The log in %s is shortened: it ends at offset %d, but was on disk up to offset %d. "
+                    "Check the disk.",
+                    log.directory,
+                    log.log_end_offset,
+                    recovery_point,
+                )
 
     def prepare_for(self, partition: TopicPartition) -> DiskSteps[None]:
         """Pause until a new log of `partition` can't be confused with a deleted one after a crash."""

@@ -94,6 +94,10 @@ class LogDirectory:
         """Future logs: copies of logs that are moving here from other directories."""
         self.interrupted: list[TopicPartition] = []
         """Partitions that were being moved to this directory when the node stopped."""
+        self.shortened: dict[TopicPartition, int] = {}
+        """The checkpointed recovery point of each log that ended below it when it was loaded."""
+        self.missing: set[TopicPartition] = set()
+        """Partitions that had records according to the checkpoint, but no directory at the start."""
         self._high_watermarks: dict[TopicPartition, int] = {}
         self._has_new_high_watermarks = False
         self._cleaned_offsets: dict[TopicPartition, int] = {}
@@ -134,6 +138,7 @@ class LogDirectory:
             partition: high_watermarks[partition] for partition in partitions if partition in high_watermarks
         }
         self.found = len(partitions)
+        self.missing = {partition for partition, offset in recovery_points.items() if offset} - {*partitions}
         for partition in partitions:
             partition_dir = f"{self.path}/{partition}"
             loading = open_log(
@@ -151,6 +156,8 @@ class LogDirectory:
             self._logs[partition] = yield from _log_steps(partition, loading)
             self._logs[partition].use_workers()
             self._topic_ids[partition] = self._read_topic_id(self._logs[partition])
+            if self._logs[partition].log_end_offset < recovery_points.get(partition, 0):
+                self.shortened[partition] = recovery_points[partition]
             yield  # a log that needs no recovery has no steps of its own
 
     def _read_topic_id(self, log: PartitionLog) -> Uuid | None:
@@ -329,6 +336,7 @@ class LogDirectory:
     def forget(self, partition: TopicPartition) -> PartitionLog:
         """Stop using the log of a partition, and return it. Its files stay."""
         self._topic_ids.pop(partition)
+        self.shortened.pop(partition, None)
         self._high_watermarks.pop(partition, None)
         self._has_new_high_watermarks = True
         self._cleaned_offsets.pop(partition, None)

@@ -2,6 +2,8 @@
 
 Like Kafka's `AssignmentsManager`. A broker with several directories chooses one for each replica. If a
 directory fails, the controller must know its partitions to elect other leaders for them.
+
+A replica that has lost records may be reported in LOST_DIRECTORY instead (`core/replication/shortened.py`).
 """
 
 import asyncio
@@ -13,11 +15,13 @@ from ottla.host.ports import Entropy
 from ottla.net.backoff import Backoff
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import BrokerId, TopicPartition
-from ottla.protocol.uuid import Uuid
+from ottla.protocol.uuid import LOST_DIRECTORY, Uuid
 from ottla.protocol.wire.message import Message
 from ottla.server.core.metadata import metadata_version
+from ottla.server.core.metadata.delta import PartitionChange
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.local_changes import LocalChanges
+from ottla.server.core.replication.shortened import has_other_leader, must_withhold
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.partitions.log_directories import LogDirectories
 from ottla.server.runtime.partitions.partition import Partition
@@ -28,6 +32,10 @@ _MAX_PER_REQUEST = 250
 """Assignments per request. The controller must handle a request well within the quorum's timeouts."""
 _TIMEOUT_S = 30.0
 _BACKOFF = Backoff(initial_ms=100, max_ms=10_000)
+_WITHHOLDING = (
+    "Withholding the replica of %s from elections, because it has lost records that other replicas may have. "
+    "If the partition gets no leader, `ottla cluster` says how to elect one."
+)
 Replica = tuple[Uuid, int]
 """Topic id and index of a partition."""
 
@@ -54,35 +62,65 @@ class DirectoryAssignments:
         self._tasks = tasks
         self._entropy = entropy
         self._due: dict[Replica, Uuid] = {}
-        self._sending = False
+        self._sending: asyncio.Task[None] | None = None
+        self._withheld: set[Replica] = set()
+        self._is_first_image = True
         self._is_supported = False
         """Whether the metadata.version supports log directories."""
 
     def moved(self, partition: Partition) -> None:
         """Report that a partition is in another directory."""
         held = self._directories.directory_of(partition.topic_partition)
-        if self._is_supported and held is not None:
-            self._due[Uuid(partition.topic_id), partition.topic_partition.partition] = held.directory_id
+        replica = Uuid(partition.topic_id), partition.topic_partition.partition
+        if self._is_supported and held is not None and replica not in self._withheld:
+            self._due[replica] = held.directory_id
             self._start_sending()
 
     def publish(self, image: MetadataImage, changes: LocalChanges) -> None:
         self._is_supported = (image.features.metadata_version or 0) >= metadata_version.DIRECTORY_ASSIGNMENT
-        if not self._is_supported:
+        if self._is_supported:
+            for change in (*changes.removed, *changes.leading, *changes.following):
+                self._update(image, change)
+            self._start_sending()
+        self._is_first_image = False
+
+    async def wait_until_withheld(self) -> None:
+        """Wait until the controller can't elect a withheld replica. Only then may the broker be unfenced."""
+        if self._withheld and self._sending is not None:
+            await asyncio.wait([self._sending])
+
+    def _update(self, image: MetadataImage, change: PartitionChange) -> None:
+        """Make the assignment of a replica due if the metadata has another directory for it."""
+        replica = change.topic.id, change.partition_id
+        partition = TopicPartition(change.topic.name, change.partition_id)
+        state = change.after
+        held = self._directories.directory_of(partition)
+        self._due.pop(replica, None)
+        if state is None or held is None or self._broker not in state.replicas:
+            self._withheld.discard(replica)
             return
-        for change in (*changes.removed, *changes.leading, *changes.following):
-            replica = change.topic.id, change.partition_id
-            known = None if change.after is None else change.after.directory(self._broker)
-            held = self._directories.directory_of(TopicPartition(change.topic.name, change.partition_id))
-            if known is None or held is None or held.directory_id == known:
-                self._due.pop(replica, None)
-            else:
-                self._due[replica] = held.directory_id
-        self._start_sending()
+        if self._is_first_image and must_withhold(
+            self._broker,
+            state,
+            image.brokers,
+            is_shortened=partition in self._directories.incomplete,
+            has_crashed=held.previous_broker_epoch is None,
+        ):
+            self._withheld.add(replica)
+            _log.error(_WITHHOLDING, partition)
+        elif replica in self._withheld and has_other_leader(self._broker, state):
+            self._withheld.remove(replica)
+            _log.info("No longer withholding %s, because broker %d leads it.", partition, state.leader)
+        elif self._is_first_image and state.directory(self._broker) == LOST_DIRECTORY:
+            reason = "another broker leads" if has_other_leader(self._broker, state) else "no other can lead"
+            _log.warning("No longer withholding the replica of %s, because %s.", partition, reason)
+        directory_id = LOST_DIRECTORY if replica in self._withheld else held.directory_id
+        if directory_id != state.directory(self._broker):
+            self._due[replica] = directory_id
 
     def _start_sending(self) -> None:
-        if self._due and not self._sending:
-            self._sending = True
-            self._tasks.start(self._send())
+        if self._due and self._sending is None:
+            self._sending = self._tasks.start(self._send())
 
     async def _send(self) -> None:
         """Send requests until the controller has accepted all assignments that still apply."""
@@ -105,7 +143,7 @@ class DirectoryAssignments:
                 )
                 failures += 1
                 await asyncio.sleep(_BACKOFF.delay_s(failures, self._entropy))
-        self._sending = False
+        self._sending = None
 
 
 def _request(broker: BrokerId, broker_epoch: int, assignments: Mapping[Replica, Uuid]) -> Message:

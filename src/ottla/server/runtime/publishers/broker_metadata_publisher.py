@@ -72,9 +72,10 @@ class BrokerMetadataPublisher:
                 self._task = self._tasks.start(self._finish(steps))
 
     async def wait(self) -> None:
-        """Wait until everything published so far is applied."""
+        """Wait until everything published so far is applied, and withheld replicas are reported."""
         if self._task is not None:
             await self._task
+        await self._assignments.wait_until_withheld()
 
     async def stop(self) -> None:
         """Apply nothing more, because the logs are about to be closed."""
