@@ -36,9 +36,9 @@ class SmallCluster:
         running = [each for each in self.members.brokers if each.node is not None]
         return sorted(running, key=lambda each: replica_at(each).leader is None)
 
-    async def produce(self, count: int) -> None:
+    async def produce(self, count: int, **settings: Any) -> None:
         """Write one batch with `count` records."""
-        async with Producer(**self.members.settings("writer")) as producer:
+        async with Producer(**self.members.settings("writer"), **settings) as producer:
             await asyncio.gather(*(producer.send(ORDERS.topic, b"x", partition=0) for _ in range(count)))
 
     def consumer(self, **settings: Any) -> Consumer:

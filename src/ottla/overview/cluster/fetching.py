@@ -85,6 +85,7 @@ async def fetch_cluster(cluster: Cluster) -> ClusterState:
         backup=backup,
         backup_error=backup_error,
         silent_brokers=frozenset(living).difference(ends),
+        withheld=await _withheld(cluster, ends, partitions),
         observers=frozenset(observer.replica_id for observer in quorum.observers),
     )
 
@@ -162,6 +163,24 @@ async def _ends(cluster: Cluster, broker: int, partitions: Partitions) -> dict[T
     except (ApiError, CallTimedOut):
         return None
     return {name: result.offset for name, result in found.items() if result.error is ErrorCode.NONE}
+
+
+async def _withheld(
+    cluster: Cluster, ends: Mapping[int, Mapping[TopicPartition, int]], partitions: Partitions
+) -> dict[TopicPartition, int]:
+    """Find replicas of leaderless partitions that are listed as offline, although their logs are readable."""
+    leaderless = [name for name, partition in partitions.items() if partition.leader is None]
+    if not leaderless:
+        return {}
+    view = await cluster.refresh(sorted({name.topic for name in leaderless}))
+    withheld = {}
+    for name in leaderless:
+        topic = view.topics.get(name.topic)
+        partition = None if topic is None else topic.partitions.get(name.partition)
+        for broker in () if partition is None else partition.offline:
+            if broker in view.nodes and name in ends.get(broker, ()):
+                withheld[name] = broker
+    return withheld
 
 
 async def fetch_min_isr(cluster: Cluster, topics: Sequence[str]) -> dict[str, int]:

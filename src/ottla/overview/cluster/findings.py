@@ -17,7 +17,8 @@ _REMOTE_LOG_METADATA_REPLICAS = 3
 
 def findings(state: ClusterState) -> list[Finding]:
     """Return the problems of a cluster, the worst first."""
-    found = [*_nodes(state), *_controllers(state), *_partitions(state), *_topics(state), *_backup(state)]
+    found = [*_nodes(state), *_cut_off_brokers(state), *_controllers(state), *_partitions(state)]
+    found += [*_topics(state), *_backup(state)]
     found += [*state.tier_findings, *_remote_log_metadata(state), *state.dead_letters]
     return sorted(found, key=lambda finding: finding.severity)
 
@@ -72,6 +73,29 @@ def _nodes(state: ClusterState) -> Iterator[Finding]:
                 ),
                 Suggestion(Text("It is down, or can't reach the active controller: see its log.")),
             )
+
+
+def _cut_off_brokers(state: ClusterState) -> Iterator[Finding]:
+    """Find brokers that keep their partitions, because they still reach the controller."""
+    advice = Text(
+        "If this lasts, check its network and its log. Stopping it can lose records with acks=1, and take "
+        "partitions offline."
+    )
+    for node in state.brokers:
+        if node.id in state.silent_brokers:
+            problem = Text(
+                "Broker {id} ({address}) does not respond, but the controller has not fenced it.",
+                id=node.id,
+                address=node.address,
+            )
+            yield Finding(Severity.RISKY, problem, Suggestion(advice))
+        elif state.is_left_by_followers(node.id):
+            problem = Text(
+                "No other broker keeps up with broker {id} ({address}). It may be cut off.",
+                id=node.id,
+                address=node.address,
+            )
+            yield Finding(Severity.RISKY, problem, Suggestion(advice))
 
 
 def _controllers(state: ClusterState) -> Iterator[Finding]:
@@ -138,7 +162,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
                 "min.insync.replicas.",
                 partitions=listed(refusing),
             ),
-            Suggestion(Text("Start the brokers that are down.")),
+            _more_in_sync(state, refusing[0]),
         )
     lagging = state.lagging()
     if lagging:
@@ -199,8 +223,25 @@ def _remote_log_metadata(state: ClusterState) -> Iterator[Finding]:
         )
 
 
+def _more_in_sync(state: ClusterState, partition: TopicPartition) -> Suggestion:
+    if all(node.alive for node in state.brokers):
+        return Suggestion(
+            Text("No broker is down. To find the cause:"),
+            explain_command(state.bootstrap, "partition", partition),
+        )
+    return Suggestion(Text("Start the brokers that are down."))
+
+
 def _recovery(state: ClusterState, offline: Iterable[TopicPartition]) -> Suggestion:
     """Suggest an unclean election only for partitions without a running replica in sync."""
+    if state.withheld:
+        partition, broker = min(state.withheld.items())
+        text = Text(
+            "The log of {partition} on broker {id} has lost records. To compare the replicas, and elect one:",
+            partition=str(partition),
+            id=broker,
+        )
+        return Suggestion(text, explain_command(state.bootstrap, "partition", partition))
     running = {node.id for node in state.nodes if node.alive}
     lost = [name for name in offline if running.isdisjoint(state.partitions[name].isr)]
     if not lost:

@@ -63,6 +63,8 @@ class ClusterState:
     """Why the status of the backup can't be read."""
     silent_brokers: frozenset[int] = frozenset()
     """Brokers that did not respond, although the controller has not fenced them."""
+    withheld: Mapping[TopicPartition, int] = field(default_factory=dict)
+    """For partitions without a leader, a running broker that can't lead because its log has lost records."""
     observers: frozenset[int] = frozenset()
     """Nodes that copy the metadata without a vote. `nodes` has only the registered brokers among them."""
     tier_findings: Sequence[Finding] = ()
@@ -126,6 +128,22 @@ class ClusterState:
             if self.partitions[name].leader is not None
             and set(self.partitions[name].replicas) - set(self.partitions[name].isr) - down
         ]
+
+    def is_left_by_followers(self, broker: int) -> bool:
+        """Return whether a leader has lost all its running followers, each in at least one partition.
+
+        Followers stay in sync in partitions without new records. One lost follower does not count, because
+        the fault may as well be its own.
+        """
+        others = {node.id for node in self.brokers if node.alive} - self.silent_brokers - {broker}
+        followers: set[int] = set()
+        lost: set[int] = set()
+        for name, partition in self.partitions.items():
+            if partition.leader == broker and name not in self.moving:
+                followers |= others.intersection(partition.replicas)
+                if partition.isr == (broker,):
+                    lost |= others.intersection(partition.replicas)
+        return len(lost) > 1 and lost == followers
 
     def under_min_isr(self) -> list[TopicPartition]:
         """Return partitions that accept no records with acks=all."""

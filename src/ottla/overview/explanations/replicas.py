@@ -10,6 +10,8 @@ from ottla.overview.phrases import joined, listed, one_of
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
+_CANNOT_LEAD = ("broker-down", "broker-silent", "disk-failed", "log-shortened")
+
 
 class _Diagnosis(NamedTuple):
     state: str
@@ -38,11 +40,10 @@ def refuses_writes(facts: ReplicaFacts, name: TopicPartition) -> bool:
 def _diagnose(facts: ReplicaFacts, name: TopicPartition) -> _Diagnosis:
     partition = facts.partitions[name]
     reasons = {broker: _reason(facts, name, broker) for broker in sorted(partition.replicas)}
-    failed = tuple(
-        cause for cause in reasons.items() if cause[1] in ("broker-down", "broker-silent", "disk-failed")
-    )
+    failed = tuple(cause for cause in reasons.items() if cause[1] in _CANNOT_LEAD)
     if partition.leader < 0:
-        complete = tuple(sorted({*partition.isr, *facts.eligible.get(name, ())}))
+        eligible = {*partition.isr, *facts.eligible.get(name, ())}
+        complete = tuple(broker for broker in sorted(eligible) if reasons.get(broker) != "log-shortened")
         return _Diagnosis("offline", failed, complete, has_survivor=len(failed) < len(reasons))
     if partition.leader not in facts.brokers.responding:
         return _Diagnosis("leader-silent", ((partition.leader, reasons[partition.leader]),))
@@ -65,7 +66,7 @@ def _reason(facts: ReplicaFacts, name: TopicPartition, broker: int) -> str:
     if broker not in facts.brokers.responding:
         return "broker-down"
     if broker in facts.partitions[name].offline:
-        return "disk-failed"
+        return "log-shortened" if (broker, name) in facts.log_ends else "disk-failed"
     if name in facts.moving and broker in facts.moving[name].adding:
         return "being-added"
     return "throttled" if _is_throttled(facts, name) else "follower-behind"
@@ -147,6 +148,8 @@ def _cause(broker: int, reason: str) -> Text:
             return Text("Broker {id} does not respond.", id=broker)
         case "disk-failed":
             return Text("The log directory with the replica of broker {id} has failed or is full.", id=broker)
+        case "log-shortened":
+            return Text("The log on broker {id} has lost records, so it must not lead.", id=broker)
         case "being-added":
             return Text("Broker {id} is still copying records, because of a reassignment.", id=broker)
         case "throttled":
@@ -174,6 +177,13 @@ def _advice(
             return Suggestion(
                 Text("Free or replace the disk, and restart broker {id}. To see its directories:", id=broker),
                 command("log-dirs", bootstrap, "--describe", "--broker-list", broker),
+            )
+        case "log-shortened":
+            return Suggestion(
+                Text(
+                    "Compare where the other logs end. An election takes the first of them whose broker "
+                    "runs, and loses only the records that this log lacks."
+                )
             )
         case "being-added":
             return Suggestion(

@@ -1,0 +1,81 @@
+"""The overview names a broker that runs, but is cut off or has lost records."""
+
+import asyncio
+
+import pytest
+
+from ottla.overview.cluster.fetching import fetch_cluster
+from ottla.overview.cluster.findings import findings
+from ottla.overview.explanations.questions import explain_cluster
+from ottla.protocol.records.batch import HEADER_SIZE
+from ottla.sim.loop import current_host
+from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
+
+pytestmark = pytest.mark.integration
+
+
+async def problems(cluster: SmallCluster) -> list[str]:
+    return [finding.what for finding in findings(await fetch_cluster(cluster.client))]
+
+
+def cut(cluster: SmallCluster, host: str, others: list[str]) -> None:
+    cluster.world.network.cut([route for other in others for route in ((host, other), (other, host))])
+
+
+def test_a_leader_that_only_the_controllers_reach_is_named() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        leader, *followers = cluster.brokers
+        cut(cluster, leader.host, [current_host(), *(follower.host for follower in followers)])
+        name = f"Broker {leader.config.node_id} ({leader.host}:9092)"
+        assert await problems(cluster) == [f"{name} does not respond, but the controller has not fenced it."]
+
+    in_a_cluster(check)
+
+
+def test_a_leader_that_clients_reach_but_no_other_broker_is_named() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        leader, *followers = cluster.brokers
+        cut(cluster, leader.host, [follower.host for follower in followers])
+        await cluster.produce(1, acks=1)
+        await asyncio.sleep(5)
+        name = f"broker {leader.config.node_id} ({leader.host}:9092)"
+        assert f"No other broker keeps up with {name}. It may be cut off." in await problems(cluster)
+
+    in_a_cluster(check, {"replica.lag.time.max.ms": "2000"})
+
+
+def test_a_leader_is_not_blamed_for_one_follower_that_is_cut_off() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        leader, follower, _ = cluster.brokers
+        cut(cluster, leader.host, [follower.host])
+        await cluster.produce(1)
+        await asyncio.sleep(1)
+        assert await problems(cluster) == ["Replicas on running brokers don't keep up with orders-0."]
+
+    in_a_cluster(check, {"replica.lag.time.max.ms": "2000"})
+
+
+def test_a_shortened_replica_is_named_as_the_reason_for_a_missing_leader() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        await cluster.produce(10)
+        leader, *followers = cluster.brokers
+        for broker in (*followers, leader):
+            await asyncio.sleep(1)
+            broker.kill()
+        leader.disk.flip(f"{leader.config.log_dirs[0]}/{ORDERS}/{0:020}.log", HEADER_SIZE, 0)
+        for broker in (*followers, leader):
+            await broker.start()
+        await asyncio.sleep(1)
+        cause = f"broker {leader.config.node_id} has lost records"
+        (finding,) = findings(await fetch_cluster(cluster.client))
+        assert finding.suggestion is not None
+        assert cause in finding.suggestion.text
+        (explanation,) = await explain_cluster(cluster.client)
+        assert cause in explanation.answer
+        ends = [line.rpartition(" ")[2] for line in explanation.evidence if "ends at offset" in line]
+        assert ends == ["0.", "10.", "10."]
+        assert "unclean" in explanation.suggestions[-1].command
+
+    in_a_cluster(
+        check, {"log.flush.interval.messages": "1", "log.flush.offset.checkpoint.interval.ms": "500"}
+    )
