@@ -22,6 +22,11 @@ from ottla.protocol.records.invalid_record import (
 )
 
 _DAMAGES = (CorruptBatch, InvalidRecord, UnsupportedCompression)
+_REPAIR = (
+    "A broker's disk may have damaged it. If another replica is in sync, repair this one before you skip "
+    "records: stop its broker, check that another broker leads and serves the record, remove the "
+    "partition's directory, and start the broker. "
+)
 _READ_AHEAD: Final = 500
 """How many records to queue for an iteration."""
 _UNFINISHED_PER_PARTITION_MAX: Final = 10_000
@@ -314,8 +319,9 @@ class RecordStream:
             except _DAMAGES as damage:
                 self._damage = ApiError(
                     ErrorCode.CORRUPT_MESSAGE,
-                    f"Received exception when fetching the next record from {fetched.partition}. If needed, "
-                    "please seek past the record to continue consumption. "
+                    f"Received exception when fetching the next record from {fetched.partition}. "
+                    f"{_REPAIR if isinstance(damage, CorruptBatch) else ''}"
+                    "If needed, please seek past the record to continue consumption. "
                     f"Offset {fetched.position}: {damage}",
                 )
                 break

@@ -1,17 +1,22 @@
 """A flipped bit in one replica, and the remedies of docs/server/log.md."""
 
+import shutil
 from pathlib import Path
 
+import confluent_kafka
 import pytest
 
 from ottla.cli.main import run
+from ottla.client import TopicPartition
+from ottla.client.blocking import Consumer
+from ottla.protocol.errors import ApiError
 from ottla.protocol.records.batch import HEADER_SIZE
 from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.nodes.our_cluster import our_cluster
 from tests.support.nodes.replicated import Replicated
 from tests.support.waiting import wait_until
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.integration
 _PROPERTIES = {"log.flush.interval.messages": "1", "log.flush.offset.checkpoint.interval.ms": "200"}
 
 
@@ -35,6 +40,43 @@ def elect(bootstrap: str, kind: str) -> None:
     )
 
 
+def first_value(bootstrap: str) -> bytes | None:
+    with Consumer([], bootstrap_servers=bootstrap) as consumer:
+        consumer.assign([TopicPartition("orders", 0)])
+        return wait_until(consumer.poll)[0].value
+
+
+def first_of_librdkafka(bootstrap: str, settings: dict[str, str]) -> bytes | str | None:
+    """Return the first value, or the name of the error."""
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": bootstrap, "group.id": "unused", **settings})
+    consumer.assign([confluent_kafka.TopicPartition("orders", 0, 0)])
+    (message,) = consumer.consume(1, 30)
+    consumer.close()
+    return error.name() if (error := message.error()) else message.value()
+
+
+def test_consumers_that_check_crcs_find_a_damaged_replica_and_its_removal_repairs_it(tmp_path: Path) -> None:
+    with our_cluster(tmp_path, controllers=1, brokers=2) as cluster:
+        damaged, intact = cluster.nodes_with("broker")
+        orders = Replicated(damaged.bootstrap)
+        orders.create([1, 2])
+        orders.produce([20])
+        flip_a_bit(damaged)
+        assert first_of_librdkafka(cluster.bootstrap, {}) == b"30"
+        assert first_of_librdkafka(cluster.bootstrap, {"check.crcs": "true"}) == "_BAD_MSG"
+        with pytest.raises(ApiError, match=r"remove the partition's directory.* seek past"):
+            first_value(cluster.bootstrap)
+
+        damaged.stop()
+        assert first_value(intact.bootstrap) == b"20"
+        shutil.rmtree(damaged.directory / "data/orders-0")
+        damaged.start()
+        wait_until(lambda: orders.isr, equals=[1, 2])
+        assert orders.log_of(damaged) == orders.log_of(intact)
+        assert b"ERROR" not in damaged.output_since_start
+
+
+@pytest.mark.slow
 @pytest.mark.needs("kafka")
 def test_a_controller_of_apache_kafka_elects_no_shortened_replica(tmp_path: Path) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=2, apache={101}, properties=_PROPERTIES) as cluster:
