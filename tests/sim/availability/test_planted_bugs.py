@@ -1,5 +1,6 @@
 """The table of cases finds simpler forms of the rules, which do harm."""
 
+import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
@@ -9,11 +10,12 @@ from ottla.client.connecting.second_opinion import SecondOpinion
 from ottla.server.core.replication.disk_space import DirectorySpace, DiskSpace, Shortage
 from ottla.server.core.replication.leader import LeaderReplica
 from ottla.server.runtime.partitions.cleaning import Cleaner
+from ottla.server.runtime.peers.directory_assignments import DirectoryAssignments
 from ottla.server.runtime.peers.disk_space_watch import DiskSpaceWatch
 from ottla.server.runtime.peers.fenced_broker import FencedBroker
-from tests.sim.availability import full_disks, hanging_disks, lost_nodes, silent_brokers
+from tests.sim.availability import damaged_replicas, full_disks, hanging_disks, lost_nodes, silent_brokers
 from tests.sim.availability.cases import CASES
-from tests.sim.planted.planting import Plant, instead
+from tests.sim.planted.planting import Plant, all_of, instead
 
 pytestmark = pytest.mark.integration
 
@@ -55,6 +57,23 @@ def the_cleaner_ignores_the_free_space() -> Plant:
     return instead(Cleaner, "_measure_room", measure_room)
 
 
+def reports_are_slower_than_heartbeats() -> Plant:
+    send = DirectoryAssignments._send
+
+    async def send_later(self: DirectoryAssignments) -> None:
+        await asyncio.sleep(0.5)
+        await send(self)
+
+    return instead(DirectoryAssignments, "_send", send_later)
+
+
+def a_shortened_replica_is_reported_after_the_unfencing() -> Plant:
+    return all_of(
+        reports_are_slower_than_heartbeats(),
+        instead(DirectoryAssignments, "wait_until_withheld", lambda _: asyncio.sleep(0)),
+    )
+
+
 def a_client_aborts_without_asking() -> Plant:
     return instead(SecondOpinion, "add", lambda self, node, _: self._leave({node.id}))
 
@@ -67,6 +86,10 @@ def a_client_aborts_without_asking() -> Plant:
         (the_reserve_is_a_share_of_the_volume, full_disks.other_files_fill_96_percent_of_80_gib),
         (a_leader_looks_only_at_its_own_disk, full_disks.the_disks_of_the_followers_fill_first),
         (the_cleaner_ignores_the_free_space, full_disks.compaction_would_need_more_room_than_full_disks_have),
+        (
+            a_shortened_replica_is_reported_after_the_unfencing,
+            damaged_replicas.a_bit_flips_in_the_last_leader,
+        ),
         (a_client_aborts_without_asking, silent_brokers.a_broker_is_slow),
     ],
 )
@@ -75,4 +98,10 @@ def test_a_case_finds_a_planted_bug(
 ) -> None:
     *_, case = (case for case in CASES if case.story is story)
     with bug(), pytest.raises(AssertionError):
+        case.judge(seed=1)
+
+
+def test_a_slow_report_of_a_shortened_replica_is_no_bug() -> None:
+    (case,) = (case for case in CASES if case.story is damaged_replicas.a_bit_flips_in_the_last_leader)
+    with reports_are_slower_than_heartbeats():
         case.judge(seed=1)
