@@ -23,6 +23,7 @@ from ottla.server.core.log.recovery import SegmentOverflow
 from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.node.configuration.support import check_node_supported, warn_about_ignored
 from ottla.server.node.node import Node
+from ottla.server.node.roles.preloading import Preloader
 from ottla.server.node.roles.resources import Platform
 from ottla.server.node.storage.directory_locks import DirectoryLocks
 from ottla.server.node.storage.log_directories import StorageError
@@ -158,6 +159,8 @@ async def _stop(node: Node, stop_requested: asyncio.Event) -> None:
 
 async def _start(node: Node) -> None:
     limit_ms = node.config.values.number("server.max.startup.time.ms")
+    preloader = Preloader(node.config)
+    preloader.before_start()
     try:
         async with asyncio.timeout(limit_ms / 1000 if limit_ms < _FOREVER_MS else None):
             await node.start()
@@ -166,6 +169,9 @@ async def _start(node: Node) -> None:
             f"The node did not start within server.max.startup.time.ms={limit_ms}. Give it more time, or "
             "find out what holds it up."
         ) from None
+    assert node.replica is not None, "the node has started"
+    preloader.use_image(node.replica.metadata.image)
+    node.replica.metadata.subscribe(lambda image, _: preloader.use_image(image))
 
 
 def _local_platform(config: NodeConfig) -> Platform:

@@ -1,6 +1,7 @@
 """The served APIs: one for each file in `apis/`.
 
 Each file is imported at the first request, so that the number of APIs does not make the start slower.
+A node of a cluster imports them all at its start (`node/roles/preloading.py`).
 """
 
 import pkgutil
