@@ -239,7 +239,8 @@ class SimDisk:
     def is_cached(self, inode: Inode, position: int) -> bool:
         """Return whether the page cache has the file from `position` on."""
         if self._loop.time() >= inode.cached_until_s:
-            inode.cold_end = len(inode.content)
+            # A dirty page leaves the cache only after it was written, which a hanging disk does not do.
+            inode.cold_end = len(inode.durable if self._hangs else inode.content)
             inode.cached_until_s = self._loop.time() + _CACHED_S
         return position >= inode.cold_end
 

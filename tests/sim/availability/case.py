@@ -30,8 +30,6 @@ class Case:
     """The release whose features the cluster has. Default: the latest."""
     is_slow: bool = True
     """Whether even its first seed runs only in the nightly run."""
-    awaits_rule: int = 0
-    """The rule without which it fails, until that rule is built."""
 
     def __str__(self) -> str:
         return f"{self.number:02}-{self.story.__name__}{'-combined' * self.is_combined}"

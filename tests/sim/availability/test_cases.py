@@ -9,17 +9,12 @@ from tests.support.seeded import EFFORT
 pytestmark = pytest.mark.integration
 
 
-def _marks(case: Case, seed: int) -> list[pytest.MarkDecorator]:
-    marks = [pytest.mark.slow] if case.is_slow or seed > 1 else []
-    if case.awaits_rule:
-        marks.append(pytest.mark.xfail(raises=AssertionError, reason=f"needs rule {case.awaits_rule}"))
-    return marks
-
-
 @pytest.mark.parametrize(
     ("case", "seed"),
     [
-        pytest.param(case, seed, id=f"{case}-seed{seed}", marks=_marks(case, seed))
+        pytest.param(
+            case, seed, id=f"{case}-seed{seed}", marks=pytest.mark.slow if case.is_slow or seed > 1 else ()
+        )
         for seed in range(1, 8 * EFFORT + 1)
         for case in CASES
     ],
