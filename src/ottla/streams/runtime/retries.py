@@ -8,7 +8,8 @@ continues from that commit record by record. Timers and held-back results have a
 A failure has one of four results:
 
 1. An outage: the task backs off, and the work uses up no attempt.
-2. Another error, with attempts left: the task backs off for the next retry delay.
+2. Another error, with attempts left: the task backs off for the next retry delay. Work has only one attempt
+   while the `CircuitBreaker` of its key is open.
 3. No attempt is left: the work is skipped in the same transaction, or the application fails.
 4. As 3, but the call was overdue or an operator has ended it, so its transaction may have timed out. The skip
    is deferred: the task starts again, and `given_up` then makes it skip the work without a call.
@@ -24,6 +25,7 @@ from typing import Final, NamedTuple, TypeVar
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.batch_sizes import BatchSizes
+from ottla.client.core.circuit_breaker import CircuitBreaker
 from ottla.client.core.failure_policy import (
     NOT_FAILED,
     Action,
@@ -38,6 +40,7 @@ from ottla.client.dead_letters.requests import Requests
 from ottla.client.serdes.serde import RegistryError
 from ottla.streams.tasks.call_memo import Successes
 from ottla.streams.topology.failures import Failure, is_fatal
+from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.work import (
     HeldResult,
     Identity,
@@ -48,6 +51,7 @@ from ottla.streams.topology.work import (
     is_replay,
     position_of,
 )
+from ottla.streams.topology.work_keys import key_of
 
 _SINGLE_RECORDS_MAX: Final = 100
 """How many discarded records get a transaction each. Quick steps process thousands in one transaction."""
@@ -75,7 +79,11 @@ class _NextStep(NamedTuple):
 class Retries:
     """The attempts of the failed records, and the back-off of their tasks. Times are monotonic seconds."""
 
-    def __init__(self, policy: FailurePolicy, *, can_skip: bool) -> None:
+    def __init__(
+        self, topology: Topology, policy: FailurePolicy, now_s: Callable[[], float], *, can_skip: bool
+    ) -> None:
+        self._topology = topology
+        self._breaker = CircuitBreaker(now_s)
         self._policy = policy
         self._can_skip = can_skip
         self.requests = Requests()
@@ -101,7 +109,8 @@ class Retries:
         previous = self._decisions.get(identity_of(work), NOT_FAILED)
         is_given_up = error is self.given_up(work)
         is_permanent = is_given_up or is_replay(work) or failure.kind != "processing" or is_fatal(error)
-        decision = self._policy.decide(error, previous, is_permanent=is_permanent)
+        keeps_failing = self._breaker.is_open(*key_of(work, self._topology))
+        decision = self._policy.decide(error, previous, is_permanent=is_permanent or keeps_failing)
         if decision.action is not Action.GIVE_UP or not self._can_skip:
             return _NextStep(decision)
         if isinstance(error, RegistryError):  # the record may be valid
@@ -117,6 +126,13 @@ class Retries:
         if is_given_up and isinstance(work, HeldResult) and position_of(work) in self.successes:
             self._given_up.setdefault(identity_of(work), error)  # a later result may need more attempts
         return is_given_up
+
+    def set_breaker(self, work: Work, *, is_skipped: bool) -> None:
+        """Open the breaker of skipped work. Otherwise close it: retries come before an application fails."""
+        if is_skipped:
+            self._breaker.open(*key_of(work, self._topology))
+        else:
+            self._breaker.close(*key_of(work, self._topology))
 
     def count_attempt(
         self, task_id: str, failure: Failure, discarded: int, now_s: float, *, has_progressed: bool
