@@ -17,6 +17,7 @@ topics:
     # With tiered storage, the disks keep only the last minutes. A real hospital would keep a day there, and years in all.
     config:
       min.insync.replicas: 2
+      message.timestamp.type: LogAppendTime  # one fast clock would close the windows of all beds in its partition
       retention.ms: 86400000
       remote.storage.enable: !env TIERED
       local.retention.ms: 60000

@@ -427,7 +427,6 @@ class TaskExecutor:
         """Process records of one task, and call its timers that are due. Returns whether it had work."""
         task = feeder.task
         began_s = self._now_s()
-        dropped = task.runner.dropped_records
         was_halted = task.pipeline.is_halted
         records: Sequence[RawRecord] = ()
         if not was_halted:
@@ -450,7 +449,7 @@ class TaskExecutor:
             if failed := self._retries.successes.keys():  # a lane can pass them before the task's offset does
                 task.memo.passed |= failed & map(position_of, records)
             self._metrics.measure("process", self._now_s() - began_s, len(records))
-        _warn_of_drops(task, dropped)
+        feeder.drop_warnings.log_if_due(began_s)
         has_closed_windows = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
         await finish_calls(task, self._supervision)
         await self._evict(task, task.cache.bytes_max)
@@ -479,14 +478,3 @@ class TaskExecutor:
         self._writing_tasks.update(by_task)
         for outputs in by_task.values():
             await self._producer.enqueue_all(outputs)
-
-
-def _warn_of_drops(task: StreamTask, before: int) -> None:
-    """Log when the number of dropped records reaches 1, 10, 100 and so on. `before` is the previous count."""
-    if task.runner.dropped_records >= (10 ** len(str(before)) if before else 1):
-        _log.warning(
-            "Records that task %s has dropped: %d. They were too late for their window, lacked a key or "
-            "value, or failed.",
-            task.id,
-            task.runner.dropped_records,
-        )

@@ -9,6 +9,7 @@ from typing import Final
 from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.runtime.async_calls import Supervision, finish_calls
+from ottla.streams.runtime.drop_warnings import DropWarnings
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.tasks.waiting_records import WaitingRecords
 
@@ -35,6 +36,7 @@ class TaskFeeder:
     def __init__(self, task: StreamTask, supervision: Supervision | None = None) -> None:
         self._supervision = supervision
         self.task = task
+        self.drop_warnings = DropWarnings(task)
         self.waiting = WaitingRecords(task.lanes, task.timestamp_function())
         self._now_s = asyncio.get_running_loop().time
         self._records_max = 1 if task.pipeline.concurrency else _BATCH_RECORDS_MAX

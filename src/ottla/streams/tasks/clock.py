@@ -1,11 +1,21 @@
 """The times of a task, and its timers."""
 
 from collections.abc import Mapping
+from typing import Final
 
+from ottla.client.core.consumer.record import RawRecord
 from ottla.streams.processors.idling import IdleTimers
 from ottla.streams.topology.graph import SavedTime
 from ottla.streams.topology.offset_metadata import STREAM_TIME
 from ottla.streams.topology.timers import Timers
+from ottla.streams.topology.work import describe_work
+
+_CLOCK_SKEW_MS: Final = 1_000
+"""Correct clocks can differ by this much."""
+_REMEDY: Final = (
+    "If a device's clock is fast, give the input topic message.timestamp.type=LogAppendTime, or return "
+    "min(device time, record.timestamp) from the `timestamp` function of `app.stream`."
+)
 
 
 class TaskClock:
@@ -18,6 +28,8 @@ class TaskClock:
         """The times of removed steps are kept, like their state."""
         self.stream_time = self.saved_time(STREAM_TIME)
         """The latest timestamp of all records."""
+        self.moved_by: RawRecord | None = None
+        """The record that has set the stream time, unless that happened before the task's start."""
         self.wall_timers = Timers()
         self.stream_timers = Timers()
         self.stream_timers.handled_ms = self.stream_time.ms
@@ -26,6 +38,14 @@ class TaskClock:
     def saved_time(self, name: str) -> SavedTime:
         """See `ProcessorContext.saved_time`."""
         return self._saved.setdefault(name, SavedTime(-1))
+
+    def explain_late(self, timestamp_ms: int) -> str:
+        """Return cause and remedy if the stream time is in the future and a late record is not, or ""."""
+        if not timestamp_ms <= self.now_ms + _CLOCK_SKEW_MS < self.stream_time.ms:
+            return ""
+        ahead_s = round((self.stream_time.ms - self.now_ms) / 1000)
+        origin = "" if self.moved_by is None else f" It was moved by {describe_work(self.moved_by)}."
+        return f"The stream time is {ahead_s} s ahead of the wall clock.{origin} {_REMEDY}"
 
     def saved_ms(self) -> dict[str, int]:
         """Return the value of each saved time, by name."""

@@ -2,6 +2,7 @@
 
 from typing import Any, NamedTuple
 
+from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.journal import Journal, Reloadable
@@ -24,6 +25,7 @@ class Savepoint(NamedTuple):
     cached: int
     stored: int
     saved_ms: dict[str, int]
+    moved_by: RawRecord | None
 
 
 class Effects:
@@ -63,6 +65,7 @@ class Effects:
             cached=len(self._cache.added),
             stored=self.state.savepoint() if isinstance(self.state, Journal) else 0,
             saved_ms=self._clock.saved_ms(),
+            moved_by=self._clock.moved_by,
         )
 
     def undo(self, savepoint: Savepoint) -> None:
@@ -74,6 +77,7 @@ class Effects:
         del self._cache.added[savepoint.cached :]
         self.state.undo(savepoint.stored)
         self._clock.restore(savepoint.saved_ms)
+        self._clock.moved_by = savepoint.moved_by
         for store in self.stores.values():
             if isinstance(store, Reloadable):
                 store.reload()

@@ -234,6 +234,7 @@ class StreamTask:
         stream_time = self.clock.stream_time
         if timestamp > stream_time.ms:
             stream_time.ms = timestamp
+            self.clock.moved_by = record
             for expire in self._expirations:
                 expire(timestamp)
         forward(key, value, timestamp)

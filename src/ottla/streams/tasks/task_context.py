@@ -75,15 +75,22 @@ class TaskContext:
         self.only_writes = all(map(partial(_is_plain_sink, task, node), children))
         self.shared_stores = [name for name in node.stores if name in task.topology.stores_after(node.name)]
         is_reported = node.name in task.topology.reports_late
-        self.pass_late = self._report_late if is_reported else self._connect(late_steps)
+        self._forward_late = self._connect(late_steps)
+        self.pass_late: RecordHandler = self._pass_late
         self.wants_late = is_reported or bool(late_steps)
 
     def record(self) -> "RawRecord | None":
         work = self._task.current.work
         return None if isinstance(work, StepWork) else work
 
-    def _report_late(self, key: Any, value: Any, timestamp: int) -> None:
-        self._task.runner.report_late(self._task.topology.reports_late[self._node.name])
+    def _pass_late(self, key: Any, value: Any, timestamp: int) -> None:
+        task = self._task
+        if cause := task.clock.explain_late(timestamp):
+            task.runner.late_cause = cause
+        if step := task.topology.reports_late.get(self._node.name):
+            task.runner.report_late(step, cause)
+        else:
+            self._forward_late(key, value, timestamp)
 
     def isolate(self, release: ReleaseHandler) -> ReleaseHandler:
         release = self._memoized(release)

@@ -51,6 +51,8 @@ class WorkRunner:
         """How many records were late, lacked a key or value, or were skipped after an error."""
         self.lost_records = 0
         """How many records were late for a step that neither keeps them nor says `late="drop"`."""
+        self.late_cause = ""
+        """The last result of `TaskClock.explain_late` that is not logged yet."""
         self._last_late: dict[str, Work] = {}
         """By step, the work of its last dead letter. After a `flat_map`, the same work can be late again."""
 
@@ -112,7 +114,7 @@ class WorkRunner:
         has_begun = not (isinstance(error, UndecodableRecord) or self.given_up(work) is not None)
         return ReplayObstacle.PARTLY_PROCESSED if self._pipeline.keeps_early_effects and has_begun else None
 
-    def report_late(self, step: str) -> None:
+    def report_late(self, step: str, cause: str) -> None:
         """Make a dead letter of the current work, or count it as lost. Its other results stand."""
         if self.skipper is None or not self._has_dead_letter_topic:
             self.lost_records += 1
@@ -121,7 +123,7 @@ class WorkRunner:
         if self._last_late.get(step) is work:
             return
         self._last_late[step] = work
-        failure = Failure(work, LateRecord(f"The record is too late for {step}."))
+        failure = Failure(work, LateRecord(f"The record is too late for {step}. {cause}".rstrip()))
         obstacle = ReplayObstacle.PARTLY_PROCESSED
         self._write(self.skipper.report(failure, self._clock.now_ms, is_global=False, obstacle=obstacle))
 
