@@ -48,6 +48,7 @@ def join_stream_with_table(
     stores = values.require_stores()
     grace_ms = grace_milliseconds(grace)
     topology.copartitioned.append((step.name, table.name))
+    topology.table_joins.append((step.name, table.name))
     start = joining.join_stream(values, function, is_left=is_left)
     join = topology.new_name("KSTREAM-LEFTJOIN-" if is_left else "KSTREAM-JOIN-", name)
     if grace_ms > 0:

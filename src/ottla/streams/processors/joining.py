@@ -29,6 +29,8 @@ def join_global(
             if found is not None or is_left:
                 other = None if found is None else found.value
                 forward(key, join(key, value, other) if takes_key else join(value, other), timestamp)
+            else:
+                context.drop()
 
         return process
 
@@ -63,6 +65,8 @@ def join_stream(table: Values, function: UserFunction, *, is_left: bool) -> Proc
             if found is not None or is_left:
                 other = None if found is None else found.value
                 forward(key, join(key, value, other) if takes_key else join(value, other), timestamp)
+            else:
+                context.drop()
 
         return process
 

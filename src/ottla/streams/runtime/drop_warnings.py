@@ -9,7 +9,7 @@ from ottla.streams.tasks.task import StreamTask
 _CAUSE_INTERVAL_S: Final = 60
 _DROPPED: Final = (
     "Records that task %s has dropped: %d. They were too late for their window, lacked a key or value, "
-    "or failed."
+    "found no row in the table of an inner join, or failed."
 )
 _log = logging.getLogger("ottla.streams")
 

@@ -31,6 +31,7 @@ from ottla.streams.tasks.work_runner import WorkRunner
 from ottla.streams.topology.failures import SkipPolicy
 from ottla.streams.topology.graph import RecordHandler, Source, Subtopology, TimestampExtractor, Topology
 from ottla.streams.topology.offset_metadata import OffsetMetadata
+from ottla.streams.topology.ordering import tables_first
 from ottla.streams.topology.work import CacheFlush, Current, Position
 
 _Decoder = Callable[[bytes | None], Any]
@@ -90,8 +91,10 @@ class StreamTask:
         self._expirations = self._connect_expirations()
         self._sources = self._start_sources(Steps(self, global_stores))
         self._decoded_tables = topology.decoded_tables(subtopology)
-        self.lanes = {TopicPartition(topic, partition): Lanes() for topic in self._sources}
-        """The fetched records of each input partition that exists."""
+        self.lanes = {
+            TopicPartition(topic, partition): Lanes() for topic in tables_first(topology, self._sources)
+        }
+        """The fetched records of each input partition that exists. An earlier input wins a tie."""
         self.offsets: dict[TopicPartition, int] = {}
         """The first unprocessed offset, for each input whose offset is known.
 

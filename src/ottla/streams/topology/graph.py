@@ -251,6 +251,8 @@ class Topology:
     """Topics that the application creates, with their number of partitions if the user has chosen it."""
     copartitioned: list[tuple[str, str]] = field(default_factory=list)
     """Pairs of steps whose records are joined by key. Their topics need the same number of partitions."""
+    table_joins: list[tuple[str, str]] = field(default_factory=list)
+    """For each join of a stream with a table, the last step of the stream and that of the table."""
     can_skip_records: bool = False
     """Whether failed records can be skipped. A restoration must then expect undecodable input records."""
     has_dead_letter_topic: bool = False

@@ -1,6 +1,6 @@
 """Decides which repartition topics are ordered: their readers merge the writers' records by timestamp."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from functools import partial
 
 from ottla.streams.state.key_value import KeyValueStore
@@ -61,6 +61,25 @@ def topics_before(topology: Topology, reader: Subtopology) -> set[str]:
 def ordered_topics_after(topology: Topology, step: str) -> set[str]:
     """Return the full names of the ordered topics to which a step's task writes the step's results."""
     return ordered_topics(topology).keys() & _topics_after(topology, step)
+
+
+def tables_first(topology: Topology, topics: Collection[str]) -> list[str]:
+    """Sort the inputs of a task in the order in which records with equal timestamps are processed.
+
+    An input that feeds only the table of a join goes before the inputs of the join's stream, so that a record
+    finds a row of the same millisecond. Otherwise, the inputs keep their order.
+    """
+    tables: dict[str, set[str]] = {topic: set() for topic in topics}
+    for stream, table in topology.table_joins:
+        for topic in topology.inputs(stream) & tables.keys():
+            tables[topic] |= topology.inputs(table) - topology.inputs(stream)
+    ordered = []
+    while tables:
+        free = (topic for topic, awaited in tables.items() if awaited.isdisjoint(tables))
+        first = next(free, next(iter(tables)))  # two inputs can be each other's table
+        ordered.append(first)
+        del tables[first]
+    return ordered
 
 
 def _topics_after(topology: Topology, step: str) -> Iterator[str]:

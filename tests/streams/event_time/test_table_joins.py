@@ -1,0 +1,45 @@
+"""A join with a table loses no record silently."""
+
+import pytest
+
+from ottla.streams import App, Topic
+from ottla.streams.topology.ordering import tables_first
+from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
+
+ORDERS, BEDS, WARDS = (Topic(name, key=str, value=int) for name in ("orders", "beds", "wards"))
+
+
+def test_in_a_chain_of_joins_each_table_wins_the_tie_with_its_stream() -> None:
+    app = App("ward")
+    app.stream(ORDERS).join(app.stream(BEDS).join(app.table(WARDS), max, value=int).to_table("places"), max)
+    assert tables_first(app.topology, ["orders", "beds", "wards"]) == ["wards", "beds", "orders"]
+
+
+def test_inputs_that_are_each_others_table_keep_their_order() -> None:
+    app = App("ward")
+    app.stream(ORDERS).join(app.stream(BEDS).to_table("last-beds"), max)
+    app.stream(BEDS).join(app.stream(ORDERS).to_table("last-orders"), max)
+    assert tables_first(app.topology, ["orders", "beds"]) == ["orders", "beds"]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_global", [False, True])
+def test_a_record_whose_row_is_deleted_at_its_time_is_dropped_with_a_warning_but_no_alert(
+    caplog: pytest.LogCaptureFixture, *, is_global: bool
+) -> None:
+    async def check(node: SimulatedNode) -> None:
+        app = App("ward", bootstrap_servers=SERVERS)
+        if is_global:
+            app.stream(ORDERS).join(app.global_table(BEDS), max, on=lambda _: "ana")
+        else:
+            app.stream(ORDERS).join(app.table(BEDS), max)
+        await node.producer.send(BEDS, 7, key="ana", timestamp_ms=1)
+        await node.producer.send(ORDERS, 1, key="ana", timestamp_ms=2)
+        await node.producer.send(BEDS.name, None, key=b"ana", timestamp_ms=2)
+        metrics = {
+            name.name: value for name, value in (await node.start(app)).runner.metrics.values().items()
+        }
+        assert (metrics["dropped-records-total"], metrics["late-records-lost-total"]) == (1, 0)
+
+    with_a_node(check)
+    assert "found no row" in caplog.text
