@@ -17,6 +17,7 @@ from ottla.client.consuming.earlier_letters import EarlierLetters
 from ottla.client.consuming.fetch_sender import FetchSender
 from ottla.client.consuming.group_replays import GroupReplays
 from ottla.client.consuming.membership import Membership
+from ottla.client.consuming.offset_renewal import ManualCommitRenewal
 from ottla.client.consuming.open_transactions import OpenTransactions
 from ottla.client.consuming.processing_state import HANDLED_RECORDS, ProcessingState
 from ottla.client.consuming.rebalance_listener import RebalanceListener
@@ -146,6 +147,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                 joins=bool(self._subscription),
             )
             self._background.start(self._membership.run())
+            if not self._settings.enable_auto_commit:
+                renewal = ManualCommitRenewal(self._cluster, self._membership, self._fetch_sender)
+                self._background.start(renewal.run())
         self._background.start(self._subscription.run())
         self._background.start(self._fetch_sender.run())
         self._background.start(self._state.watch_application(self._unhandled_offsets))
@@ -400,6 +404,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             raise ValueError("The producer needs the setting transactional_id.")
         membership = self._member()
         self._uses_transactions = True
+        membership.commits_in_transactions = True
         membership.commits_automatically = False  # offsets are committed by the transactions alone
         self._fetcher.read_only_committed()
         self._stream.read_again(self._stream.queue.returned())  # queued records may be aborted ones
@@ -491,8 +496,13 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
     @property
     def group_metadata(self) -> ConsumerGroupMetadata:
-        """This consumer's identity in its group. Pass it to `Producer.send_offsets`."""
-        return self._member().identity
+        """This consumer's identity in its group. Pass it to `Producer.send_offsets`.
+
+        From its first use on, your transactions must keep the offsets of quiet partitions from expiring.
+        """
+        membership = self._member()
+        membership.commits_in_transactions = True
+        return membership.identity
 
     def _member(self) -> Membership:
         if self._membership is None:
@@ -515,6 +525,11 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
     def _on_error(self, error: Exception) -> None:
         self._stream.fail(error)
+
+
+def group_id_of(consumer: Consumer[Key, Value]) -> str:
+    """Return the consumer's group. Unlike `group_metadata`, this does not end the renewal of its offsets."""
+    return consumer._member().identity.group_id  # noqa: SLF001  # a method would be public
 
 
 async def commit_with_metadata(

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -83,6 +83,10 @@ class Membership:
         """The subscribed topics from the last metadata refresh, or None once they were passed on."""
         self._changed = asyncio.Event()
         self.commits_automatically = settings.enable_auto_commit
+        self.commits_in_transactions = False
+        """Whether a producer may commit for this member. A renewal by the consumer could undo its commit."""
+        self.committing = asyncio.Lock()
+        """Keeps a manual commit from coming between the fetch and the commit of a renewal."""
         self._commit_due_ms = 0
         self._joining_since_ms: int | None = None
         self._awaits_rebalance = False
@@ -176,7 +180,9 @@ class Membership:
     async def commit(self, positions: Positions) -> None:
         """Commit offsets as this member. Raises ApiError, CallTimedOut."""
         if positions:
-            await self._commit(positions, self._fetch_sender.topic_ids(positions))
+            topic_ids = self._fetch_sender.topic_ids(positions)
+            async with nullcontext() if self.commits_automatically else self.committing:
+                await self._commit(positions, topic_ids)
 
     async def _commit(self, positions: Positions, topic_ids: dict[str, bytes]) -> None:
         generation = self.identity.generation
@@ -204,6 +210,10 @@ class Membership:
                 raise self._not_authorized()
             if code is not ErrorCode.NONE:
                 raise ApiError(code)
+
+    def handled_positions(self) -> Positions:
+        """Return the first unhandled position of each partition whose topic still exists."""
+        return self._fetch_sender.without_deleted(self._stream.queue.handled())
 
     async def resolve_doubt(self) -> None:
         """Check whether `offsets_in_doubt` were committed, and if so, continue reading from these offsets.
@@ -448,7 +458,7 @@ class Membership:
         if self.has_left:
             return
         try:
-            await self.commit(self._fetch_sender.without_deleted(self._stream.queue.handled()))
+            await self.commit(self.handled_positions())
         except (ApiError, CallTimedOut) as error:
             _log.warning("Auto-commit of offsets for the group %s failed: %s", self._member.group_id, error)
 

@@ -27,6 +27,7 @@ from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consuming.dead_letters import DeadLetters, is_refused_content
 from ottla.client.consuming.group_replays import GroupReplays
 from ottla.client.consuming.membership import Membership
+from ottla.client.consuming.offset_renewal import RENEWAL_INTERVAL_S
 from ottla.client.consuming.processing_state import ProcessingState
 from ottla.client.consuming.record_processor import Handler, by_partition, decide
 from ottla.client.consuming.record_queue import first_positions, partition_of
@@ -171,6 +172,9 @@ class TransactionalProcessor(Generic[Key, Value]):
         """The duration of the longest call in the current transaction."""
         self._now_s = asyncio.get_running_loop().time
         self._breaker = CircuitBreaker(self._now_s)
+        self._renewed: set[TopicPartition] = set()
+        """The partitions of the last renewal of offsets."""
+        self._renewal_due_s = 0.0
         self._aborts = NOT_FAILED
         """The history of the failures since the last commit that no record has caused."""
 
@@ -188,6 +192,7 @@ class TransactionalProcessor(Generic[Key, Value]):
                 if polling.done():
                     async with self._using_producer:
                         await self._process(polling.result())
+                        await self._renew_offsets()
                 if following.done():
                     following.result()
             await self._using_producer.acquire()  # a replay finishes its transaction too
@@ -256,6 +261,30 @@ class TransactionalProcessor(Generic[Key, Value]):
         finally:
             self._read_again(records)
             self._stream.release()
+
+    async def _renew_offsets(self) -> None:
+        """Commit all offsets again after an assignment, and then regularly, so that they do not expire."""
+        positions = self._membership.handled_positions()
+        is_due = self._now_s() >= self._renewal_due_s or not positions.keys() <= self._renewed
+        if not (positions and is_due and self._may_renew()):
+            return
+        member = self._membership.identity
+        try:
+            with self._stream.working():
+                async with self._producer.transaction():
+                    await self._producer.send_offsets(member, positions)
+        except Exception as error:  # noqa: BLE001  # the policy decides
+            self._on_abort(error)
+        self._renewed = set(positions)
+        self._renewal_due_s = self._now_s() + RENEWAL_INTERVAL_S
+
+    def _may_renew(self) -> bool:
+        """Return whether the positions are certain, and no overdue call could write into a transaction."""
+        is_rebalancing = self._stream.is_paused or self._membership.obstacle
+        is_unsettled = self._aborts != NOT_FAILED or self._membership.offsets_in_doubt
+        if is_rebalancing or is_unsettled or self._stopped.is_set():
+            return False
+        return self._state.has_brokers and self._state.forget_ended_calls()
 
     def _read_again(self, records: list[RawRecord]) -> None:
         positions = first_positions(records)

@@ -148,6 +148,10 @@ class Sender:
                 await self._partitioners.refresh_existing()
         if self._core.topics_to_refresh:
             await self._refresh()
+        while self._transactions is not None and not self._core.is_idle:
+            with suppress(CallTimedOut):  # in an outage, the records wait until their delivery timeout
+                await self._transactions.renew_expired_id()
+                break
         if self._transactions is not None and (partitions := self._core.partitions_to_add()):
             await self._transactions.add_partitions(partitions)
 

@@ -2,14 +2,20 @@
 
 import asyncio
 from collections.abc import Iterable, Mapping
+from typing import Final
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset
+from ottla.client.core.admin.transactions import describe_transaction
 from ottla.client.core.call import ANYONE
 from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.wire.primitives import UnsupportedVersion
+
+_IDLE_S: Final = 45
+"""After this time without a transaction, a producer checks that its transactional id has not expired."""
 
 
 class TransactionCalls:
@@ -21,6 +27,8 @@ class TransactionCalls:
         self._transactions = transactions
         self._calling = asyncio.Lock()
         """FIFO lock, so that a transaction ends after its offsets were sent, and only once."""
+        self._known_s = 0.0
+        """When the coordinator last knew the transactional id, by the clock of the event loop."""
 
     async def initialize(self) -> None:
         """Get a producer id. This fences older producers with the same transactional id."""
@@ -31,6 +39,36 @@ class TransactionCalls:
         }
         await self._cluster.call(self._transactions.initialize(levels.get("transaction.version", 0)))
         self._core.set_producer_id(*self._transactions.producer)
+        self._known_s = asyncio.get_running_loop().time()
+
+    async def renew_expired_id(self) -> None:
+        """Get a new producer id if the transactional id has expired, before a transaction's first request.
+
+        The coordinator forgets an id after `transactional.id.expiration.ms`. The renewal fences no other
+        producer: its request has the old producer id, and is refused if the transactional id is in use again.
+        """
+        if self._may_have_expired():
+            async with self._calling:
+                await self._renew_expired_id()
+
+    async def _renew_expired_id(self) -> None:
+        if self._may_have_expired() and await self._has_expired():
+            await self.initialize()
+
+    def _may_have_expired(self) -> bool:
+        return (
+            not self._transactions.is_started and asyncio.get_running_loop().time() > self._known_s + _IDLE_S
+        )
+
+    async def _has_expired(self) -> bool:
+        """Ask the coordinator. If it refuses to say, the transaction's own requests report any problem."""
+        try:
+            await self._cluster.call(describe_transaction(self._transactions.transactional_id))
+        except (ApiError, UnsupportedVersion) as error:
+            if isinstance(error, ApiError) and error.code is ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:
+                return True
+        self._known_s = asyncio.get_running_loop().time()
+        return False
 
     async def add_partitions(self, partitions: Iterable[TopicPartition]) -> None:
         await self._cluster.call(self._transactions.add_partitions(partitions))
@@ -42,6 +80,7 @@ class TransactionCalls:
         number = self._transactions.check_open()
         try:
             async with self._calling:
+                await self._renew_expired_id()
                 for call in self._transactions.commit_offsets(member, offsets):
                     await self._cluster.call(call)
         except BaseException as error:
@@ -61,6 +100,7 @@ class TransactionCalls:
             try:
                 if call is not None:
                     await self._cluster.call(call)
+                    self._known_s = asyncio.get_running_loop().time()
                 if transactions.needs_new_epoch:
                     await self.initialize()
                 elif transactions.producer != before:

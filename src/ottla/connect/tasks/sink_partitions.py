@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import Any, Final
 
 from ottla.client.connecting.cluster import cluster_of
-from ottla.client.consumer import Consumer
+from ottla.client.consumer import Consumer, group_id_of
 from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.core.admin.committed_offsets import CommittedOffset
@@ -206,7 +206,7 @@ class SinkPartitions(RebalanceListener):
         offsets = {partition: offset for partition, (offset, _) in stored.items()}
         self.offsets.continue_at(sorted({*partitions} & {*self._consumer.assignment}), offsets)
         if self._commits_ranges:
-            group_id = self._consumer.group_metadata.group_id
+            group_id = group_id_of(self._consumer)
             commits, _ = await start_positions(cluster_of(self._consumer), group_id, partitions)
             for partition, commit in commits.items():
                 self._backlog.resume(partition, HandledRanges.of(commit))

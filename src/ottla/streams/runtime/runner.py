@@ -537,14 +537,22 @@ class Runner:
             self.metrics.update(assigned, is_paused=self.is_paused())
             self._set_state(membership, manager)
             self._forget_finished({str(id_) for id_ in assigned.active})
-            wait_ms = _RESTORING_POLL_MS if manager.is_restoring else _POLL_MS
-            if self.is_paused() or self.global_tables.registry.reason:
-                await asyncio.sleep(wait_ms / 1000)
-            elif await executor.poll(wait_ms) and not self.is_paused():
-                self._transaction_began_s = asyncio.get_running_loop().time()
-                if failed := await executor.run_transaction(membership, self.is_paused):
-                    manager.restart(failed)
-                    executor.set_tasks(manager.tasks.values())
+            await self._run_tasks(membership, manager, executor)
+
+    async def _run_tasks(self, membership: Membership, manager: TaskManager, executor: TaskExecutor) -> None:
+        """Run one transaction, or wait briefly. Even a paused process renews its offsets."""
+        wait_ms = _RESTORING_POLL_MS if manager.is_restoring else _POLL_MS
+        is_stable = membership.is_connected and not (membership.obstacle or manager.is_restoring)
+        if is_stable and executor.is_renewal_due:
+            self._transaction_began_s = asyncio.get_running_loop().time()
+            await executor.renew_offsets(membership)
+        elif self.is_paused() or self.global_tables.registry.reason:
+            await asyncio.sleep(wait_ms / 1000)
+        elif await executor.poll(wait_ms) and not self.is_paused():
+            self._transaction_began_s = asyncio.get_running_loop().time()
+            if failed := await executor.run_transaction(membership, self.is_paused):
+                manager.restart(failed)
+                executor.set_tasks(manager.tasks.values())
 
     def _set_state(self, membership: Membership, manager: TaskManager) -> None:
         is_rebalancing = membership.is_waiting or manager.is_restoring

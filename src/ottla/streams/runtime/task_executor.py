@@ -27,6 +27,7 @@ from typing import Final
 
 from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consumer import Consumer
+from ottla.client.consuming.offset_renewal import RENEWAL_INTERVAL_S
 from ottla.client.core.admin.committed_offsets import CommittedOffset, commit_offsets
 from ottla.client.core.call import raise_error
 from ottla.client.core.consumer.record import RawRecord
@@ -193,6 +194,26 @@ class TaskExecutor:
         moved = self._reader.distribute(records, self._feeders)
         self._changed_tasks |= {task: None for task in moved if not task.pipeline.is_halted}
         return self._has_work()
+
+    @property
+    def is_renewal_due(self) -> bool:
+        """Whether a task is new, or its offsets were last renewed `RENEWAL_INTERVAL_S` ago."""
+        now_s = self._now_s()
+        return any(feeder.renewal_due_s <= now_s for feeder in self._renewable_feeders())
+
+    def _renewable_feeders(self) -> list[TaskFeeder]:
+        return [feeder for feeder in self._free_feeders() if not feeder.task.pipeline.is_halted]
+
+    async def renew_offsets(self, membership: Membership) -> None:
+        """Commit the offsets of all tasks that do not back off, so that they do not expire. Runs no step."""
+        assert not self._is_in_transaction, "an executor is not used again after an error"
+        self._is_in_transaction = True
+        async with self._committing(membership):
+            for feeder in self._renewable_feeders():
+                feeder.renewal_due_s = self._now_s() + RENEWAL_INTERVAL_S
+                self._changed_tasks[feeder.task] = None
+        self._changed_tasks.clear()
+        self._is_in_transaction = False
 
     def _may_start(self, task_id: str) -> bool:
         """Return whether a task that has failed is restored, and all its calls have ended."""

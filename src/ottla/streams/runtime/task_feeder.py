@@ -47,6 +47,8 @@ class TaskFeeder:
         self.held_s = 0.0
         """For how long records have waited without a batch."""
         self._fed_s = self._now_s()
+        self.renewal_due_s = self._now_s()
+        """When the task must commit its offsets even without records. The executor moves it."""
         self.uncommitted = 0
         """How many records were begun in the open transaction. The executor resets it."""
 

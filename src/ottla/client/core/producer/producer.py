@@ -123,7 +123,8 @@ class ProducerCore:
 
     def set_producer_id(self, producer_id: int, epoch: int) -> None:
         """Set the producer id and epoch from the InitProducerId response."""
-        assert self.is_idle or self._transactions is None, "all batches of a transaction have one epoch"
+        is_sending = self._transactions is not None and self._transactions.is_started and not self.is_idle
+        assert not is_sending, "all batches of a transaction have one epoch"
         self._identity = ProducerIdentity(producer_id, epoch)
 
     def partitions_to_add(self) -> set[TopicPartition]:

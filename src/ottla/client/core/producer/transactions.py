@@ -164,6 +164,11 @@ class Transactions:
         self._partitions.clear()
 
     @property
+    def is_started(self) -> bool:
+        """Whether a request of the current transaction may have been sent."""
+        return self._is_started
+
+    @property
     def may_abort(self) -> bool:
         return self.state in _MAY_ABORT
 
