@@ -4,10 +4,10 @@ from typing import Any
 
 from ottla.protocol.config_resource import ConfigResourceType
 from ottla.protocol.member_epochs import JOINING, LEAVING
+from ottla.protocol.streams_topology import InternalTopic, Subtopology, Topology
 from ottla.protocol.wire.messages.config_record import ConfigRecord
 from ottla.server.core.groups.streams.heartbeat import HeartbeatResponse, StreamsHeartbeat
 from ottla.server.core.groups.tasks.task import NO_TASKS, TaskId, TaskIds, Tasks
-from ottla.server.core.groups.tasks.topology import InternalTopic, Subtopology, Topology
 from ottla.server.core.groups.types.streams import StreamsGroup
 from ottla.server.core.metadata.replay import apply
 from tests.server.core.groups.consumers import with_topics

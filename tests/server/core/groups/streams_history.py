@@ -13,13 +13,13 @@ from typing import Any
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.member_epochs import JOINING, LEAVING, LEAVING_FOR_RESTART
+from ottla.protocol.streams_topology import Topology
 from ottla.server.core.groups.config import GroupsConfig
 from ottla.server.core.groups.delete_group import DeleteGroup
 from ottla.server.core.groups.offsets.commit import CommitOffsets
 from ottla.server.core.groups.records import encode_record
 from ottla.server.core.groups.streams.heartbeat import HeartbeatResponse, StreamsHeartbeat
 from ottla.server.core.groups.tasks.task import NO_TASKS, TaskId, Tasks
-from ottla.server.core.groups.tasks.topology import Topology
 from ottla.server.core.groups.types.streams import StreamsGroup
 from ottla.server.core.groups.types.streams_records import epoch_record, target_epoch_record, target_record
 from ottla.server.core.state_machine.decision import CommandRefused

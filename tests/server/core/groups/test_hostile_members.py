@@ -8,10 +8,10 @@ import pytest
 from ottla.java.hash_order import partition_for_key
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import LeaderEpoch, TopicPartition
+from ottla.protocol.streams_topic_plan import plan_topics
+from ottla.protocol.streams_topology import CopartitionGroup, Subtopology, Topology
 from ottla.server.core.groups.consumer_protocol import encode_assignment
 from ottla.server.core.groups.share.heartbeat import ShareHeartbeat
-from ottla.server.core.groups.tasks.topic_plan import plan_topics
-from ottla.server.core.groups.tasks.topology import CopartitionGroup, Subtopology, Topology
 from ottla.server.core.groups.types.classic import Protocol
 from ottla.server.core.state_machine.decision import CommandRefused
 from tests.server.core.groups import applications, consumers

@@ -9,12 +9,12 @@ from hypothesis import strategies as st
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.member_epochs import LEAVING_FOR_RESTART
+from ottla.protocol.streams_topic_plan import StreamsStatusCode
 from ottla.server.core.groups.classic.responses import Joined
 from ottla.server.core.groups.config import GroupSetting
 from ottla.server.core.groups.delete_group import DeleteGroup
 from ottla.server.core.groups.offsets.delete import DeleteOffsets
 from ottla.server.core.groups.tasks.task import Tasks
-from ottla.server.core.groups.tasks.topic_plan import StreamsStatusCode
 from ottla.server.core.groups.types.classic import ClassicGroup
 from tests.server.core.groups.applications import (
     COUNT,

@@ -3,8 +3,8 @@
 import pytest
 
 from ottla.protocol.errors import ApiError
-from ottla.server.core.groups.tasks.topic_plan import StreamsStatusCode, TopicPlan, plan_topics
-from ottla.server.core.groups.tasks.topology import CopartitionGroup, Subtopology, Topology
+from ottla.protocol.streams_topic_plan import StreamsStatusCode, TopicPlan, plan_topics
+from ottla.protocol.streams_topology import CopartitionGroup, Subtopology, Topology
 from tests.server.core.groups.applications import internal, subtopology
 
 

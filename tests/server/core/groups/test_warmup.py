@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 from ottla.protocol.errors import ErrorCode
+from ottla.protocol.streams_topology import Topology
 from ottla.server.core.groups.tasks.task import Tasks
-from ottla.server.core.groups.tasks.topology import Topology
 from tests.server.core.groups.applications import Application, override, subtopology, tasks, with_changelog
 from tests.server.core.groups.members import commits
 

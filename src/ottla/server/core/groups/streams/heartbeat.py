@@ -5,6 +5,8 @@ from typing import NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.member_epochs import JOINING, LEAVING_FOR_RESTART
+from ottla.protocol.streams_topic_plan import Problem, StreamsStatusCode, plan_topics
+from ottla.protocol.streams_topology import InternalTopic, Topology
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.modern.checks import check_epoch, check_instance, check_size
 from ottla.server.core.groups.modern.topic_hash import hash_of_topics
@@ -23,8 +25,6 @@ from ottla.server.core.groups.streams.target import delay_first_target, update_t
 from ottla.server.core.groups.streams.topology_description import request_description
 from ottla.server.core.groups.tasks.progress import NO_REPORT
 from ottla.server.core.groups.tasks.task import TaskAssignment, TaskId, Tasks
-from ottla.server.core.groups.tasks.topic_plan import Problem, StreamsStatusCode, plan_topics
-from ottla.server.core.groups.tasks.topology import InternalTopic, Topology
 from ottla.server.core.groups.types.streams import NO_EPOCH, StreamsGroup, StreamsMember
 from ottla.server.core.groups.types.streams_records import assignment_record, member_record, topology_record
 from ottla.server.core.state_machine.decision import CommandRefused

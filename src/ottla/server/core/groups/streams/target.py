@@ -2,12 +2,12 @@
 
 from typing import Final, NamedTuple
 
+from ottla.protocol.streams_topic_plan import Problem, StreamsStatusCode
 from ottla.server.core.groups.context import GroupsContext
 from ottla.server.core.groups.modern.checks import has_recent_target
 from ottla.server.core.groups.streams.members import Editor, edit
 from ottla.server.core.groups.tasks.sticky import Demand, StreamsClient, assign
 from ottla.server.core.groups.tasks.task import NO_TASKS
-from ottla.server.core.groups.tasks.topic_plan import Problem, StreamsStatusCode
 from ottla.server.core.groups.types.streams import StreamsGroup
 from ottla.server.core.groups.types.streams_records import target_epoch_record, target_record
 

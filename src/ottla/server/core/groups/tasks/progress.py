@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
+from ottla.protocol.streams_topic_plan import TopicPlan
 from ottla.server.core.groups.tasks.task import TaskId, TaskIds
-from ottla.server.core.groups.tasks.topic_plan import TopicPlan
 from ottla.server.core.metadata.topics import TopicsImage
 from ottla.server.core.state_machine.maps import PersistentMap
 

@@ -4,6 +4,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Self
 
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.streams_topology import Topology
 from ottla.protocol.wire.messages.streams_group_current_member_assignment_key import (
     StreamsGroupCurrentMemberAssignmentKey,
 )
@@ -18,7 +19,6 @@ from ottla.protocol.wire.messages.streams_group_target_assignment_metadata_key i
 from ottla.protocol.wire.messages.streams_group_topology_key import StreamsGroupTopologyKey
 from ottla.server.core.groups.records import GroupRecord, tombstone
 from ottla.server.core.groups.tasks.task import NO_TASKS, NOT_ASSIGNED, TaskAssignment, TaskId, Tasks
-from ottla.server.core.groups.tasks.topology import Topology
 from ottla.server.core.state_machine.maps import PersistentMap
 
 if TYPE_CHECKING:

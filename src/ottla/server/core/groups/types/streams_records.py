@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
+from ottla.protocol.streams_topology import InternalTopic, Topology, topology_of
 from ottla.protocol.wire.messages import streams_group_topology_value
 from ottla.protocol.wire.messages.streams_group_current_member_assignment_key import (
     StreamsGroupCurrentMemberAssignmentKey,
@@ -48,7 +49,6 @@ from ottla.server.core.groups.tasks.task import (
     Tasks,
     by_subtopology,
 )
-from ottla.server.core.groups.tasks.topology import InternalTopic, Topology, topology_of
 from ottla.server.core.groups.types.modern_records import (
     replay_as,
     signed_hash,

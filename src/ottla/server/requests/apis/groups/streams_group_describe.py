@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 
 from ottla.protocol.authorization import Operation, Resource, ResourceType
 from ottla.protocol.errors import ErrorCode
+from ottla.protocol.streams_topology import InternalTopic, Topology
 from ottla.protocol.topology_description import DescriptionStatus
 from ottla.protocol.wire.messages import streams_group_describe_response
 from ottla.protocol.wire.messages.streams_group_describe_request import StreamsGroupDescribeRequest
@@ -30,7 +31,6 @@ from ottla.protocol.wire.primitives import Reader
 from ottla.server.core.groups.streams.describe import DescribedStreamsGroup, DescribeStreamsGroup
 from ottla.server.core.groups.tasks.progress import NO_REPORT
 from ottla.server.core.groups.tasks.task import TaskId, Tasks, by_subtopology
-from ottla.server.core.groups.tasks.topology import InternalTopic, Topology
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.group_descriptions import describe_each

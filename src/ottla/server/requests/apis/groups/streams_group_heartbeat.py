@@ -12,6 +12,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from ottla.protocol.authorization import CLUSTER, Operation
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.member_epochs import JOINING, LEAVING_FOR_RESTART
+from ottla.protocol.streams_topic_plan import Problem, StreamsStatusCode
+from ottla.protocol.streams_topology import InternalTopic, Topology, topology_of
 from ottla.protocol.topics import is_internal, name_refusal
 from ottla.protocol.wire.messages import streams_group_heartbeat_response
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreatableTopicConfig
@@ -28,8 +30,6 @@ from ottla.protocol.wire.messages.streams_group_heartbeat_response import (
 from ottla.server.core.groups.streams.endpoints import TopicPartitions
 from ottla.server.core.groups.streams.heartbeat import HeartbeatResponse, StreamsHeartbeat
 from ottla.server.core.groups.tasks.task import TaskId, TaskIds, by_subtopology
-from ottla.server.core.groups.tasks.topic_plan import Problem, StreamsStatusCode
-from ottla.server.core.groups.tasks.topology import InternalTopic, Topology, topology_of
 from ottla.server.core.groups.types.streams_records import tasks_of
 from ottla.server.core.state_machine.decision import CommandRefused
 from ottla.server.core.state_machine.deferred import Deferred

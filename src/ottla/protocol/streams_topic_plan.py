@@ -6,7 +6,7 @@ from enum import IntEnum
 from typing import Final, NamedTuple
 
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.server.core.groups.tasks.topology import InternalTopic, Topology
+from ottla.protocol.streams_topology import InternalTopic, Topology
 
 _SHOWN_TOPICS: Final = 3
 _EXTRA_TASKS_MAX: Final = 5_000
