@@ -1,10 +1,15 @@
 """An orchestrator stops an old process only when a new one is ready. So a new one must not wait unready."""
 
+from collections.abc import Callable
+from datetime import timedelta
 from typing import Any
 
 import pytest
 
-from ottla.streams import App
+from ottla.client import Admin
+from ottla.protocol.acls import Acl, PatternType, PermissionType
+from ottla.protocol.authorization import Operation, ResourceType
+from ottla.streams import App, Topic, TopologyError
 from tests.streams.runtime.test_outages import OUT, PULSES
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
@@ -33,3 +38,63 @@ def test_each_new_process_is_ready_before_an_old_one_stops(new_stores: list[str]
         assert str(new.runner.health) == "running"
 
     with_a_node(check)
+
+
+BEDS = Topic("beds", key=str, value=int)
+UNFIT_STEPS: dict[str, Callable[[App], object]] = {
+    "absent are missing": lambda app: app.stream(Topic("absent")).foreach(print),
+    "same number of partitions": lambda app: app.stream(PULSES).join(app.table(BEDS), max),
+    "can't be created": lambda app: app.stream(PULSES).group_by_key().count("col.liding"),
+    "written by 401 tasks": lambda app: (
+        app.stream(BEDS)
+        .repartition("wide", partitions=401)
+        .repartition("narrow", partitions=1)
+        .to_table("last", history=timedelta(days=1))
+    ),
+}
+
+
+@pytest.mark.parametrize("reason", UNFIT_STEPS)
+def test_a_version_that_does_not_fit_its_topics_exits_before_it_is_ready(reason: str) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, partitions=2)
+        await node.create(BEDS.name, "ward-col_liding-changelog")
+        old = await node.start(counting("counts"))
+        new = counting("counts")
+        UNFIT_STEPS[reason](new)
+        with pytest.raises(TopologyError, match=reason):
+            await node.start(new)
+        assert not node.processes[-1].runner.running.is_set()
+        assert old.runner.health
+
+    with_a_node(check)
+
+
+def test_a_new_version_is_not_ready_without_its_output_topic() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, OUT.name)
+        await node.start(counting("counts"))
+        new = counting("counts", "more")
+        new.stream(PULSES).to(BEDS)
+        assert "starting: Output topics that were not found" in str((await node.start(new)).runner.health)
+
+    with_a_node(check, {"auto.create.topics.enable": "false"})
+
+
+@pytest.mark.parametrize(("operation", "topic"), [("READ", BEDS.name), ("WRITE", OUT.name)])
+def test_a_new_version_without_a_permission_exits_before_it_is_ready(operation: str, topic: str) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, BEDS.name, OUT.name)
+        await node.start(counting("counts"))
+        resource = ResourceType.TOPIC, topic, PatternType.LITERAL
+        async with Admin(bootstrap_servers=SERVERS) as admin:
+            await admin.create_acls(
+                [Acl(*resource, "User:ANONYMOUS", "*", Operation.DESCRIBE, PermissionType.ALLOW)]
+            )
+        new = counting("counts")
+        new.stream(BEDS).to(OUT)
+        with pytest.raises(TopologyError, match=f"permission {operation} for {topic}"):
+            await node.start(new)
+
+    authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+    with_a_node(check, {"authorizer.class.name": authorizer, "allow.everyone.if.no.acl.found": "true"})

@@ -109,14 +109,15 @@ def test_a_changelog_keeps_its_records_longer_if_its_step_does(
     with_a_node(check)
 
 
-def test_a_repartition_can_only_be_removed_when_its_records_are_processed() -> None:
+def test_the_records_of_a_removed_repartition_cause_a_warning_and_wait_for_their_version(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         await run_version(node, spread_and_count)
         await node.send(Topic("ward-spread-repartition", key=str, value=int), ana=72)
-        with pytest.raises(TopologyError, match="ward-spread-repartition has records that were not"):
-            await node.start(create(count))
-        node.processes.clear()
+        await (await node.start(create(count))).stop()
+        assert "ward-spread-repartition has records that were not" in caplog.text
         await run_version(node, spread_and_count)
         await run_version(node, count)
         assert (await node.read(OUT))[-1] == ("ana", 4)

@@ -35,7 +35,6 @@ from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.committed_offsets import CommittedOffset, fetch_offsets
-from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.dead_letter import reader_name
 from ottla.client.core.health import Health
 from ottla.client.dead_letters.creation import create_dead_letter_topic
@@ -65,7 +64,7 @@ from ottla.streams.runtime.progress import Progress
 from ottla.streams.runtime.purging import purge_repartition_topics
 from ottla.streams.runtime.replay_queue import DeadLetterReplays
 from ottla.streams.runtime.restoring import Restorer
-from ottla.streams.runtime.retries import RegistryWait, Retries
+from ottla.streams.runtime.retries import RegistryWait, Retries, outlast_outages
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.runtime.state_directory import StateDirectory
 from ottla.streams.runtime.task_executor import MustAbort, TaskExecutor
@@ -78,11 +77,12 @@ from ottla.streams.topics.offset_ranges import POSITION_LOST
 from ottla.streams.topics.output_topics import OutputTopics
 from ottla.streams.topics.partition_counts import exists, refresh_regularly
 from ottla.streams.topics.start_offsets import StartOffsets
+from ottla.streams.topics.takeover import check_takeover
 from ottla.streams.topics.upgrades import (
-    check_is_processed,
     check_tables_are_complete,
     extend_changelogs,
     removed_repartitions,
+    warn_if_unprocessed,
 )
 from ottla.streams.topology.graph import Topology, TopologyError
 from ottla.streams.topology.offset_metadata import decode_metadata
@@ -127,6 +127,7 @@ _NOT_WAITING: Final = (
 _OLD_VERSION: Final = (
     "Processes of another version have the tasks. This one takes over when they have stopped."
 )
+_CHECKING: Final = "The process checks that it can take over from another version."
 _log = logging.getLogger("ottla.streams")
 
 RawConsumer = Consumer[bytes | None, bytes | None]
@@ -203,6 +204,8 @@ class Runner:
         The check runs just before the first task starts, because the previous application version has stopped
         by then.
         """
+        self._can_take_over = False
+        """Whether `check_takeover` has passed. It runs only while another version has the tasks."""
         self._leaves_group: bool | None = None
         """The argument of `stop`."""
         self.running = asyncio.Event()
@@ -239,7 +242,8 @@ class Runner:
         if outage := self._outage(self._membership, self._manager):
             return Health("waiting", outage, health.waiting_records)
         if self._membership.awaits_old_version:
-            return Health("running", _OLD_VERSION)
+            obstacle = self._outputs.obstacle if self._can_take_over else _CHECKING
+            return Health("starting", obstacle) if obstacle else Health("running", _OLD_VERSION)
         if not health:
             return health
         obstacle = self._obstacle(self._membership, self._manager)
@@ -409,9 +413,13 @@ class Runner:
         assert self._manager is not None, "set before"
         return {*self.global_tables.topics, *(partition.topic for partition in self._manager.absent_inputs)}
 
+    async def _check_takeover(self, cluster: Cluster) -> None:
+        await outlast_outages(partial(check_takeover, cluster, self._topology, self._settings))
+        self._can_take_over = True
+
     async def _check_removed_repartitions(self) -> None:
         for topic in sorted(self._removed_repartitions):
-            await check_is_processed(self._topology, topic, self._create_consumer)
+            await warn_if_unprocessed(self._topology, topic, self._create_consumer)
         self._removed_repartitions.clear()
 
     async def _purge(self, cluster: Cluster, manager: TaskManager) -> None:
@@ -462,7 +470,7 @@ class Runner:
                     background=background,
                     follows_abort=self._executor is not None,
                 )
-                await self._process(membership, self._executor, offsets_cluster.view)
+                await self._process(membership, self._executor, offsets_cluster)
         except asyncio.CancelledError as error:
             if (running := asyncio.current_task()) is not None and running.cancelling():
                 raise
@@ -514,18 +522,20 @@ class Runner:
             self._process_id = uuid_text(current_ports().entropy.uuid())
             membership.change_ids(self._process_id, self._member_id)
 
-    async def _process(self, membership: Membership, executor: TaskExecutor, view: ClusterView) -> None:
+    async def _process(self, membership: Membership, executor: TaskExecutor, cluster: Cluster) -> None:
         manager = self._manager
         assert manager is not None, "set before"
         executor.set_tasks(manager.tasks.values())
         while not self.stopped.is_set():
             if self.failure is not None:
                 raise self.failure
+            if membership.awaits_old_version and not self._can_take_over:
+                await self._unless_stopped(self._check_takeover(cluster))
             assigned = membership.assigned or manager.assigned
             if assigned.active and self._removed_repartitions:
                 await self._unless_stopped(self._check_removed_repartitions())
                 continue
-            if any(exists(view, partition) for partition in manager.absent_inputs):
+            if any(exists(cluster.view, partition) for partition in manager.absent_inputs):
                 manager.restart()
             if assigned != manager.assigned:
                 manager.assign(assigned)
@@ -558,7 +568,7 @@ class Runner:
         is_rebalancing = membership.is_waiting or manager.is_restoring
         self.metrics.set_state(is_rebalancing=is_rebalancing)
         # In a rolling upgrade, the old version is only stopped when this process is ready.
-        if not is_rebalancing or membership.awaits_old_version:
+        if not is_rebalancing or (membership.awaits_old_version and self._can_take_over):
             self.running.set()
 
     def _forget_finished(self, assigned: set[str]) -> None:

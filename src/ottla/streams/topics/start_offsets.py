@@ -164,6 +164,22 @@ class StartOffsets:
             is_continued=bool(committed or metadata.times) or task in self._former_inputs,
         )
 
+    async def check_all(self, task_counts: Mapping[int, int]) -> None:
+        """Raise the TopologyError that `find` would raise for any task. The counts are by sub-topology."""
+        for topic, writer in self._writers.items():
+            _check_writers(topic, task_counts[writer.id])
+        committed = await self._cluster.call(fetch_offsets(self._topology.application_id, None))
+        for subtopology in self._topology.subtopologies():
+            if subtopology.is_global:
+                continue
+            topics = set(map(self._topology.topic, subtopology.topics))
+            metadata = decode_metadata(
+                commit.metadata for (topic, _), commit in committed.items() if topic in topics
+            )
+            task = TaskId(subtopology.id, partition=0)  # with the metadata of all tasks, it stands for them
+            await self._check_grouped_copies(task, metadata, recreated=())
+            await self._check_table_partitions(task, metadata)
+
     async def _count_writers(self, topic: str) -> int:
         """Return how many tasks write an ordered topic. Raises TopologyError if there are too many."""
         writer = self._writers[topic]
@@ -173,8 +189,7 @@ class StartOffsets:
                 if writers := count_tasks(view, self._topology, writer):
                     break
             await self._cluster.back_off(failures)
-        if writers > WRITERS_MAX:
-            raise TopologyError(_TOO_MANY_WRITERS.format(topic, writers, WRITERS_MAX))
+        _check_writers(topic, writers)
         return writers
 
     async def _with_moved_times(self, task: TaskId, metadata: OffsetMetadata) -> OffsetMetadata:
@@ -301,6 +316,11 @@ class StartOffsets:
         found, _ = await start_positions(self._cluster, self._topology.application_id, earlier)
         counts = decode_metadata(commit.metadata for commit in found.values()).first_counts
         return topic in counts and counts[topic] <= number
+
+
+def _check_writers(topic: str, writers: int) -> None:
+    if writers > WRITERS_MAX:
+        raise TopologyError(_TOO_MANY_WRITERS.format(topic, writers, WRITERS_MAX))
 
 
 def _former_inputs(

@@ -108,12 +108,12 @@ def removed_repartitions(
     return {topic for topic in own - read if topic.endswith(suffixes)}
 
 
-async def check_is_processed(
+async def warn_if_unprocessed(
     topology: Topology, topic: str, create_consumer: Callable[[], RawConsumer]
 ) -> None:
     """Look for records in a removed repartition topic. The previous version must have stopped.
 
-    Raises TopologyError if a step that still exists would miss them. Otherwise, only logs a warning.
+    An error would leave the application without a running version. The records stay in the topic.
     """
     async with create_consumer() as consumer:
         cluster = cluster_of(consumer)
@@ -131,8 +131,5 @@ async def check_is_processed(
             for partition, offset_range in offset_ranges.items()
         ):
             if await consumer.poll(1, _POLL_MS):
-                stores = decode_metadata(commit.metadata for commit in committed.values()).formats
-                if stores.keys() & topology.stores.keys():
-                    raise TopologyError(_UNPROCESSED.format(topic))
                 _log.warning("%s", _UNPROCESSED.format(topic))
                 return
