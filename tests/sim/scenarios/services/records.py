@@ -10,7 +10,7 @@ FAILED: Final = "failed"
 PARTITION_COUNT: Final = 2
 BYTES_MAX: Final = 20_000
 """The `max.message.bytes` of the results and of the dead letters."""
-_KEY_COUNT: Final = 8
+KEY_COUNT: Final = 8
 
 
 def partition_of(number: int) -> int:
@@ -18,7 +18,7 @@ def partition_of(number: int) -> int:
 
 
 def key_of(number: int) -> bytes:
-    return b"%d" % (number % _KEY_COUNT)
+    return b"%d" % (number % KEY_COUNT)
 
 
 def value_of(number: int, size: int = 0) -> bytes:

@@ -56,12 +56,14 @@ class ServiceRun:
     After the last episode, the operator sends a range of records again.
     """
 
+    _node_settings = NODE_SETTINGS
+
     def __init__(self, seed: int, options: Options) -> None:
         self._world = world = SimWorld(seed)
         self._random = Random(seed)
         """Draws only the plan, which so stays the same when the code of the readers changes."""
         self._episode_s = options.seconds
-        self._machine = single_node(world, NODE_SETTINGS)
+        self._machine = single_node(world, self._node_settings)
         self._kind = kind_of(seed)
         self._dependency = Dependency(world.random)
         self._checker = Checker(self._kind, self._dependency)
