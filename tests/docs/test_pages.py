@@ -55,6 +55,7 @@ RUN_BY_OTHER_TESTS = {
 WITH_FRAGMENTS = {
     "docs/clients/error-handling.md",
     "docs/clients/reference.md",
+    "docs/streams/event-time.md",
     "docs/streams/reference.md",
     "docs/connect/reference.md",
 }

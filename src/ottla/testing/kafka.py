@@ -73,20 +73,20 @@ class Kafka:
         self._loop.run(self._produce(topic, values, key, partition))
 
     @overload
-    def read(self, topic: str, count: int | None = None, timeout_ms: int = 10_000) -> list[RawRecord]: ...
+    def read(self, topic: str, count: int | None = None, timeout_ms: int = 30_000) -> list[RawRecord]: ...
 
     @overload
     def read(
-        self, topic: Topic[Key, Value], count: int | None = None, timeout_ms: int = 10_000
+        self, topic: Topic[Key, Value], count: int | None = None, timeout_ms: int = 30_000
     ) -> list[ConsumerRecord[Key, Value]]: ...
 
     def read(
-        self, topic: str | Topic[Any, Any], count: int | None = None, timeout_ms: int = 10_000
+        self, topic: str | Topic[Any, Any], count: int | None = None, timeout_ms: int = 30_000
     ) -> list[ConsumerRecord[Any, Any]]:
         """Return the first `count` records of the topic, or all current records, in order per partition.
 
         Records of open and aborted transactions are left out. Waits up to `timeout_ms` for the topic and for
-        the records. Raises TimeoutError.
+        the records. The default outlasts the default retries of a record. Raises TimeoutError.
         """
         return self._loop.run(self._read(topic, count, timeout_ms / 1000))
 
