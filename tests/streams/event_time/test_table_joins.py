@@ -1,10 +1,13 @@
 """A join with a table loses no record silently."""
 
+import asyncio
+
 import pytest
 
 from ottla.streams import App, Topic
 from ottla.streams.topology.ordering import tables_first
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
+from tests.streams.simulated_ward import RESULTS, SimulatedWard, simulate
 
 ORDERS, BEDS, WARDS = (Topic(name, key=str, value=int) for name in ("orders", "beds", "wards"))
 
@@ -43,3 +46,20 @@ def test_a_record_whose_row_is_deleted_at_its_time_is_dropped_with_a_warning_but
 
     with_a_node(check)
     assert "found no row" in caplog.text
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("brokers", [1, 3])
+def test_a_running_application_finds_each_row_that_was_written_just_before_its_record(brokers: int) -> None:
+    async def check(ward: SimulatedWard) -> None:
+        await ward.create(ORDERS, BEDS, partitions=3)
+        app = ward.app()
+        app.stream(ORDERS).join(app.table(BEDS), max, value=int).to(RESULTS)
+        ward.run(app)
+        await asyncio.sleep(3)
+        for number in range(100):
+            for topic in (BEDS, ORDERS):
+                await ward.send([(topic, str(number), number, number)])
+        assert len(await ward.read(100, within_s=5)) == 100
+
+    simulate(check, brokers)

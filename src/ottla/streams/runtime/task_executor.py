@@ -119,7 +119,7 @@ class TaskExecutor:
         self._supervision = supervision
         self._progress = supervision.progress
         self._polled_s = self._now_s()
-        self._ends = InputEnds(consumer, background)
+        self._ends = InputEnds(topology, consumer, offsets_cluster, background)
         self._is_at_end = self._ends.is_at_end if topology.waits_for_inputs else lambda _: True
         self._reader = InputReader(consumer)
         self._idle_checks = IdleChecks(topology, offsets_cluster, background)
@@ -193,6 +193,7 @@ class TaskExecutor:
         self._partitioners.check(records)
         moved = self._reader.distribute(records, self._feeders)
         self._changed_tasks |= {task: None for task in moved if not task.pipeline.is_halted}
+        await self._ends.look_up_tables(records)
         return self._has_work()
 
     @property

@@ -63,16 +63,23 @@ def ordered_topics_after(topology: Topology, step: str) -> set[str]:
     return ordered_topics(topology).keys() & _topics_after(topology, step)
 
 
+def joined_tables(topology: Topology) -> dict[str, set[str]]:
+    """Return, for each input of a join's stream, the inputs that feed only the table of that join."""
+    tables: dict[str, set[str]] = {}
+    for stream, table in topology.table_joins:
+        for topic in topology.inputs(stream):
+            tables.setdefault(topic, set()).update(topology.inputs(table) - topology.inputs(stream))
+    return tables
+
+
 def tables_first(topology: Topology, topics: Collection[str]) -> list[str]:
     """Sort the inputs of a task in the order in which records with equal timestamps are processed.
 
     An input that feeds only the table of a join goes before the inputs of the join's stream, so that a record
     finds a row of the same millisecond. Otherwise, the inputs keep their order.
     """
-    tables: dict[str, set[str]] = {topic: set() for topic in topics}
-    for stream, table in topology.table_joins:
-        for topic in topology.inputs(stream) & tables.keys():
-            tables[topic] |= topology.inputs(table) - topology.inputs(stream)
+    joined = joined_tables(topology)
+    tables = {topic: joined.get(topic, set()) for topic in topics}
     ordered = []
     while tables:
         free = (topic for topic, awaited in tables.items() if awaited.isdisjoint(tables))
