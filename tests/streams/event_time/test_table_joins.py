@@ -49,17 +49,20 @@ def test_a_record_whose_row_is_deleted_at_its_time_is_dropped_with_a_warning_but
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("brokers", [1, 3])
-def test_a_running_application_finds_each_row_that_was_written_just_before_its_record(brokers: int) -> None:
+def test_a_record_waits_for_an_earlier_row_whose_fetch_is_slower() -> None:
     async def check(ward: SimulatedWard) -> None:
-        await ward.create(ORDERS, BEDS, partitions=3)
+        await ward.create(ORDERS, BEDS, partitions=6)
         app = ward.app()
         app.stream(ORDERS).join(app.table(BEDS), max, value=int).to(RESULTS)
-        ward.run(app)
+        process = ward.run(app)
         await asyncio.sleep(3)
-        for number in range(100):
+        for round_, host in enumerate(ward.world.machines):
+            ward.world.network.cut(process.routes_to(host))
             for topic in (BEDS, ORDERS):
-                await ward.send([(topic, str(number), number, number)])
-        assert len(await ward.read(100, within_s=5)) == 100
+                await ward.send((topic, f"{round_}-{number}", number, round_) for number in range(20))
+            await asyncio.sleep(0.2)
+            ward.world.network.restore(process.routes_to(host))
+            expected = 20 * (round_ + 1)
+            assert len(await ward.read(expected, within_s=5)) == expected
 
-    simulate(check, brokers)
+    simulate(check, brokers=3)
