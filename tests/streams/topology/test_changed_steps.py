@@ -9,6 +9,7 @@ import pytest
 
 from ottla.client import Admin, Producer
 from ottla.client.connecting.cluster import cluster_of
+from ottla.client.core.admin.committed_offsets import fetch_offsets
 from ottla.client.core.admin.streams_groups import forget_topology
 from ottla.streams import App, Table, TimeWindows, Topic, TopologyError
 from tests.client.running import run
@@ -127,8 +128,8 @@ def test_a_refused_number_of_partitions_leaves_the_application_as_it_was(bootstr
     run(work)
 
 
-def test_a_waiting_process_is_refused_if_its_step_does_not_fit_the_state_of_the_others(
-    bootstrap: str, caplog: pytest.LogCaptureFixture
+def test_a_step_that_does_not_fit_is_refused_at_once_although_the_old_version_had_no_record(
+    bootstrap: str,
 ) -> None:
     async def work() -> None:
         words = WordCount(bootstrap)
@@ -136,14 +137,13 @@ def test_a_waiting_process_is_refused_if_its_step_does_not_fit_the_state_of_the_
         changed = App(words.id, bootstrap_servers=bootstrap)
         for name in ("word-counts", "lengths"):
             changed.stream(words.lines).group_by(len, key=int).count(name)
-        async with words.app()[0]:
-            await changed.__aenter__()
-            assert "another version of its steps" in caplog.text
+        async with words.app()[0], Admin(bootstrap_servers=bootstrap) as admin:
+            while not await cluster_of(admin).call(fetch_offsets(words.id)):
+                await asyncio.sleep(0.01)
+            with pytest.raises(TopologyError, match="The step word-counts does not fit its stored state"):
+                await changed.__aenter__()
             await words.send("hello")
-            await words.results(1)
-        await wait_until_async(lambda: changed.health.status, equals="failed")
-        with pytest.raises(TopologyError, match="The step word-counts does not fit its stored state"):
-            await changed.__aexit__()
+            assert await words.results(1) == [("hello", 1)]
 
     run(work)
 
