@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from ottla.client.configuring.arguments import check_offsets
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.every_node import call_every_node
 from ottla.client.core.admin import committed_offsets
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.admin.groups import (
@@ -38,12 +39,10 @@ async def all_groups(
     states = tuple(states)
     types = tuple(types)
     try:
-        view = await cluster.refresh([], name="findAllBrokers")
+        await cluster.refresh([], name="findAllBrokers")
     except CallTimedOut as error:
         raise NodesUnknown("Failed to find brokers to send ListGroups") from error
-    listed = await cluster.call_all(
-        (list_groups(node, states, types) for node in sorted(view.nodes)), timeout_ms
-    )
+    listed = await call_every_node(cluster, lambda node: list_groups(node, states, types), timeout_ms)
     return [group for of_node in listed for group in of_node]
 
 

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.connecting.every_node import call_every_node
 from ottla.client.core.admin.transactions import (
     ActiveProducer,
     TransactionListing,
@@ -22,15 +23,15 @@ async def all_transactions(
     id_pattern: str | None = None,
 ) -> list[TransactionListing]:
     """List the transactional ids of all coordinators that match all filters."""
-    view = await cluster.refresh([])
-    listed = await cluster.call_all(
-        list_transactions(
+    await cluster.refresh([])
+    listed = await call_every_node(
+        cluster,
+        lambda node: list_transactions(
             node,
             producer_ids=producer_ids,
             running_longer_than_ms=running_longer_than_ms,
             id_pattern=id_pattern,
-        )
-        for node in sorted(view.nodes)
+        ),
     )
     return [transaction for of_node in listed for transaction in of_node]
 

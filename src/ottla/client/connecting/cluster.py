@@ -12,6 +12,7 @@ from ottla.client.connecting.notices import Notice, Surprise, TopicErrors, Unrea
 from ottla.client.connecting.responsiveness import Responsiveness
 from ottla.client.connecting.second_opinion import SecondOpinion
 from ottla.client.connecting.security import NoToken, security_of
+from ottla.client.connecting.staggered import first_to_open
 from ottla.client.core.admin.cluster import CONTROLLERS, describe_cluster
 from ottla.client.core.call import (
     MOVED,
@@ -43,6 +44,7 @@ Address = tuple[str, int]
 TRAFFIC = {kind: Traffic() for kind in ("producer", "consumer", "admin_client")}
 """The totals of all clients in this process."""
 _CLOSING_S = 5
+_HEAD_START_S = 1.0
 _log = logging.getLogger("ottla.client")
 
 
@@ -196,6 +198,13 @@ class Cluster:
             case Coordinator():
                 return await self._open(await self._coordinator(to), connection_name or "coordinator")
 
+    async def open_first(self, nodes: Iterable[NodeAddress], connection_name: str = "") -> Channel:
+        """Return a channel to the first of `nodes` that accepts. Raises Disconnected."""
+        head_start_s = min(_HEAD_START_S, self.settings.socket_connection_setup_timeout_ms / 4000)
+        return await first_to_open(
+            (partial(self._open, node, connection_name) for node in nodes), head_start_s
+        )
+
     def forget_coordinator(self, coordinator: Coordinator) -> None:
         """Called when the coordinator has moved or is unreachable. The next call finds it again."""
         self._coordinators.pop(coordinator, None)
@@ -320,16 +329,10 @@ class Cluster:
 
     async def _any_channel(self, connection_name: str) -> Channel:
         """Return an open channel, or connect to the first node that accepts."""
-        for channel in self._channels.values():
-            if not (channel.closed or channel.needs_reauthentication or connection_name):
+        for (name, _), channel in self._channels.items():
+            if connection_name in ("", name) and not (channel.closed or channel.needs_reauthentication):
                 return channel
-        failure = Disconnected("No node could be reached")
-        for node in (*self.view.nodes.values(), *self.bootstrap):
-            try:
-                return await self._open(node, connection_name)
-            except Disconnected as error:
-                failure = error
-        raise failure
+        return await self.open_first([*self.view.nodes.values(), *self.bootstrap], connection_name)
 
     async def _open(self, node: NodeAddress, connection_name: str) -> Channel:
         key = (connection_name, node.id)

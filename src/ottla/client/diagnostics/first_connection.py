@@ -4,7 +4,6 @@ import asyncio
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.call import Node
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.primitives import UnsupportedVersion
@@ -45,12 +44,7 @@ async def _is_connected(cluster: Cluster) -> bool:
     """
     try:
         view = await cluster.refresh([])
-    except CallTimedOut:  # `default_api_timeout_ms` is shorter than the time to connect
+        await cluster.open_first(view.nodes.values())
+    except (CallTimedOut, Disconnected):  # `default_api_timeout_ms` may be shorter than the time to connect
         return False
-    for id_ in view.nodes:
-        try:
-            await cluster.channel(Node(id_))
-        except Disconnected:
-            continue
-        return True
-    return False
+    return True

@@ -8,12 +8,13 @@ from functools import partial
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.call import ANYONE, Call, Node, RetriableError, raise_error
+from ottla.client.core.cluster_view import metadata_request
 from ottla.client.core.producer.producer import ProducerCore, Send
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.producing.deliveries import Deliveries
 from ottla.client.producing.partitioners import Partitioners
 from ottla.client.producing.transactions import TransactionCalls
-from ottla.net.channel import Disconnected
+from ottla.net.channel import Channel, Disconnected
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.records.compression import Codec
 from ottla.protocol.wire.messages.init_producer_id_request import InitProducerIdRequest
@@ -21,6 +22,7 @@ from ottla.protocol.wire.messages.init_producer_id_response import InitProducerI
 from ottla.protocol.wire.messages.produce_response import ProduceResponse
 
 _TRANSACTION_TIMEOUT_NONE = 2_147_483_647
+_ALIVE_MS = 3_000
 _log = logging.getLogger("ottla.client")
 
 
@@ -44,6 +46,8 @@ class Sender:
         self._transactions = transactions
         self._refresh_all_ms = 0
         """The time at which the next metadata refresh for all topics is due."""
+        self._alive_until_ms: dict[int, int] = {}
+        """By node, until when records with acks=0 are sent without a check."""
         self._changed = asyncio.Event()
         self._flushes = 0
         """Number of calls that wait in `flush`."""
@@ -209,13 +213,20 @@ class Sender:
         version = channel.connection.version_of(request)
         if send.version_max is not None:
             version = min(version, send.version_max)
+        timeout_s = settings.request_timeout_ms / 1000
         if settings.acks == 0:
+            await self._check_alive(send.node, channel, timeout_s)
             channel.send_oneway(request, version=version)
             return None
-        timeout_s = settings.request_timeout_ms / 1000
         response: ProduceResponse = await channel.request(request, version=version, timeout_s=timeout_s)
         metrics.measure("produce.throttle.time", response.throttle_time_ms)
         return response
+
+    async def _check_alive(self, node: int, channel: Channel, timeout_s: float) -> None:
+        """Wait for a response now and then, or acks=0 would write to a dead host for minutes."""
+        if self._time_ms() >= self._alive_until_ms.setdefault(node, self._time_ms() + _ALIVE_MS):
+            await channel.request(metadata_request([]), timeout_s=timeout_s)
+            self._alive_until_ms[node] = self._time_ms() + _ALIVE_MS
 
     def _time_ms(self) -> int:
         return int(asyncio.get_running_loop().time() * 1000)
