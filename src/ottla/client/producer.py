@@ -213,7 +213,8 @@ class Producer(TransactionMethods):
             batch.tickets.append((batch.count - 1, ticket))
         batch.awaited = True
         self._sender.wake()
-        return await written
+        writes = ENQUEUED_WRITES.get()
+        return await (written if writes is None else writes.timed(written))
 
     @overload
     async def enqueue(
@@ -332,7 +333,8 @@ class Producer(TransactionMethods):
     async def flush(self) -> None:
         """Wait until all earlier records are written. Raises EarlierRecordFailed if a record has failed."""
         self.buffer.drain_inbox()
-        await self._sender.flush()
+        writes = ENQUEUED_WRITES.get()
+        await (self._sender.flush() if writes is None else writes.timed(self._sender.flush()))
         self._deliveries.raise_failure()
 
     @checked

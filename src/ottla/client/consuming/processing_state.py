@@ -6,6 +6,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import contextmanager
 from contextvars import ContextVar
+from functools import partial
 from typing import Any, Final
 
 from ottla.client.connecting.attempt import CallTimedOut
@@ -124,7 +125,7 @@ class ProcessingState:
                 self._cluster.metrics.count("processing.call")
                 self._cluster.metrics.count("processing.time.ns", int((self._now_s() - began_s) * 1e9))
 
-        call = TimedCall(handle, self._handler_timeout_ms, self._overdue)
+        call = TimedCall(handle, self._handler_timeout_ms, partial(self._overdue, writes))
         self._calls[call] = records
         return call
 
@@ -160,8 +161,10 @@ class ProcessingState:
             else decoded
         )
 
-    def _overdue(self) -> Exception:
+    def _overdue(self, writes: EnqueuedWrites) -> Exception:
         text = f"The handler has not returned within handler_timeout_ms={self._handler_timeout_ms}."
+        if writes.longest_wait_s * 1000 > self._handler_timeout_ms / 2:
+            return CallTimedOut(f"{text} Most of that time, it has waited for the brokers to take a record.")
         return CallOverdue(text) if self.has_brokers else CallTimedOut(f"{text} No broker responds.")
 
     @contextmanager

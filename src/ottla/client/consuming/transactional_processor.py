@@ -169,7 +169,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         """Slows down all partitions after a handler has met an outage. A commit of polled records ends it."""
         self._backoff_round = 0
         self._longest_call_s = 0.0
-        """The duration of the longest call in the current transaction."""
+        """The duration of the longest call in the current transaction, without its wait for the brokers."""
         self._now_s = asyncio.get_running_loop().time
         self._breaker = CircuitBreaker(self._now_s)
         self._renewed: set[TopicPartition] = set()
@@ -455,7 +455,6 @@ class TransactionalProcessor(Generic[Key, Value]):
     async def _attempt(self, process: _Process, record: RawRecord, count: int) -> None:
         """Process the last of `count` records of a transaction. Raises _RecordFailed for its errors."""
         self._state.begin(record)
-        began_s = self._now_s()
         try:
             with self._stream.working():
                 await process(record)
@@ -464,9 +463,6 @@ class TransactionalProcessor(Generic[Key, Value]):
             if _is_interruption(error) and not _is_about_handler(error):
                 raise
             raise _RecordFailed(count, error) from error
-        finally:
-            if self._state.has_brokers:
-                self._longest_call_s = max(self._longest_call_s, self._now_s() - began_s)
 
     async def replay(self, replays: Sequence[Replay]) -> None:
         """Process the replays that are due, each in a transaction, until one of them must wait."""
@@ -539,6 +535,7 @@ class TransactionalProcessor(Generic[Key, Value]):
     async def _handle(self, record: RawRecord) -> None:
         writes = EnqueuedWrites()
         failures = 0 if record.is_replay else self._history_of(record).attempts
+        began_s = self._now_s()
         call = self._state.start_call(self._handler, [record], writes, failures=failures)
         try:
             await self._state.result_of(call)
@@ -546,6 +543,10 @@ class TransactionalProcessor(Generic[Key, Value]):
             if self._state.caller_thread is None:  # its thread could write into a later transaction
                 await call.until_threads_have_ended()
             raise
+        finally:
+            if self._state.has_brokers:
+                own_s = self._now_s() - began_s - writes.longest_wait_s
+                self._longest_call_s = max(self._longest_call_s, own_s)
         await writes.wait()  # of other producers
 
 

@@ -1,12 +1,14 @@
 """The records that one call of a handler has enqueued. Its input is handled only when they are written."""
 
 import asyncio
+from collections.abc import Awaitable
 from contextlib import suppress
 from contextvars import ContextVar
-from typing import Final
+from typing import Final, TypeVar
 
 from ottla.protocol.errors import ApiError
 
+Result = TypeVar("Result")
 ENQUEUED_WRITES: Final[ContextVar["EnqueuedWrites | None"]] = ContextVar("ENQUEUED_WRITES", default=None)
 """Set in a handler, and in the tasks that it starts. These tasks can outlive the call."""
 
@@ -25,6 +27,24 @@ class EnqueuedWrites:
         self._failure: ApiError | None = None
         self._loop = asyncio.get_running_loop()
         self._waiters: list[asyncio.Event] = []
+        self._waiting_since_s: list[float] = []
+        self._longest_wait_s = 0.0
+
+    @property
+    def longest_wait_s(self) -> float:
+        """The longest time for which the call has awaited one acknowledgement, or is still awaiting it."""
+        now_s = self._loop.time()
+        return max(self._longest_wait_s, now_s - min(self._waiting_since_s, default=now_s))
+
+    async def timed(self, acknowledgement: Awaitable[Result]) -> Result:
+        """Await the brokers, and note how long that takes. That time is not the handler's fault."""
+        began_s = self._loop.time()
+        self._waiting_since_s.append(began_s)
+        try:
+            return await acknowledgement
+        finally:
+            self._longest_wait_s = max(self._longest_wait_s, self._loop.time() - began_s)
+            self._waiting_since_s.remove(began_s)
 
     @property
     def is_complete(self) -> bool:
