@@ -11,6 +11,7 @@ from ottla.client.core.admin.log_dirs import describe_log_dirs
 from ottla.overview.brokers import FAILURES, call_once
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.text import Text
+from ottla.protocol.disk_reserve import reserve_bytes
 from ottla.protocol.errors import ApiError, AuthorizationFailed, UnknownTopicOrPartition
 from ottla.protocol.ids import TopicPartition
 
@@ -27,6 +28,11 @@ class Disk(NamedTuple):
     usable_bytes: int | None
     sizes: Mapping[TopicPartition, int]
     """The bytes of each replica."""
+
+    @property
+    def is_short(self) -> bool:
+        """Whether the directory has only its reserve left."""
+        return self.usable_bytes is not None and self.usable_bytes < reserve_bytes(sum(self.sizes.values()))
 
     @property
     def used(self) -> float | None:
@@ -62,6 +68,7 @@ async def require_visible_topics(cluster: Cluster, unlisted: Iterable[str]) -> N
 
 
 def findings(disks: Iterable[Disk]) -> Iterator[Finding]:
+    make_room = Suggestion(Text("Add space, or lower retention.ms or retention.bytes of the largest topics."))
     for disk in disks:
         if disk.is_offline:
             yield Finding(
@@ -69,6 +76,13 @@ def findings(disks: Iterable[Disk]) -> Iterator[Finding]:
                 Text("The directory {path} of broker {id} has failed.", path=disk.path, id=disk.broker),
                 Suggestion(Text("Repair or replace the disk, and restart the broker.")),
             )
+        elif disk.is_short:
+            problem = Text(
+                "The disk of {path} on broker {id} is full. Producers are refused, or the broker will halt.",
+                path=disk.path,
+                id=disk.broker,
+            )
+            yield Finding(Severity.BAD, problem, make_room)
         elif disk.used is not None and disk.used >= _NEARLY_FULL:
             yield Finding(
                 Severity.RISKY,
@@ -78,9 +92,7 @@ def findings(disks: Iterable[Disk]) -> Iterator[Finding]:
                     id=disk.broker,
                     percent=int(disk.used * 100),
                 ),
-                Suggestion(
-                    Text("Add space, or lower retention.ms or retention.bytes of the largest topics.")
-                ),
+                make_room,
             )
 
 

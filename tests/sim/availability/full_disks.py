@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import suppress
+from functools import partial
 from itertools import count
 
 from ottla.client.connecting.cluster import cluster_of
@@ -97,6 +98,34 @@ async def transactions_end_and_groups_commit_with_full_disks(cluster: BusyCluste
     async with Consumer("bills", bootstrap_servers=cluster.bootstrap, group_id="new") as consumer:
         await consumer.poll()
         await consumer.commit()
+
+
+async def handlers_wait_for_full_disks_beyond_their_timeouts(cluster: BusyCluster) -> None:
+    await cluster.admin.create_topic("bills", 1, 3)
+    await fill(cluster, [1, 2, 3])
+    bootstrap = cluster.bootstrap
+    async with (
+        Producer(bootstrap_servers=bootstrap) as plain,
+        Producer(bootstrap_servers=bootstrap, transactional_id="t", transaction_timeout_ms=4_000) as exact,
+        Consumer("single", bootstrap_servers=bootstrap, group_id="plain") as first,
+        Consumer("single", bootstrap_servers=bootstrap, group_id="exact") as second,
+    ):
+
+        async def bill(producer: Producer, value: bytes, _: object) -> None:
+            await producer.send("bills", value)
+
+        services = asyncio.gather(
+            first.process(partial(bill, plain, b"plain"), retry_delays_ms=[], handler_timeout_ms=4_000),
+            second.process_in_transactions(partial(bill, exact, b"exact"), exact, retry_delays_ms=[]),
+        )
+        await asyncio.sleep(25)
+        assert not services.done(), "no record has failed"
+        await cluster.repair()
+        await asyncio.sleep(10)
+        assert len(await read(bootstrap, TopicPartition("bills", 0), {b"plain", b"exact"})) == 2
+        first.stop()
+        second.stop()
+        await services
 
 
 async def a_topic_is_deleted_from_full_disks(cluster: BusyCluster) -> None:

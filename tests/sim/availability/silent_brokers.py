@@ -9,6 +9,7 @@ from ottla.client.connecting.cluster import HasCluster, cluster_of
 from ottla.client.core.admin.quotas import alter_quotas
 from ottla.sim.cluster.roles import Role, find_holder
 from tests.sim.availability.busy_cluster import PROMISE_S, BusyCluster
+from tests.sim.availability.traffic import read
 
 _NOTES = TopicPartition("notes", 0)
 
@@ -41,6 +42,31 @@ async def the_bootstrap_server_of_an_idle_client_loses_power(cluster: BusyCluste
         cluster.leader.cut_power()
         async with asyncio.timeout(PROMISE_S):
             await admin.list_topics()
+
+
+async def clients_start_while_their_first_broker_has_no_power(cluster: BusyCluster) -> None:
+    cluster.leader.cut_power()
+    for _ in ("before the fencing", "after it"):
+        async with asyncio.timeout(PROMISE_S), Producer(bootstrap_servers=cluster.bootstrap) as producer:
+            await producer.send("triple", b"new", partition=0)
+
+
+async def a_broker_loses_power_while_groups_are_listed(cluster: BusyCluster) -> None:
+    cluster.leader.cut_power()
+    async with asyncio.timeout(PROMISE_S):
+        assert len(await cluster.admin.list_groups()) == 1
+
+
+async def the_leader_of_a_producer_with_acks_0_loses_power(cluster: BusyCluster) -> None:
+    async with Producer(bootstrap_servers=cluster.bootstrap, acks=0) as producer:
+        await producer.send("double", b"first")
+        cluster.leader.cut_power()
+        for second in range(int(PROMISE_S)):
+            await producer.enqueue("double", b"after %d s" % second)
+            await asyncio.sleep(1)
+        assert b"after 14 s" in await read(
+            cluster.bootstrap[1:], TopicPartition("double", 0), {b"after 14 s"}
+        )
 
 
 async def a_fetch_takes_long(cluster: BusyCluster) -> None:

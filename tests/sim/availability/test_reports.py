@@ -6,7 +6,9 @@ import logging
 import pytest
 
 from ottla.client import Producer
+from ottla.client.connecting.cluster import cluster_of
 from ottla.metrics.prometheus import lines
+from ottla.overview import disks
 from ottla.protocol.errors import KafkaError
 from ottla.server.node.monitoring import availability
 from ottla.sim.checkers.whole_node import broker_of
@@ -51,6 +53,8 @@ def test_full_disks_are_reported_by_each_broker_and_to_producers(caplog: pytest.
     async def story(cluster: BusyCluster) -> None:
         await full_disks.fill(cluster, [1, 2, 3])
         assert _raised_gauges(cluster) == ['ottla_disk_short{directory="/data"}']
+        found = disks.findings(await disks.fetch_disks(cluster_of(cluster.admin), [1]))
+        assert ["Producers are refused" in finding.what for finding in found] == [True]
         async with Producer(
             bootstrap_servers=cluster.bootstrap, request_timeout_ms=1_000, delivery_timeout_ms=2_000
         ) as producer:

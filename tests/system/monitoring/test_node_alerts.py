@@ -210,5 +210,6 @@ def test_a_disk_that_fills_raises_an_alert(tmp_path: Path) -> None:
                 assert served.produce("vitals", 1_020_000) == ErrorCode.NONE
             prometheus.expect("OttlaDiskAlmostFull", "OttlaDiskFull")
             assert served.produce("vitals") == ErrorCode.KAFKA_STORAGE_ERROR
+            assert run(["cluster", f"127.0.0.1:{node.port}"]) == 3
     finally:
         node.kill()

@@ -10,6 +10,7 @@ from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run
 from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, number_text, styled, suggestion_text, table
 from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.client.connecting.cluster import Cluster
+from ottla.overview import disks
 from ottla.overview.cluster.durability import BROKER_SETTING, TOPIC_SETTING, fetch_durability
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.findings import findings
@@ -43,8 +44,11 @@ def command(target: TargetCluster, **view: Any) -> int:
 
 async def _fetch(cluster: Cluster, copies: RemoteCopies, letters: DeadLetterTopics) -> ClusterState:
     state = await fetch_cluster(cluster)
+    responding = [node.id for node in state.brokers if node.alive and node.id not in state.silent_brokers]
+    short = [disk for disk in await disks.fetch_disks(cluster, responding) if disk.is_short]
     return replace(
         state,
+        full_disks=tuple(disks.findings(short)),
         dead_letters=tuple(await letters.findings(_COUNTING_S)),
         durability=await fetch_durability(cluster, state),
         tier_findings=await fetch_tier_findings(cluster, state, copies),

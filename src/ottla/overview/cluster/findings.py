@@ -18,7 +18,7 @@ _REMOTE_LOG_METADATA_REPLICAS = 3
 def findings(state: ClusterState) -> list[Finding]:
     """Return the problems of a cluster, the worst first."""
     found = [*_nodes(state), *_cut_off_brokers(state), *_controllers(state), *_partitions(state)]
-    found += [*_topics(state), *_backup(state)]
+    found += [*state.full_disks, *_topics(state), *_backup(state)]
     found += [*state.tier_findings, *_remote_log_metadata(state), *state.dead_letters]
     return sorted(found, key=lambda finding: finding.severity)
 

@@ -69,6 +69,7 @@ class ClusterState:
     """Nodes that copy the metadata without a vote. `nodes` has only the registered brokers among them."""
     tier_findings: Sequence[Finding] = ()
     """The result of `tier_findings`, if it was called."""
+    full_disks: tuple[Finding, ...] = ()
     dead_letters: tuple[Finding, ...] = ()
 
     @property

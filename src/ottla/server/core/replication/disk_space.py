@@ -1,7 +1,6 @@
 """Decides when producers are refused, so that full disks cost at most one broker.
 
-A log directory is *short* if its free bytes are below its reserve: a tenth of its own logs, and at most
-5 GiB. A share of the volume would refuse producers on any laptop that other files fill.
+A log directory is *short* if its free bytes are below its reserve (`protocol/disk_reserve.py`).
 
 Replicas get the same records, so their disks fill together. A leader therefore refuses producers as soon as
 any in-sync replica is short. The exception is a single short broker that the cluster can spare: it halts when
@@ -11,14 +10,13 @@ its disk is full, and the other brokers go on.
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from ottla.protocol.disk_reserve import RESERVE_BYTES_MAX, reserve_bytes
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.metadata.brokers import BrokersImage
 from ottla.server.core.replication.leader import LeaderReplica
 
-RESERVE_BYTES_MAX: Final = 5 * 2**30
-_LOG_BYTES_PER_RESERVED_BYTE: Final = 10
 _FILL_BYTES_PER_S_MAX: Final = 2**29
 CHECK_INTERVAL_S_MIN: Final = 1.0
 _CHECK_INTERVAL_S_MAX: Final = 15.0
@@ -56,7 +54,7 @@ class DiskSpace:
         """Replace the measurements of one broker."""
         before = self.shortages.pop(broker, {})
         for space in directories:
-            reserve = min(RESERVE_BYTES_MAX, sum(space.sizes.values()) // _LOG_BYTES_PER_RESERVED_BYTE)
+            reserve = reserve_bytes(sum(space.sizes.values()))
             if space.path in before:
                 reserve = max(reserve, before[space.path].reserve_bytes)
             if space.free_bytes < reserve:

@@ -4,13 +4,13 @@ import asyncio
 import logging
 from collections.abc import Callable, Sequence
 
+from ottla.protocol.disk_reserve import RESERVE_BYTES_MAX
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDirsRequest
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.replication.disk_space import (
     CHECK_INTERVAL_S_MIN,
-    RESERVE_BYTES_MAX,
     DirectorySpace,
     DiskSpace,
     check_interval_s,
