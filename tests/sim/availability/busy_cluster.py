@@ -42,7 +42,7 @@ class BusyCluster:
     def __init__(self, world: SimWorld, settings: Mapping[str, str], *, is_combined: bool) -> None:
         """Combined nodes have one broker listener. Other brokers have a second one for their peers."""
         self.world = world
-        voters = (1, 2, 3) if is_combined else (11, 12, 13)
+        voters = self._voters = (1, 2, 3) if is_combined else (11, 12, 13)
         machines = {
             number: _add_node(world, number, voters, settings) for number in sorted({1, 2, 3, *voters})
         }
@@ -69,6 +69,13 @@ class BusyCluster:
         await self.traffic.start(self.admin)
         await self.wait_for_all_flows()
         await asyncio.sleep(self.world.random.uniform(0, 2))
+
+    async def add_broker(self, number: int) -> SimMachine:
+        """Start a broker without replicas. `repair` does not restart it."""
+        machine = _add_node(self.world, number, self._voters, {})
+        machine.format(self.members.cluster_id, standalone=False)
+        await machine.start()
+        return machine
 
     def hang(self, *machines: SimMachine) -> None:
         for machine in machines:
@@ -144,7 +151,7 @@ def _add_node(
     host = f"node-{number}"
     ports = {"CONTROLLER": CONTROLLER_PORT} if number in voters else {"PEERS": 9094}
     roles = ["controller"] if number in voters else []
-    if number <= 3:
+    if number < 10:
         ports["CLIENTS"] = CLIENT_PORT
         roles.append("broker")
     properties = {

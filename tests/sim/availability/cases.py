@@ -53,6 +53,7 @@ CASES = [
     _SmallDisks(10, full_disks.three_disks_fill_one_after_the_other),
     _SmallDisks(10, full_disks.two_disks_fill_one_after_the_other),
     _SmallDisks(11, full_disks.only_one_disk_fills, no_harm=True),
+    _SmallDisks(11, full_disks.only_one_disk_fills_after_an_empty_broker_has_left, no_harm=True),
     _SmallDisks(12, full_disks.other_files_fill_96_percent_of_80_gib, no_harm=True, is_slow=False),
     _SmallDisks(13, full_disks.transactions_end_and_groups_commit_with_full_disks),
     _SmallDisks(13, full_disks.handlers_wait_for_full_disks_beyond_their_timeouts),

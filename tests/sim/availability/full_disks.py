@@ -80,6 +80,12 @@ async def only_one_disk_fills(cluster: BusyCluster) -> None:
     assert cluster.halts == 1
 
 
+async def only_one_disk_fills_after_an_empty_broker_has_left(cluster: BusyCluster) -> None:
+    retired = await cluster.add_broker(4)
+    await retired.stop()
+    await only_one_disk_fills(cluster)
+
+
 async def other_files_fill_96_percent_of_80_gib(cluster: BusyCluster) -> None:
     for broker in cluster.brokers:
         broker.disk.capacity_bytes = 80 * _GIB

@@ -147,7 +147,7 @@ class Surroundings:
     def __init__(self, host: CoordinatorHost) -> None:
         self.deadlines, self.now = host.deadlines, host.clock.now
         self.fsyncs = FsyncProgress()
-        self.space = DiskSpace(lambda: EMPTY.brokers)
+        self.space = DiskSpace(lambda: EMPTY)
 
     def traffic_of(self, topic: str) -> TopicTraffic:
         return TopicTraffic()

@@ -13,7 +13,7 @@ ORDERS = TopicPartition("orders", 0)
 
 @pytest.fixture
 def space() -> DiskSpace:
-    return DiskSpace(lambda: EMPTY.brokers)
+    return DiskSpace(lambda: EMPTY)
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,8 @@ from ottla.protocol.disk_reserve import RESERVE_BYTES_MAX, reserve_bytes
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.server.core.log.append_refused import AppendRefused
-from ottla.server.core.metadata.brokers import BrokersImage
+from ottla.server.core.metadata.image import MetadataImage
+from ottla.server.core.metadata.topics import TopicsImage
 from ottla.server.core.replication.leader import LeaderReplica
 
 _FILL_BYTES_PER_S_MAX: Final = 2**29
@@ -42,11 +43,14 @@ class Shortage(NamedTuple):
 class DiskSpace:
     """The short log directories of all brokers, according to their last responses."""
 
-    __slots__ = ("_brokers", "shortages")
+    __slots__ = ("_assigned", "_image", "_scanned", "shortages")
 
-    def __init__(self, brokers: Callable[[], BrokersImage]) -> None:
-        """`brokers` returns the brokers in the current metadata."""
-        self._brokers = brokers
+    def __init__(self, image: Callable[[], MetadataImage]) -> None:
+        """`image` returns the current metadata."""
+        self._image = image
+        self._scanned: TopicsImage | None = None
+        self._assigned: set[int] = set()
+        """The brokers that have a replica in the topics `_scanned`."""
         self.shortages: dict[int, dict[str, Shortage]] = {}
         """By broker and path. A broker without a short directory has no entry."""
 
@@ -75,8 +79,22 @@ class DiskSpace:
             )
 
     def _can_spare_one(self, leader: LeaderReplica) -> bool:
-        impaired = {*self.shortages, *(broker.id for broker in self._brokers().sorted() if broker.fenced)}
+        fenced = [broker.id for broker in self._image().brokers.sorted() if broker.fenced]
+        impaired = [broker for broker in {*self.shortages, *fenced} if self._has_replicas(broker)]
         return len(impaired) == 1 and len(leader.isr) > leader.min_isr
+
+    def _has_replicas(self, broker: int) -> bool:
+        """Return whether the cluster needs a broker. An emptied broker stays registered when it stops."""
+        topics = self._image().topics
+        if topics is not self._scanned:
+            self._scanned = topics
+            self._assigned = {
+                replica
+                for topic in topics.sorted_by_name()
+                for _, partition in topic.sorted_partitions()
+                for replica in partition.replicas
+            }
+        return broker in self._assigned
 
 
 def check_interval_s(directories: Sequence[DirectorySpace]) -> float:

@@ -69,7 +69,7 @@ class Partitions:
         """Traffic of topics that have left this broker, so that the broker's totals never decrease."""
         self.throttles = throttles(config)
         self.fsyncs = FsyncProgress()
-        self.space = DiskSpace(self._brokers)
+        self.space = DiskSpace(image)
         self.last_fetch_ms: dict[int, int] = {}
         """Monotonic time of the last fetch of each follower."""
         self._on_disk_failure = on_disk_failure
