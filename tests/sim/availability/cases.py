@@ -56,6 +56,7 @@ CASES = [
     _SmallDisks(11, full_disks.only_one_disk_fills_after_an_empty_broker_has_left, no_harm=True),
     _SmallDisks(12, full_disks.other_files_fill_96_percent_of_80_gib, no_harm=True, is_slow=False),
     _SmallDisks(13, full_disks.transactions_end_and_groups_commit_with_full_disks),
+    _SmallDisks(13, full_disks.a_refusal_ends_between_the_first_batches_of_a_producer, is_slow=False),
     _SmallDisks(13, full_disks.handlers_wait_for_full_disks_beyond_their_timeouts),
     _SmallDisks(13, full_disks.a_topic_is_deleted_from_full_disks),
     _SmallDisks(13, full_disks.records_are_deleted_from_full_disks),

@@ -8,9 +8,17 @@ from itertools import count
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.records import delete_records
+from ottla.client.core.call import Node
 from ottla.client.producer import Producer
-from ottla.protocol.errors import KafkaError
+from ottla.protocol.errors import ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
+from ottla.protocol.records.batch_builder import build_batch
+from ottla.protocol.records.records import Record
+from ottla.protocol.wire.messages.produce_request import (
+    PartitionProduceData,
+    ProduceRequest,
+    TopicProduceData,
+)
 from ottla.sim.machine import SimMachine
 from tests.sim.availability.busy_cluster import BusyCluster
 from tests.sim.availability.traffic import FLOWS, read
@@ -104,6 +112,30 @@ async def transactions_end_and_groups_commit_with_full_disks(cluster: BusyCluste
     async with Consumer("bills", bootstrap_servers=cluster.bootstrap, group_id="new") as consumer:
         await consumer.poll()
         await consumer.commit()
+
+
+async def a_refusal_ends_between_the_first_batches_of_a_producer(cluster: BusyCluster) -> None:
+    """Java's client and librdkafka have up to five batches of a partition in flight."""
+    await fill(cluster, [1, 2, 3])
+    for producer_id in (901, 902):
+        assert await _produce(cluster, producer_id, sequence=0) is ErrorCode.KAFKA_STORAGE_ERROR
+    await cluster.repair()
+    assert await _produce(cluster, 901, sequence=1) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    for sequence in (0, 1):
+        assert await _produce(cluster, 901, sequence=sequence) is ErrorCode.NONE
+    assert await _produce(cluster, 902, sequence=0, epoch=1) is ErrorCode.NONE, "it has given up its batch"
+    assert await _produce(cluster, 903, sequence=7) is ErrorCode.NONE, "it was never refused"
+
+
+async def _produce(cluster: BusyCluster, producer_id: int, *, sequence: int, epoch: int = 0) -> ErrorCode:
+    """Send one batch of an idempotent producer to broker 1."""
+    record = Record(offset=0, timestamp=0, key=None, value=b"dose")
+    batch = build_batch([record], producer_id=producer_id, producer_epoch=epoch, base_sequence=sequence)
+    topic = TopicProduceData(name=_BULK.topic, partition_data=[PartitionProduceData(index=0, records=batch)])
+    request = ProduceRequest(transactional_id=None, acks=-1, timeout_ms=5_000, topic_data=[topic])
+    channel = await cluster_of(cluster.admin).channel(Node(1))
+    response = await channel.request(request, version=11)
+    return ErrorCode(response.responses[0].partition_responses[0].error_code)
 
 
 async def handlers_wait_for_full_disks_beyond_their_timeouts(cluster: BusyCluster) -> None:

@@ -100,6 +100,8 @@ class ProducerState:
             if completed is not None:
                 staged.completed.append(completed)
         else:
+            if entry is None and origin is Origin.CLIENT:
+                self._refuse_overtaking(header)
             after = after_data(before, header, offset, origin, self.partition)
             if before.transaction_start != after.transaction_start:
                 staged.started[offset] = producer_id
@@ -186,6 +188,20 @@ class ProducerState:
     def _update(self, entries: dict[int, ProducerEntry]) -> None:
         self.producers.update(entries)
         self.snapshot.update(entries)
+
+    def _refuse_overtaking(self, header: BatchHeader) -> None:
+        """Refuse a batch of an unknown producer that must first retry an earlier batch."""
+        first = self._first_attempts.get(header.producer_id)
+        if (
+            first is not None
+            and first.epoch == header.producer_epoch
+            and first.sequence < header.base_sequence
+        ):
+            raise AppendRefused(
+                ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+                f"Producer {header.producer_id} must retry sequence number {first.sequence} in partition "
+                f"{self.partition} before {header.base_sequence}",
+            )
 
     def _refuse_old_epoch(self, entry: ProducerEntry | None, header: BatchHeader) -> None:
         """Refuse a batch of a fenced producer."""

@@ -20,6 +20,7 @@ from ottla.protocol.authorization import Operation, Resource, ResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset, ProducerIdAndEpoch, TopicPartition
 from ottla.protocol.records.batch import read_header
+from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.work import WithJobs
 from ottla.protocol.topics import is_internal
@@ -39,6 +40,7 @@ from ottla.protocol.wire.primitives import ProtocolError
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.partition_log import Appended, Origin
 from ottla.server.core.state_machine.deferred import Deferred, all_of
+from ottla.server.core.state_machine.now import Now
 from ottla.server.network.pause_reasons import PauseReason
 from ottla.server.requests.context import RequestContext
 from ottla.server.requests.data.checked_ahead import CheckedAhead, check_ahead
@@ -215,6 +217,7 @@ def _append(
         # As in Kafka, a batch that is too large or corrupt does not count as a failure of the topic.
         partition.traffic.produces += 1
         partition.traffic.failed_produces += refused.error not in _BEFORE_VALIDATION
+        _note_refusal(refused, records, partition=partition, now=now)
         return _refused_by_log(data.index, partition, refused)
     except OSError:
         return _error_result(data.index, ErrorCode.KAFKA_STORAGE_ERROR, None)
@@ -227,6 +230,16 @@ def _append(
     if deferred is not None:
         waiting.append((response, deferred))
     return response
+
+
+def _note_refusal(refused: AppendRefused, batch: Buffer, *, partition: Partition, now: Now) -> None:
+    """Keep a new producer's later batches behind a batch that was refused for lack of disk space."""
+    if refused.error is not ErrorCode.KAFKA_STORAGE_ERROR:
+        return
+    header = read_header(batch)
+    is_idempotent = header.has_producer and header.base_sequence >= 0
+    if is_idempotent and partition.log.producer(header.producer_id) is None:
+        partition.log.note_first_attempt(header, now)
 
 
 def _add_leaders(response: ProduceResponse, context: RequestContext) -> ProduceResponse:
