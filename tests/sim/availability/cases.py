@@ -95,6 +95,7 @@ CASES = [
     Case(21, silent_brokers.a_fetch_takes_long, is_slow=False),
     Case(21, silent_brokers.a_join_takes_long, settings={"group.initial.rebalance.delay.ms": "10000"}),
     Case(21, silent_brokers.a_quota_delays_a_producer),
+    Case(21, silent_brokers.a_quota_delays_acks_0_beyond_the_request_timeout),
     Case(21, silent_brokers.a_broker_is_slow),
     Case(21, silent_brokers.a_broker_is_slow_while_another_stops),
     Case(21, silent_brokers.the_only_broker_is_slow),

@@ -99,6 +99,19 @@ async def a_quota_delays_a_producer(cluster: BusyCluster) -> None:
             await producer.send("single", b"delayed")
 
 
+async def a_quota_delays_acks_0_beyond_the_request_timeout(cluster: BusyCluster) -> None:
+    await cluster.admin.create_topic(_NOTES.topic, 1, 3)
+    await cluster_of(cluster.admin).call(alter_quotas((("client-id", "fast"),), {"producer_byte_rate": 1e3}))
+    await asyncio.sleep(1)
+    values = [b"%2000d" % number for number in range(32)]
+    async with Producer(bootstrap_servers=cluster.bootstrap, client_id="fast", acks=0) as producer:
+        for value in values:
+            await producer.send(_NOTES.topic, value)
+            await asyncio.sleep(0.1)
+        await asyncio.sleep(15)
+    assert len(await read(cluster.bootstrap, _NOTES, set(values))) == len(values)
+
+
 async def a_broker_is_slow(cluster: BusyCluster) -> None:
     await cluster.admin.create_topic(_NOTES.topic, assignment={0: [1]})
     async with Producer(bootstrap_servers=cluster.bootstrap, acks=1) as producer:

@@ -213,19 +213,23 @@ class Sender:
         version = channel.connection.version_of(request)
         if send.version_max is not None:
             version = min(version, send.version_max)
-        timeout_s = settings.request_timeout_ms / 1000
         if settings.acks == 0:
-            await self._check_alive(send.node, channel, timeout_s)
+            await self._check_alive(send.node, channel)
             channel.send_oneway(request, version=version)
             return None
+        timeout_s = settings.request_timeout_ms / 1000
         response: ProduceResponse = await channel.request(request, version=version, timeout_s=timeout_s)
         metrics.measure("produce.throttle.time", response.throttle_time_ms)
         return response
 
-    async def _check_alive(self, node: int, channel: Channel, timeout_s: float) -> None:
-        """Wait for a response now and then, or acks=0 would write to a dead host for minutes."""
+    async def _check_alive(self, node: int, channel: Channel) -> None:
+        """Wait for a response now and then, or acks=0 would write to a dead host for minutes.
+
+        The response follows all earlier records, which a quota can delay beyond `request_timeout_ms`. Closing
+        the connection would lose them. If the broker is dead, `SecondOpinion` ends the wait.
+        """
         if self._time_ms() >= self._alive_until_ms.setdefault(node, self._time_ms() + _ALIVE_MS):
-            await channel.request(metadata_request([]), timeout_s=timeout_s)
+            await channel.request(metadata_request([]), timeout_s=self._settings.delivery_timeout_ms / 1000)
             self._alive_until_ms[node] = self._time_ms() + _ALIVE_MS
 
     def _time_ms(self) -> int:
