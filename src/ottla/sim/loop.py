@@ -99,7 +99,8 @@ class SimLoop(asyncio.SelectorEventLoop):
 
     async def on(self, host: str, work: Coroutine[Any, Any, Result]) -> Result:
         """Run a coroutine as code of `host`."""
-        return await self.create_task(work, context=context_of(host))
+        task: asyncio.Task[Result] = self.create_task(work, context=context_of(host))
+        return await task
 
     def create_task(self, coro: Any, **options: Any) -> "asyncio.Task[Any]":
         task = super().create_task(coro, **options)

@@ -20,7 +20,7 @@ SECOND = timedelta(seconds=1)
     ids=["is skipped at once", "waits in an outage", "is retried if it would end the application"],
 )
 def test_the_next_record_of_a_skipped_key(error: type[Exception], results: object) -> None:
-    errors = [ValueError, ValueError, error]
+    errors: list[type[Exception]] = [ValueError, ValueError, error]
 
     def step(pulse: int) -> int:
         if errors:
