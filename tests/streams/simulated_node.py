@@ -26,9 +26,10 @@ class SimulatedNode:
         self.world, self.producer = world, producer
         self.processes: list[SimProcess] = []
 
-    async def start(self, app: App) -> SimProcess:
+    async def start(self, app: App, *, is_paused: bool = False) -> SimProcess:
         name = f"process-{len(self.processes) + 1}"
         self.processes.append(SimProcess(self.world, name, app.topology, app.settings, self.world.wall_s))
+        self.processes[-1].is_paused = is_paused
         await self.settle()
         return self.processes[-1]
 

@@ -81,20 +81,73 @@ def test_a_new_version_is_not_ready_without_its_output_topic() -> None:
     with_a_node(check, {"auto.create.topics.enable": "false"})
 
 
+WITH_ACLS = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+}
+
+
+async def allow_only(operation: Operation, topic: str, principal: str = "User:ANONYMOUS") -> None:
+    resource = ResourceType.TOPIC, topic, PatternType.LITERAL
+    async with Admin(bootstrap_servers=SERVERS) as admin:
+        await admin.create_acls([Acl(*resource, principal, "*", operation, PermissionType.ALLOW)])
+
+
 @pytest.mark.parametrize(("operation", "topic"), [("READ", BEDS.name), ("WRITE", OUT.name)])
 def test_a_new_version_without_a_permission_exits_before_it_is_ready(operation: str, topic: str) -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name, BEDS.name, OUT.name)
         await node.start(counting("counts"))
-        resource = ResourceType.TOPIC, topic, PatternType.LITERAL
-        async with Admin(bootstrap_servers=SERVERS) as admin:
-            await admin.create_acls(
-                [Acl(*resource, "User:ANONYMOUS", "*", Operation.DESCRIBE, PermissionType.ALLOW)]
-            )
+        await allow_only(Operation.DESCRIBE, topic)
         new = counting("counts")
         new.stream(BEDS).to(OUT)
         with pytest.raises(TopologyError, match=f"permission {operation} for {topic}"):
             await node.start(new)
 
-    authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-    with_a_node(check, {"authorizer.class.name": authorizer, "allow.everyone.if.no.acl.found": "true"})
+    with_a_node(check, WITH_ACLS)
+
+
+@pytest.mark.parametrize("topic", [BEDS.name, "failed"])
+def test_a_version_that_can_join_the_old_one_checks_its_outputs_and_dead_letters(topic: str) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, topic)
+        await allow_only(Operation.READ, topic)
+        await node.start(counting("counts"))
+        new = counting("counts", dead_letter_topic="failed")
+        new.stream(PULSES).to(BEDS)
+        with pytest.raises(TopologyError, match=f"permission WRITE for {topic}"):
+            await node.start(new)
+
+    with_a_node(check, WITH_ACLS)
+
+
+@pytest.mark.parametrize("topic", ["hidden", "invalid name"])
+def test_a_new_version_is_not_ready_with_an_output_that_brokers_would_refuse_to_create(topic: str) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await allow_only(Operation.WRITE, "hidden", "User:another")
+        await node.start(counting("counts"))
+        new = counting("counts", "more")
+        new.stream(PULSES).to(Topic(topic, key=str, value=int))
+        assert f"not found yet: [{topic}]" in str((await node.start(new)).runner.health)
+
+    with_a_node(check, WITH_ACLS)
+
+
+@pytest.mark.parametrize("new_stores", [["counts"], ["counts", "more"]])
+def test_a_version_whose_table_has_grown_exits_before_it_is_ready(new_stores: list[str]) -> None:
+    def with_table(app: App) -> App:
+        app.stream(PULSES).merge(app.table(BEDS, name="beds").to_stream())
+        return app
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, partitions=2)
+        await node.create(BEDS.name)
+        await node.start(with_table(counting("counts")))
+        node.processes.clear()  # the old version exits too, once it notices the new partition
+        await node.grow(BEDS.name, partitions=2)
+        with pytest.raises(TopologyError, match="Keys have moved"):
+            await node.start(with_table(counting(*new_stores)))
+        assert not node.processes[-1].runner.running.is_set()
+
+    with_a_node(check)

@@ -547,16 +547,17 @@ def test_a_record_for_a_read_only_topic_is_skipped_only_if_it_has_chosen_the_top
     async def check(node: SimulatedNode) -> None:
         await prepare(node, [1, -2, 3])
         await node.create(archive.name)
+        process = await node.start(app, is_paused=True)  # a start without the permission would be refused
         async with Admin(bootstrap_servers=SERVERS) as admin:
             await admin.create_acls([reading])
         await node.settle()
+        process.is_paused = False
         if is_chosen:
-            await node.start(app)
             assert set(await values(node)) == {1, 3}
             assert await values(node, FAILED) == [-2]
         else:
             with pytest.raises(ApiError, match="archive"):
-                await node.start(app)
+                await node.settle()
 
     with_a_node(
         check, {"authorizer.class.name": STANDARD_AUTHORIZER, "allow.everyone.if.no.acl.found": "true"}

@@ -2,27 +2,17 @@
 
 import asyncio
 import logging
-from collections import defaultdict
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from ottla.client.administering.offsets import find_offsets
-from ottla.client.connecting.cluster import Cluster, cluster_of
 from ottla.client.consumer import Consumer
-from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.consumer.settings import LATEST
 from ottla.client.runtime.background import Background
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.tasks.task import StreamTask
-from ottla.streams.tasks.waiting_records import partition_of
-from ottla.streams.topology.graph import Topology
-from ottla.streams.topology.ordering import joined_tables
 
 _STALL_S: Final = 0.5
 """After this time without a poll, the end offsets that the consumer knows are out of date."""
-_LOOKUP_WAIT_S: Final = 0.1
-"""How long all tasks wait for the ends of tables. After that, only the tasks of these tables wait."""
 _RETRY_S: Final = 1
 _log = logging.getLogger("ottla.streams")
 
@@ -34,27 +24,15 @@ class InputEnds:
     records of one input can arrive before the consumer learns that another input has older records. The task
     would then process records out of timestamp order. To prevent this, the end offsets are looked up again
     after such a stall.
-
-    Even without a stall, a record can arrive before a row that was written just before it, because the two
-    come in different fetches. So the end of a join's table is looked up whenever its stream has new records.
     """
 
-    def __init__(
-        self,
-        topology: Topology,
-        consumer: Consumer[bytes | None, bytes | None],
-        cluster: Cluster,
-        background: Background,
-    ) -> None:
-        """No fetch may wait on the connections of `cluster`."""
-        self._tables = joined_tables(topology) if topology.waits_for_inputs else {}
-        self._cluster = cluster
+    def __init__(self, consumer: Consumer[bytes | None, bytes | None], background: Background) -> None:
         self._consumer = consumer
         self._background = background
         self._now_s = asyncio.get_running_loop().time
         self._polled_s = self._now_s()
         self._ends: dict[TopicPartition, int] = {}
-        """The end offsets that were last looked up."""
+        """The end offsets that were looked up after the last stall."""
         self._unknown: set[TopicPartition] = set()
         """The partitions whose ends are being looked up."""
         self.has_news = False
@@ -77,34 +55,15 @@ class InputEnds:
         for task in tasks:
             if len(inputs := task.inputs()) > 1 and self._unknown.isdisjoint(inputs):
                 self._unknown.update(inputs)
-                self._background.start(self._look_up(inputs))
+                self._background.start(self._look_up(task.id, inputs))
 
-    async def look_up_tables(self, records: Sequence[RawRecord]) -> None:
-        """Look up the ends of the tables with which these polled records are joined."""
-        if not self._tables or self.has_news:  # tasks must get to use a slow lookup before the next begins
-            return
-        tables = {
-            TopicPartition(table, index)
-            for topic, index in set(map(partition_of, records))
-            for table in self._tables.get(topic, ())
-        }
-        by_leader = defaultdict[int, list[TopicPartition]](list)
-        for partition in sorted(tables.intersection(self._consumer.assignment) - self._unknown):
-            by_leader[cluster_of(self._consumer).view.leader(partition)].append(partition)
-            self._unknown.add(partition)
-        if lookups := [self._background.start(self._look_up(inputs)) for inputs in by_leader.values()]:
-            await asyncio.wait(lookups, timeout=_LOOKUP_WAIT_S)
-
-    async def _look_up(self, inputs: Sequence[TopicPartition]) -> None:
+    async def _look_up(self, task_id: str, inputs: Sequence[TopicPartition]) -> None:
         while True:
             try:
-                found = await find_offsets(self._cluster, dict.fromkeys(inputs, LATEST), read_committed=True)
-                self._ends |= {partition: end.offset for partition, end in found.complete().items()}
+                self._ends |= await self._consumer.end_offsets(inputs)
                 break
             except KafkaError as error:
-                _log.warning(
-                    "Can't find the ends of %s. Trying again: %s", ", ".join(map(str, inputs)), error
-                )
+                _log.warning("Task %s can't find the ends of its inputs, and tries again: %s", task_id, error)
                 await asyncio.sleep(_RETRY_S)
         self._unknown.difference_update(inputs)
         self.has_news = True

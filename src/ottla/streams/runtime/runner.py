@@ -77,7 +77,7 @@ from ottla.streams.topics.offset_ranges import POSITION_LOST
 from ottla.streams.topics.output_topics import OutputTopics
 from ottla.streams.topics.partition_counts import exists, refresh_regularly
 from ottla.streams.topics.start_offsets import StartOffsets
-from ottla.streams.topics.takeover import check_takeover
+from ottla.streams.topics.takeover import check_takeover, check_tasks
 from ottla.streams.topics.upgrades import (
     check_tables_are_complete,
     extend_changelogs,
@@ -398,6 +398,9 @@ class Runner:
         metadata = decode_metadata(commit.metadata for commit in committed.values())
         check_formats(self._topology, metadata)
         check_tables_are_complete(self._topology, committed, cluster_of(consumers[0]).address)
+        await outlast_outages(
+            partial(check_tasks, cluster_of(consumers[0]), self._topology, self._settings, committed)
+        )
         await extend_changelogs(cluster_of(consumers[0]), self._topology, metadata)
         self._removed_repartitions = removed_repartitions(self._topology, committed)
         if self._path is not None and self._settings.state_cleanup_dir_max_age_ms is not None:

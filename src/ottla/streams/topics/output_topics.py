@@ -7,10 +7,12 @@ from typing import Final
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import describe_configs
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
-from ottla.protocol.errors import KafkaError
+from ottla.protocol.errors import ErrorCode, KafkaError
 from ottla.streams.topology.graph import Sink, Topology
 
 _RETRY_S: Final = 2
+_REFUSED: Final = (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.INVALID_TOPIC_EXCEPTION)
+"""The errors of topics that a write would not create."""
 
 
 class OutputTopics:
@@ -33,7 +35,7 @@ class OutputTopics:
                 view = await cluster.refresh(self._missing)
                 self._missing = [topic for topic in self._missing if not view.partitions_of(topic)]
                 if self._missing and await _creates_topics(cluster):
-                    self._missing = []
+                    self._missing = [topic for topic in self._missing if view.topics[topic].error in _REFUSED]
             await asyncio.sleep(_RETRY_S)
 
 

@@ -164,11 +164,8 @@ class StartOffsets:
             is_continued=bool(committed or metadata.times) or task in self._former_inputs,
         )
 
-    async def check_all(self, task_counts: Mapping[int, int]) -> None:
-        """Raise the TopologyError that `find` would raise for any task. The counts are by sub-topology."""
-        for topic, writer in self._writers.items():
-            _check_writers(topic, task_counts[writer.id])
-        committed = await self._cluster.call(fetch_offsets(self._topology.application_id, None))
+    async def check_tables(self, committed: Mapping[TopicPartition, CommittedOffset]) -> None:
+        """Raise the TopologyError that `find` would raise for a table of any task."""
         for subtopology in self._topology.subtopologies():
             if subtopology.is_global:
                 continue
@@ -189,7 +186,7 @@ class StartOffsets:
                 if writers := count_tasks(view, self._topology, writer):
                     break
             await self._cluster.back_off(failures)
-        _check_writers(topic, writers)
+        check_writers(topic, writers)
         return writers
 
     async def _with_moved_times(self, task: TaskId, metadata: OffsetMetadata) -> OffsetMetadata:
@@ -318,7 +315,8 @@ class StartOffsets:
         return topic in counts and counts[topic] <= number
 
 
-def _check_writers(topic: str, writers: int) -> None:
+def check_writers(topic: str, writers: int) -> None:
+    """Raise TopologyError if too many tasks write an ordered topic."""
     if writers > WRITERS_MAX:
         raise TopologyError(_TOO_MANY_WRITERS.format(topic, writers, WRITERS_MAX))
 

@@ -4,23 +4,48 @@ The coordinator checks a topology only when the old version has left, and a task
 it starts. An orchestrator has stopped the old version by then. So these checks are made in advance too.
 """
 
+from collections.abc import Mapping
+
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.admin.permissions import permissions_by_topic
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT, create_topic
 from ottla.ottla_command import tool_command
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.ids import TopicPartition
 from ottla.protocol.streams_topic_plan import plan_topics
 from ottla.protocol.streams_topology import InternalTopic, topology_of
 from ottla.streams.group.problems import Problem, ProblemCode
 from ottla.streams.group.topology_message import topology_message
 from ottla.streams.settings import StreamsSettings
-from ottla.streams.topics.start_offsets import StartOffsets
+from ottla.streams.topics.start_offsets import StartOffsets, check_writers
 from ottla.streams.topology.graph import Sink, Topology, TopologyError
+from ottla.streams.topology.ordering import ordered_topics
+
+
+async def check_tasks(
+    cluster: Cluster,
+    topology: Topology,
+    settings: StreamsSettings,
+    committed: Mapping[TopicPartition, CommittedOffset],
+) -> None:
+    """Raise TopologyError if a permission or a table's input would end a task. Raises CallTimedOut.
+
+    Every start needs this. A version with the same inputs and stores joins the group of the old one at once,
+    and is ready before it has a task.
+    """
+    inputs = topology_of(topology_message(topology, settings)).topics
+    outputs = {topology.topic(node.topic) for node in topology.nodes.values() if isinstance(node, Sink)}
+    if settings.dead_letter_topic:
+        outputs.add(settings.dead_letter_topic)
+    await _check_permission(cluster, Operation.READ, inputs)
+    await _check_permission(cluster, Operation.WRITE, outputs | topology.internal_topics())
+    await StartOffsets(cluster, topology, settings.auto_offset_reset, committed).check_tables(committed)
 
 
 async def check_takeover(cluster: Cluster, topology: Topology, settings: StreamsSettings) -> None:
-    """Raise TopologyError if the topics would end this version. Changes nothing. Raises CallTimedOut."""
+    """Raise TopologyError if the partitions don't fit this version. Changes nothing. Raises CallTimedOut."""
     described = topology_of(topology_message(topology, settings))
     view = await cluster.refresh(sorted(described.topics))
     plan = plan_topics(described, lambda topic: len(view.partitions_of(topic)) or None)
@@ -29,11 +54,8 @@ async def check_takeover(cluster: Cluster, topology: Topology, settings: Streams
         raise TopologyError(problem.text(tool_command("topics")))
     for topic in plan.missing:
         await _check_creation(cluster, topic)
-    outputs = {topology.topic(node.topic) for node in topology.nodes.values() if isinstance(node, Sink)}
-    await _check_permission(cluster, Operation.READ, described.topics)
-    await _check_permission(cluster, Operation.WRITE, outputs | topology.internal_topics())
-    task_counts = {int(id_): count for id_, count in plan.task_counts.items()}
-    await StartOffsets(cluster, topology, settings.auto_offset_reset, committed={}).check_all(task_counts)
+    for name, writer in ordered_topics(topology).items():
+        check_writers(name, plan.task_counts[str(writer.id)])
 
 
 async def _check_creation(cluster: Cluster, topic: InternalTopic) -> None:
