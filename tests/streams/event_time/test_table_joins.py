@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from ottla.client import Producer
 from ottla.streams import App, Topic
 from ottla.streams.topology.ordering import tables_first
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
@@ -66,3 +67,44 @@ def test_a_record_waits_for_an_earlier_row_whose_fetch_is_slower() -> None:
             assert len(await ward.read(expected, within_s=5)) == expected
 
     simulate(check, brokers=3)
+
+
+@pytest.mark.integration
+def test_a_table_that_keeps_growing_does_not_starve_its_stream() -> None:
+    async def check(ward: SimulatedWard) -> None:
+        await ward.create(ORDERS, BEDS)
+        app = ward.app()
+        joined: list[str] = []
+        beds = app.table(BEDS, timestamp=lambda _: 0)
+        app.stream(ORDERS).join(beds, max).foreach(lambda key, _: joined.append(key))
+        process = ward.run(app)
+        await asyncio.sleep(3)
+        for host in ward.world.machines:
+            ward.world.network.slow_routes |= dict.fromkeys(process.routes_to(host), 0.02)
+        for number in range(400):
+            await ward.producer.enqueue(BEDS, number, key=str(number))
+            await ward.producer.enqueue(ORDERS, number, key=str(number))
+            await asyncio.sleep(0.005)
+        assert len(joined) > 200
+        await asyncio.sleep(2)
+        assert len(joined) == 400
+
+    simulate(check)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("open_s", "bed"), [(0.5, 8), (2, 7)])
+def test_a_record_waits_up_to_a_second_for_the_commit_marker_of_a_row(open_s: float, bed: int) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(ORDERS.name, BEDS.name)
+        await node.send(BEDS, ana=7)
+        app = App("ward", bootstrap_servers=SERVERS)
+        app.stream(ORDERS).join(app.table(BEDS), max, value=int).to(RESULTS)
+        await node.start(app)
+        async with Producer(bootstrap_servers=SERVERS, transactional_id="beds") as beds, beds.transaction():
+            await beds.send(BEDS, 8, key="ana")
+            await node.send(ORDERS, ana=1)
+            await asyncio.sleep(open_s)
+        assert await node.read(RESULTS) == [("ana", bed)]
+
+    with_a_node(check)

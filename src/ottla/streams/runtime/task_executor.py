@@ -47,6 +47,7 @@ from ottla.streams.runtime.metrics import StreamsMetrics
 from ottla.streams.runtime.order_checks import OrderChecks
 from ottla.streams.runtime.replay_queue import DeadLetterReplays
 from ottla.streams.runtime.retries import Retries
+from ottla.streams.runtime.table_ends import TableEnds
 from ottla.streams.runtime.task_feeder import TaskFeeder
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.segments import TIME_MAX
@@ -119,7 +120,8 @@ class TaskExecutor:
         self._supervision = supervision
         self._progress = supervision.progress
         self._polled_s = self._now_s()
-        self._ends = InputEnds(topology, consumer, offsets_cluster, background)
+        self._ends = InputEnds(consumer, background)
+        self._table_ends = TableEnds(topology, offsets_cluster, background)
         self._is_at_end = self._ends.is_at_end if topology.waits_for_inputs else lambda _: True
         self._reader = InputReader(consumer)
         self._idle_checks = IdleChecks(topology, offsets_cluster, background)
@@ -157,7 +159,7 @@ class TaskExecutor:
         """Replace the running tasks. A task that stays keeps its fetched records."""
         assert not self._is_in_transaction, "tasks start and stop only between transactions"
         before = self._feeders
-        self._feeders = {task: before.get(task) or TaskFeeder(task, self._supervision) for task in tasks}
+        self._feeders = {task: before.get(task) or self._create_feeder(task) for task in tasks}
         self._turns = deque(self._feeders.values())
         self._changed_tasks = {task: None for task in self._changed_tasks if task in self._feeders}
         self._changed_tasks |= {
@@ -168,6 +170,11 @@ class TaskExecutor:
         }
         self._metrics.set_tasks(self._feeders)
         self._replays.set_tasks(self._feeders)
+
+    def _create_feeder(self, task: StreamTask) -> TaskFeeder:
+        feeder = TaskFeeder(task, self._supervision)
+        self._table_ends.add_waits(feeder.waiting)
+        return feeder
 
     async def poll(self, timeout_ms: int) -> bool:
         """Wait for records or a timer, at most `timeout_ms`. Returns whether `run_transaction` has work."""
@@ -193,7 +200,7 @@ class TaskExecutor:
         self._partitioners.check(records)
         moved = self._reader.distribute(records, self._feeders)
         self._changed_tasks |= {task: None for task in moved if not task.pipeline.is_halted}
-        await self._ends.look_up_tables(records)
+        await self._table_ends.after_poll(feeders)
         return self._has_work()
 
     @property

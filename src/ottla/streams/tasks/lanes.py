@@ -111,6 +111,11 @@ class Lanes:
         """The first unprocessed offset of the partition."""
         return min(self.offsets)
 
+    @property
+    def read_to(self) -> int:
+        """The offset after all records that were fetched. Unlike `position`, it never moves back."""
+        return max(lane.read_to for lane in self._lanes)
+
     def expect(self, writers: int, end: int) -> None:
         """Note the result of a check: the number of writers, and the end of the partition."""
         self._writers = max(self._writers, writers)

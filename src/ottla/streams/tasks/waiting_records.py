@@ -10,6 +10,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.tasks.lanes import Hold, Lanes
+from ottla.streams.tasks.table_waits import TableWait
 
 partition_of: Final = itemgetter(0, 1)
 """Returns the topic and partition of a record."""
@@ -22,6 +23,8 @@ class WaitingRecords:
         self, lanes: Mapping[TopicPartition, Lanes], timestamp_of: Callable[[RawRecord], int] | None = None
     ) -> None:
         self.lanes = lanes
+        self.table_waits: dict[TopicPartition, TableWait] = {}
+        """For the inputs that feed the table of a join."""
         self._timestamp_of = timestamp_of or attrgetter("timestamp")
         self._covered = {partition.topic: 0 for partition in lanes}
         """By topic, the offset before which the last check covers the records."""
@@ -44,8 +47,15 @@ class WaitingRecords:
 
         A partition can have older records that were not fetched yet. Until they are fetched, the records of
         the other partitions wait (KIP-695). `is_at_end` returns whether all records of a partition were
-        fetched. In the same way, records wait for the empty lane of a writer.
+        fetched. In the same way, records wait for the empty lane of a writer, and for a `TableWait`.
         """
+        ready = self._merge(is_at_end, count_max)
+        for table, wait in self.table_waits.items():
+            if wait.has_uncovered:
+                ready = _before_held(ready, wait, table.topic, queued_rows=self.lanes[table].count)
+        return ready
+
+    def _merge(self, is_at_end: Callable[[TopicPartition], bool], count_max: int) -> Sequence[RawRecord]:
         self.first = None
         self.uncovered_ms = None
         if not self:
@@ -96,3 +106,15 @@ class WaitingRecords:
         for lanes in self.lanes.values():
             lanes.remove(ids)
         return {partition: lanes.offset for partition, lanes in self.lanes.items()}
+
+
+def _before_held(
+    ready: Sequence[RawRecord], wait: TableWait, table: str, queued_rows: int
+) -> Sequence[RawRecord]:
+    """Return the records before the first one that `wait` holds. One that precedes a queued row is free."""
+    for index, record in enumerate(ready):
+        if record.topic == table:
+            queued_rows -= 1
+        elif not queued_rows and wait.holds(record):
+            return ready[:index]
+    return ready
