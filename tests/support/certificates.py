@@ -1,6 +1,7 @@
-"""Certificates for tests: an authority, a server at 127.0.0.1, and a client."""
+"""Certificates for tests: an authority, a server, and a client."""
 
 import subprocess
+from collections.abc import Iterable
 from pathlib import Path
 from typing import NamedTuple
 
@@ -13,14 +14,15 @@ class Certificates(NamedTuple):
     client: Path
 
 
-def create_certificates(directory: Path) -> Certificates:
+def create_certificates(directory: Path, server_addresses: Iterable[str] = ("127.0.0.1",)) -> Certificates:
+    names = ",".join(f"IP:{address}" for address in server_addresses)
     authority, key = directory / "authority.pem", directory / "authority.key"
     usage = ("-addext", "keyUsage=critical,keyCertSign,cRLSign")  # Python demands it from 3.13 on
     _openssl("req", "-x509", "-subj", "/CN=Test authority", *usage, *_new_key(key), "-out", str(authority))
     signed_by = ("-CA", str(authority), "-CAkey", str(key), "-addext", "basicConstraints=critical,CA:FALSE")
     return Certificates(
         authority,
-        _create(directory / "server.pem", *signed_by, "-addext", "subjectAltName=IP:127.0.0.1"),
+        _create(directory / "server.pem", *signed_by, "-addext", f"subjectAltName={names}"),
         _create(directory / "client.pem", *signed_by),
     )
 

@@ -27,6 +27,8 @@ class OttlaNode:
     port: int = 0
     environment: dict[str, str] = field(default_factory=dict)
     """Environment variables in addition to those of the test."""
+    launcher: Sequence[str] = field(default=(), init=False)
+    """A command that executes the node's command, such as `nsenter`."""
     process: "subprocess.Popen[bytes] | None" = field(default=None, init=False)
     _output_start: int = field(default=0, init=False)
 
@@ -65,7 +67,8 @@ class OttlaNode:
         with self.output.open("ab") as output:
             self._output_start = output.tell()
             environment = {**os.environ, "PYTHONPATH": sources(), **self.environment}
-            self.process = subprocess.Popen(self.command(), stdout=output, stderr=output, env=environment)
+            command = [*self.launcher, *self.command()]
+            self.process = subprocess.Popen(command, stdout=output, stderr=output, env=environment)
 
     def wait_until_started(self, timeout_s: float = 30) -> None:
         assert self.process is not None, "the node was started"
