@@ -34,6 +34,7 @@ _SUBJECTS = {
     "tests/sim": "Simulated clusters with crashes, power cuts, failing disks and broken networks",
     "tests/sim/test_planted_bugs.py": "The simulation finds bugs that are added on purpose",
     "tests/streams": "Streams gives the results of Kafka Streams, also with failures",
+    "tests/system/availability": "Clients continue when a real broker loses its power, network or disk",
     "tests/system/chaos": "Real nodes are killed, paused and disconnected while clients use them",
     "tests/system/clients": "Client libraries in other languages, and frameworks",
     "tests/system/connect": "Real Connect workers, with failures and beside Java's worker",
