@@ -1,135 +1,115 @@
-"""Measure how long a node failure interrupts a cluster with default timeouts: `python -m bench.failover`.
+"""Measure how long each failure interrupts applications: `python -m bench.failover`.
 
-The result is the longest pause between two acknowledgements for a producer (acks=all, three replicas) or for
-an admin client that changes topic configurations. `--apache` measures Apache Kafka.
+Three controllers and three brokers have the settings for production. A result is the longest time in which no
+record of one partition gets from a producer to a consumer, while the failure lasts. Failures of power,
+networks and disks need root, iproute2, nftables and xfsprogs.
 
-Clients notice a new leader late: librdkafka refreshes its metadata when a connection breaks, and then only
-every second. With `--refresh-ms 200` (its topic.metadata.refresh.interval.ms) it notices the leader sooner.
+docs/operations/high-availability.md has the results.
 """
 
 import argparse
-import os
-import signal
+import math
 import tempfile
 import time
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
-from itertools import count
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager
+from functools import partial
 from pathlib import Path
-from statistics import median
-from unittest.mock import patch
+from typing import NamedTuple
 
-from tests.support.nodes.our_cluster import OurCluster, our_cluster
-from tests.support.nodes.replicated import Replicated
-from tests.support.waiting import wait_until
+from tests.system.availability import failures
+from tests.system.availability.deployment import BROKERS, CONTROLLERS, Deployment, deployed
+from tests.system.availability.machines import why_impossible
+from tests.system.availability.traffic import PAUSE_MAX_S, steady_traffic
 
 from bench.contenders import ApacheKafka
-from bench.pulse import Pulse, changing, producing
-
-_CALM_S = 3.0
-"""Time for the cluster and the client to reach a steady state before the fault."""
-_runs = count()
 
 
-@dataclass(frozen=True)
-class Case:
-    """A fault: the signal, the node that receives it, and whether nodes are combined."""
+class Case(NamedTuple):
+    """A row of the results."""
 
     title: str
-    victim: str
-    fault: signal.Signals
-    combined: bool = False
+    failure: Callable[[Deployment], AbstractContextManager[None]]
+    needs_machines: bool = False
+    watch_s: float = 3
+    """The time within which the failure begins to interrupt clients, if it does."""
+
+
+class Result(NamedTuple):
+    """One run of a case."""
+
+    pauses_s: dict[str, float]
+    """The longest pause, by client library."""
+    halted_brokers: int
 
 
 CASES = {
-    "controller": Case(
-        "kill -9 of the active controller, for changes of metadata", "controller", signal.SIGKILL
+    "restart": Case("A broker is stopped", failures.shutdown),
+    "crash": Case("A broker crashes", failures.crash),
+    "controller": Case("The active controller crashes", failures.controller_crash),
+    "freeze": Case("A broker freezes for 4 s", failures.short_freeze),
+    "power": Case("A broker loses power", failures.power_loss, needs_machines=True),
+    "power-both": Case(
+        "A broker and the active controller lose power",
+        partial(failures.power_loss, with_controller=True),
+        needs_machines=True,
     ),
-    "broker": Case("kill -9 of a broker that leads", "leader", signal.SIGKILL),
-    "combined": Case("kill -9 of the active controller that leads", "both", signal.SIGKILL, True),
-    "restart": Case("SIGTERM of the active controller that leads", "both", signal.SIGTERM, True),
-    "frozen": Case("SIGSTOP of the active controller that leads", "both", signal.SIGSTOP, True),
-    "frozen-broker": Case("SIGSTOP of a broker that leads", "leader", signal.SIGSTOP),
+    "cut": Case(
+        "A broker is cut from the controllers", failures.cut_from_controllers, needs_machines=True, watch_s=15
+    ),
+    "hang": Case("A leader's disk hangs", failures.hanging_disk, needs_machines=True),
+    "full": Case("All disks fill up", failures.full_disks, needs_machines=True),
 }
+_APACHE_NODES = {"ottla": (), "apache": BROKERS + CONTROLLERS}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("cases", nargs="*", metavar="CASE", help=f"of {', '.join(CASES)}; all by default")
-    parser.add_argument("--runs", type=int, default=10)
-    parser.add_argument("--apache", action="store_true", help="measure Apache Kafka instead")
-    parser.add_argument(
-        "--refresh-ms",
-        type=int,
-        default=300_000,
-        help="interval at which the producer refreshes its metadata",
-    )
+    parser.add_argument("--runs", type=int, default=1, help="how often each failure occurs")
+    parser.add_argument("--only", choices=_APACHE_NODES, help="measure only Ottla, or only Apache Kafka")
     options = parser.parse_args()
-    for name in options.cases or CASES:
-        case = CASES[name]
-        with running_cluster(case, apache=options.apache) as cluster:
-            pauses = [longest_pause(cluster, case, options.refresh_ms) for _ in range(options.runs)]
-        summary = f"p50 {median(pauses):6.2f} s   max {max(pauses):6.2f} s"
-        print(f"{case.title:60}{summary}   {' '.join(f'{pause:.2f}' for pause in pauses)}", flush=True)
+    if unknown := set(options.cases) - set(CASES):
+        parser.error(f"unknown cases: {', '.join(sorted(unknown))}")
+    cases = [CASES[name] for name in options.cases or CASES]
+    if any(case.needs_machines for case in cases) and (reason := why_impossible()):
+        possible = " ".join(name for name, case in CASES.items() if not case.needs_machines)
+        parser.error(f"{reason}. These cases can run: {possible}")
+    if options.only != "ottla" and (reason := ApacheKafka.prepare()):
+        parser.error(f"Apache Kafka can't run: {reason}. To leave it out, add `--only ottla`")
+    for server in [options.only] if options.only else _APACHE_NODES:
+        _report(server, cases, options.runs)
 
 
-@contextmanager
-def running_cluster(case: Case, *, apache: bool) -> Iterator[OurCluster]:
-    """Yield a cluster for any number of runs of this case."""
-    size = {"combined": 3} if case.combined else {"controllers": 3, "brokers": 3}
-    nodes = (1, 2, 3) if case.combined else (1, 2, 3, 101, 102, 103)
-    with tempfile.TemporaryDirectory() as directory, ExitStack() as stack:
-        with patch.dict(os.environ, ApacheKafka.environment):
-            cluster = stack.enter_context(
-                our_cluster(Path(directory), **size, apache=nodes if apache else ())
-            )
-        for node in cluster.nodes.values():
-            node.environment |= ApacheKafka.environment  # for its restarts
-        yield cluster
+def _report(server: str, cases: Sequence[Case], runs: int) -> None:
+    """Run all cases on one cluster, and print a line for each."""
+    on_machines = any(case.needs_machines for case in cases)
+    with (
+        tempfile.TemporaryDirectory() as directory,
+        deployed(Path(directory), apache=_APACHE_NODES[server], on_machines=on_machines) as deployment,
+    ):
+        for case in cases:
+            for _ in range(runs):
+                print(f"{server:8}{case.title:48}{_describe(_measure(deployment, case))}", flush=True)
 
 
-def longest_pause(cluster: OurCluster, case: Case, refresh_ms: int) -> float:
-    """Send the fault to one node, then restore the cluster. Returns the longest pause in seconds."""
-    topic = f"run-{next(_runs)}"
-    _, active = cluster.active_controller()
-    partition = _led_by(active if case.victim == "both" else 1, Replicated(cluster.bootstrap, topic, 2))
-    victim = active if case.victim == "controller" else partition.leader
-    process = cluster.nodes[victim].process
-    assert process is not None, "all nodes run"
-    beat = (
-        changing(cluster.bootstrap, topic)
-        if case.victim == "controller"
-        else producing(partition, refresh_ms)
-    )
-    with Pulse(beat) as pulse:
-        time.sleep(_CALM_S)
-        fault_time = time.monotonic()
-        process.send_signal(case.fault)
-        time.sleep(_CALM_S)
-        pulse.wait_for_beat()
-        cluster.nodes[victim].kill()
-        cluster.start_stopped()
-        wait_until(lambda: partition.isr, "a full ISR", equals=[1, 2, 3])
-    return pulse.longest_pause_since(fault_time)
+def _measure(deployment: Deployment, case: Case) -> Result:
+    with steady_traffic(deployment) as by_library:
+        since_s = time.monotonic()
+        with case.failure(deployment):
+            watch_s = time.monotonic() - since_s + case.watch_s
+            pauses_s = {
+                library: traffic.longest_pause_s(since_s, watch_s) for library, traffic in by_library.items()
+            }
+            return Result(pauses_s, len(deployment.halted_brokers))
 
 
-def _led_by(node_id: int, last: Replicated) -> Replicated:
-    """Create a topic and return the partition led by this node. Each node leads one of three partitions."""
-    last.create()
-    partitions = [Replicated(last.bootstrap, last.topic, index) for index in range(3)]
-    return wait_until(
-        lambda: next((partition for partition in partitions if _leads(node_id, partition)), None),
-        "each node to lead",
-        timeout_s=30,
-    )
-
-
-def _leads(node_id: int, partition: Replicated) -> bool:
-    try:
-        return partition.leader == node_id
-    except KeyError:
-        return False  # the broker has not received the new topic's metadata yet
+def _describe(result: Result) -> str:
+    pauses = [
+        f"{library}: more than {PAUSE_MAX_S} s" if math.isinf(pause_s) else f"{library}: {pause_s:.1f} s"
+        for library, pause_s in result.pauses_s.items()
+    ]
+    return ", ".join([*pauses, f"halted brokers: {result.halted_brokers}"])
 
 
 if __name__ == "__main__":

@@ -9,7 +9,6 @@ from bench.figures import (
     MACHINE_IDLE,
     P50,
     P99,
-    PAUSE,
     RESIDENT,
     THROUGHPUT,
     TIME,
@@ -108,12 +107,6 @@ HIGHLIGHTS = [
         CPU_PER_RECORD,
         "CPU time per record of a count in Streams, default settings",
         "tiempo de CPU por registro de un recuento en Streams, ajustes por defecto",
-    ),
-    Highlight(
-        "kill -9 of a broker that leads",
-        PAUSE,
-        "pause of a producer when its broker is killed",
-        "pausa de un productor cuando muere su broker",
     ),
 ]
 

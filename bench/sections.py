@@ -44,7 +44,6 @@ SECTIONS: dict[str, list[Case]] = {
     "Logs": [*logs.CASES, *backup.CASES, *aged_cluster.CASES],
     "Tiered storage": tiering.CASES,
     "Three nodes": cluster.CASES,
-    "Failover": [cluster.kill],
     "Size": [*size.CASES, *planner.CASES],
     "Scale": scale.CASES,
     "Change capture": change_capture.CASES,
@@ -83,7 +82,6 @@ WORKS = (
     ),
     ("1,000 topics in one call",),
     ("back up 2 GB",),
-    ("kill -9 of a broker that leads",),
 )
 """The kinds of work that users ask about. The cases of one kind differ only in their set-up or size."""
 DEFAULT = frozenset(title for titles in WORKS for title in titles)

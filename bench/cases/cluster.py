@@ -1,10 +1,9 @@
 """Clusters of three combined nodes with a replication factor of three."""
 
-from bench import failover
 from bench.cases.case import case
 from bench.cases.clients import BYTES, produce, text, timed
 from bench.contenders import Contender
-from bench.figures import CPU_PER_REQUEST, P50, P99, P999, PAUSE, PROPORTIONAL, RESIDENT, Figures
+from bench.figures import CPU_PER_REQUEST, P50, P99, P999, PROPORTIONAL, RESIDENT, Figures
 from bench.frames import produce_frame
 from bench.load import load
 
@@ -37,14 +36,6 @@ def memory(contender: Contender) -> Figures:
         nodes.create(["kept"], partitions=_NODES)
         produce(nodes.bootstrap, "kept", int(BYTES / 1_000 * contender.scale), text(1_000))
         return {RESIDENT: nodes.memory_mb(), PROPORTIONAL: nodes.memory_mb("Pss")}
-
-
-@case("kill -9 of a broker that leads")
-def kill(contender: Contender) -> Figures:
-    """Measure the longest pause of a producer with acks=all when a leader is killed. See failover.py."""
-    struck = failover.CASES["broker"]
-    cluster = contender.enter_once(struck.title, failover.running_cluster(struck, apache=contender.apache))
-    return {PAUSE: failover.longest_pause(cluster, struck, refresh_ms=300_000)}
 
 
 CASES = [memory, throughput, latency]
