@@ -73,3 +73,19 @@ def test_a_manual_commit_neither_expires_nor_moves(*, joins: bool) -> None:
             assert await consumer.committed([FIRST]) == {FIRST: 1}
 
     with_a_node(check, SHORT_EXPIRY)
+
+
+def test_of_two_producers_whose_id_has_expired_only_the_newer_one_renews_it() -> None:
+    async def check(node: SimulatedNode) -> None:
+        async with (
+            Producer(bootstrap_servers=SERVERS, transactional_id="billing") as old,
+            Producer(bootstrap_servers=SERVERS, transactional_id="billing") as new,
+        ):
+            await write(new, 1)
+            await asyncio.sleep(2 * WEEK_S)
+            with pytest.raises(ApiError):
+                await write(old, 2)
+            await write(new, 3)
+        assert await node.read(ORDERS) == [("ana", 1), ("ana", 3)]
+
+    with_a_node(check, SHORT_EXPIRY | {"transactional.id.expiration.ms": "120000"})

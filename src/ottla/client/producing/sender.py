@@ -58,6 +58,7 @@ class Sender:
         Set while batches exist.
         """
         self._runner: asyncio.Task[None] | None = None
+        self._watchers: list[asyncio.Task[None]] = []
         self._sends: dict[asyncio.Task[None], None] = {}
 
     @property
@@ -77,6 +78,8 @@ class Sender:
         self._refresh_all_ms = self._time_ms() + self._settings.metadata_max_age_ms
         self._runner = asyncio.create_task(self._run())
         self._runner.add_done_callback(self._on_runner_end)
+        if self._transactions is not None:
+            self._watchers.append(asyncio.create_task(self._transactions.watch_for_successor()))
 
     def wake(self) -> None:
         """Called when there may be something to send."""
@@ -99,7 +102,7 @@ class Sender:
         """Stop at once. All unsent records fail."""
         self._is_closing = True
         if self._runner is not None:
-            tasks = (self._runner, *self._sends)
+            tasks = (self._runner, *self._watchers, *self._sends)
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from typing import Final
 
 from ottla.client.connecting.cluster import Cluster
@@ -10,8 +11,8 @@ from ottla.client.core.admin.transactions import describe_transaction
 from ottla.client.core.call import ANYONE
 from ottla.client.core.producer.producer import ProducerCore
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata, Transactions
-from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.protocol.ids import TopicPartition
+from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
+from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _IDLE_S: Final = 45
@@ -29,6 +30,8 @@ class TransactionCalls:
         """FIFO lock, so that a transaction ends after its offsets were sent, and only once."""
         self._known_s = 0.0
         """When the coordinator last knew the transactional id, by the clock of the event loop."""
+        self._fenced: ProducerIdAndEpoch | None = None
+        """The own producer id and epoch, if the coordinator had another pair at the last idle check."""
 
     async def initialize(self) -> None:
         """Get a producer id. This fences older producers with the same transactional id."""
@@ -41,6 +44,20 @@ class TransactionCalls:
         self._core.set_producer_id(*self._transactions.producer)
         self._known_s = asyncio.get_running_loop().time()
 
+    async def watch_for_successor(self) -> None:
+        """While idle, check regularly whether another producer has fenced this one. Runs until cancelled.
+
+        Once the id has expired, the coordinator would let a fenced producer renew it too (KAFKA-18019).
+        """
+        while True:
+            await asyncio.sleep(_IDLE_S)
+            if self._may_have_expired():
+                own = self._transactions.producer
+                with suppress(KafkaError, UnsupportedVersion):  # the result of the last check stays valid
+                    call = describe_transaction(self._transactions.transactional_id)
+                    described = await self._cluster.call(call)
+                    self._fenced = None if described.producer == own else own
+
     async def renew_expired_id(self) -> None:
         """Get a new producer id if the transactional id has expired, before a transaction's first request.
 
@@ -52,7 +69,8 @@ class TransactionCalls:
                 await self._renew_expired_id()
 
     async def _renew_expired_id(self) -> None:
-        if self._may_have_expired() and await self._has_expired():
+        is_fenced = self._fenced == self._transactions.producer
+        if not is_fenced and self._may_have_expired() and await self._has_expired():
             await self.initialize()
 
     def _may_have_expired(self) -> bool:
