@@ -108,3 +108,23 @@ def test_a_record_waits_up_to_a_second_for_the_commit_marker_of_a_row(open_s: fl
         assert await node.read(RESULTS) == [("ana", bed)]
 
     with_a_node(check)
+
+
+@pytest.mark.integration
+def test_a_backlog_does_not_wait_for_a_lookup_at_each_poll() -> None:
+    async def check(ward: SimulatedWard) -> None:
+        await ward.create(ORDERS, BEDS)
+        await ward.send([(BEDS, "ana", 7, 0)])
+        await ward.send((ORDERS, "ana", number, 1) for number in range(2_000))
+        app = ward.app(max_poll_records=10)
+        joined_s: list[float] = []
+        joined = app.stream(ORDERS).join(app.table(BEDS), max)
+        joined.foreach(lambda *_: joined_s.append(ward.world.loop.time()))
+        process = ward.run(app)
+        for host in ward.world.machines:
+            ward.world.network.slow_routes |= dict.fromkeys(process.routes_to(host), 0.01)
+        await asyncio.sleep(15)
+        assert len(joined_s) == 2_000
+        assert joined_s[-1] - joined_s[0] < 0.5
+
+    simulate(check)

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
 from ottla.client.administering.offsets import find_offsets
@@ -27,20 +27,27 @@ _log = logging.getLogger("ottla.streams")
 class TableEnds:
     """Runs the lookups of all tasks, one request for each leader."""
 
-    def __init__(self, topology: Topology, cluster: Cluster, background: Background) -> None:
+    def __init__(
+        self,
+        topology: Topology,
+        cluster: Cluster,
+        background: Background,
+        known_end: Callable[[TopicPartition], int],
+    ) -> None:
         """No fetch may wait on the connections of `cluster`."""
         self._tables = joined_tables(topology) if topology.waits_for_inputs else {}
         self._cluster = cluster
         self._background = background
+        self._known_end = known_end
         self._now_s = asyncio.get_running_loop().time
 
     def add_waits(self, waiting: WaitingRecords) -> None:
         """Give a new task a wait for each table. Ordered topics have their own (`order_checks.py`)."""
         for table, rows in waiting.lanes.items():
             streams = {
-                topic: lanes
-                for (topic, _), lanes in waiting.lanes.items()
-                if table.topic in self._tables.get(topic, ())
+                stream: lanes
+                for stream, lanes in waiting.lanes.items()
+                if table.topic in self._tables.get(stream.topic, ())
             }
             if streams and not rows.is_ordered:
                 waiting.table_waits[table] = TableWait(rows, streams)
@@ -52,7 +59,7 @@ class TableEnds:
             for table, wait in feeder.waiting.table_waits.items():
                 wait.advance(self._now_s())
                 if wait.needs_lookup:
-                    wait.begin_lookup()
+                    wait.begin_lookup(self._known_end)
                     by_leader[self._cluster.view.leader(table)][table] = wait
         if by_leader:
             lookups = [self._background.start(self._look_up(waits)) for waits in by_leader.values()]

@@ -121,9 +121,9 @@ class TaskExecutor:
         self._progress = supervision.progress
         self._polled_s = self._now_s()
         self._ends = InputEnds(consumer, background)
-        self._table_ends = TableEnds(topology, offsets_cluster, background)
         self._is_at_end = self._ends.is_at_end if topology.waits_for_inputs else lambda _: True
         self._reader = InputReader(consumer)
+        self._table_ends = TableEnds(topology, offsets_cluster, background, self._reader.known_end)
         self._idle_checks = IdleChecks(topology, offsets_cluster, background)
         self.order_checks = OrderChecks(topology, offsets_cluster, background, self._reader.known_end)
         self._partitioners = PartitionerCheck(topology, cluster_of(consumer).view)
