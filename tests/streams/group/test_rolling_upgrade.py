@@ -151,3 +151,20 @@ def test_a_version_whose_table_has_grown_exits_before_it_is_ready(new_stores: li
         assert not node.processes[-1].runner.running.is_set()
 
     with_a_node(check)
+
+
+@pytest.mark.parametrize("principal", ["User:ANONYMOUS", "User:another"], ids=["missing", "hidden"])
+def test_a_new_version_is_not_ready_without_its_dead_letter_topic(principal: str) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, OUT.name)
+        await node.start(counting("counts"))
+        await allow_only(Operation.WRITE, "failed", principal)
+        cluster = ResourceType.CLUSTER, "kafka-cluster", PatternType.LITERAL
+        async with Admin(bootstrap_servers=SERVERS) as admin:  # with any ACL, the cluster refuses CREATE
+            await admin.create_acls(
+                [Acl(*cluster, "User:ANONYMOUS", "*", Operation.CLUSTER_ACTION, PermissionType.ALLOW)]
+            )
+        new = await node.start(counting("counts", "more", dead_letter_topic="failed"))
+        assert "not found yet: [failed]" in str(new.runner.health)
+
+    with_a_node(check, WITH_ACLS | {"auto.create.topics.enable": "false"})

@@ -173,7 +173,7 @@ class Runner:
         )
         """Outlives tasks and executors, as `_progress` does, so that an abort resets no count of attempts."""
         self._registry = RegistryWait()
-        self._outputs = OutputTopics(topology)
+        self._outputs = OutputTopics(topology, settings.dead_letter_topic)
         self._progress = Progress(settings)
         self.replays = DeadLetterReplays(self._progress, self._retries)
         """The target for the requests of operators."""

@@ -16,10 +16,12 @@ _REFUSED: Final = (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.INVALID_TOPIC
 
 
 class OutputTopics:
-    """The outputs that the topology names. The coordinator checks the inputs and the internal topics."""
+    """The outputs that the application names. The coordinator checks the inputs and the internal topics."""
 
-    def __init__(self, topology: Topology) -> None:
+    def __init__(self, topology: Topology, dead_letter_topic: str | None) -> None:
         named = {topology.topic(node.topic) for node in topology.nodes.values() if isinstance(node, Sink)}
+        if dead_letter_topic:
+            named.add(dead_letter_topic)
         self._missing = sorted(named - topology.internal_topics())
 
     @property
