@@ -1,5 +1,6 @@
 """A new version of an application loses no records and no state. If it can't continue, it is refused."""
 
+import asyncio
 from collections.abc import Callable
 from datetime import timedelta
 from typing import Any
@@ -11,6 +12,7 @@ from ottla.client.core.admin.configs import describe_configs
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.streams import App, TimeWindows, Topic, TopologyError
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
+from tests.support.quiet_week import DEPLOY_S, SHORT_EXPIRY, WEEK_S
 
 pytestmark = pytest.mark.integration
 
@@ -147,3 +149,26 @@ def test_an_aggregation_of_a_table_cannot_return_after_it_has_missed_changes() -
             await run_version(node, grouped("wards"))
 
     with_a_node(check)
+
+
+@pytest.mark.parametrize(("after_s", "warnings"), [(0, 0), (WEEK_S, 1)])
+def test_a_rollback_warns_if_the_offsets_of_a_dropped_input_have_expired(
+    caplog: pytest.LogCaptureFixture, after_s: int, warnings: int
+) -> None:
+    orders = Topic("orders", key=str, value=int)
+
+    def with_orders(app: App) -> None:
+        count(app)
+        app.stream(orders).to(OUT)
+
+    async def check(node: SimulatedNode) -> None:
+        await node.send(PULSES, ana=72)
+        await node.send(orders, luis=1)
+        for steps, runs_s in (with_orders, 0), (count, after_s), (with_orders, 0):
+            process = await node.start(create(steps))
+            await asyncio.sleep(runs_s)
+            await process.stop()
+            await asyncio.sleep(DEPLOY_S)
+
+    with_a_node(check, SHORT_EXPIRY)
+    assert caplog.text.count("has no committed offset for") == warnings

@@ -46,6 +46,10 @@ _EXPIRED: Final = (
     "Offsets %d to %d of %s were deleted before task %s has read them, so their records are lost. Increase "
     "the retention of the topic."
 )
+_ADDED_INPUT: Final = (
+    "Task %s has no committed offset for %s, and reads it from its start. For a new input, this is expected. "
+    "After a rollback, its offsets have expired, and its records are processed again."
+)
 _TRUNCATED: Final = "%s ends at offset %d, but task %s had read up to %d. It continues at the end."
 _STATE_LOST: Final = (
     "Task %s has lost the state in %s, because this topic was deleted. It continues without this state. To "
@@ -94,6 +98,7 @@ class StartOffsets:
         self._reset = reset
         self._stores = {subtopology.id: subtopology.stores for subtopology in topology.subtopologies()}
         self._former_inputs = _former_inputs(topology, committed)
+        self._committed_topics = {topic for topic, _ in committed}
         self._writers = ordered_topics(topology)
         self._seen_ids: dict[TopicPartition, int] = {}
         """The topic ids seen at earlier task starts.
@@ -137,6 +142,9 @@ class StartOffsets:
                 _log.warning(_RECREATED, partition, task)
             else:
                 _log.warning(_STATE_LOST, task, partition)
+        for partition in new:
+            if partition not in chosen:
+                self._warn_if_added_input(task, partition, offset_ranges[partition])
         self._seen_ids |= {partition: ids[partition.topic] for partition in inputs}
         kept = {
             partition: _within(offset_ranges[partition], offset, partition, task)
@@ -163,6 +171,14 @@ class StartOffsets:
             must_commit=bool(recreated or chosen) or kept != committed,
             is_continued=bool(committed or metadata.times) or task in self._former_inputs,
         )
+
+    def _warn_if_added_input(
+        self, task: TaskId, partition: TopicPartition, offset_range: OffsetRange
+    ) -> None:
+        """Warn about records in an input that the previous version has not read. An older one may have."""
+        known = self._committed_topics | self._topology.internal_topics()
+        if self._committed_topics and partition.topic not in known and offset_range.start < offset_range.end:
+            _log.warning(_ADDED_INPUT, task, partition)
 
     async def check_tables(self, committed: Mapping[TopicPartition, CommittedOffset]) -> None:
         """Raise the TopologyError that `find` would raise for a table of any task."""
