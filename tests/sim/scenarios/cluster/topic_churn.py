@@ -6,9 +6,10 @@ from random import Random
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import create_topic, delete_topics
+from ottla.client.core.call import RetriableError
+from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError
 from ottla.server.core.metadata.image import MetadataImage
-from ottla.sim.cluster.members import REQUEST_TIMEOUT_S
 from ottla.sim.invariants import Invariant, Violation
 
 _KEPT = 3
@@ -33,24 +34,20 @@ class TopicChurn:
             try:
                 await (self._delete() if len(self._made) > _KEPT else self._create())
                 self.operations += 1
-            except (ApiError, CallTimedOut):
+            except (ApiError, CallTimedOut, Disconnected, RetriableError):
                 pass  # the result is unknown, so this topic is not checked
             await asyncio.sleep(self._random.expovariate(2))
         await self._cluster.close()
 
     async def _create(self) -> None:
-        """Create a topic.
-
-        If the request was retried, the topic is not checked: the delayed first request may create the topic
-        again after its deletion.
-        """
+        """Create a topic, without retries: a delayed request could create it again after its deletion."""
         self._number += 1
         name = f"churn-{self._number}"
         partitions = self._random.randint(1, 2)
-        began_s = asyncio.get_running_loop().time()
-        await self._cluster.call(create_topic(name, partitions, self._replication_factor))
-        if asyncio.get_running_loop().time() < began_s + REQUEST_TIMEOUT_S:
-            self._made[name] = partitions
+        call = create_topic(name, partitions, self._replication_factor)
+        await self._cluster.refresh([])
+        call.read(await self._cluster.request(call.to, call.request))
+        self._made[name] = partitions
 
     async def _delete(self) -> None:
         name = next(iter(self._made))
