@@ -29,7 +29,9 @@ from tests.support.waiting import wait_until
     ],
 )
 def test_only_a_start_with_defaults_opens_the_port_unasked(arguments: str, port: int) -> None:
-    assert _metrics_port(StartArguments(**command.make_context("start", arguments.split()).params)) == port
+    # click keeps the help option of a command's first context, also for later tests.
+    context = command.make_context("start", arguments.split(), help_option_names=["-h", "--help"])
+    assert _metrics_port(StartArguments(**context.params)) == port
 
 
 def test_each_node_of_a_local_cluster_gets_the_next_port(tmp_path: Path) -> None:
