@@ -100,4 +100,5 @@ class SimWorker:
             except (KafkaError, ConnectError):
                 await asyncio.sleep(1)
             except Exception as error:  # noqa: BLE001  # the scenario reports it
-                self.failure.set_result(error)
+                if not self.failure.done():  # the end of a world cancels the tasks of all old workers at once
+                    self.failure.set_result(error)
