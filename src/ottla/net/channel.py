@@ -153,16 +153,19 @@ class Channel(asyncio.BufferedProtocol):
         self.valid_until_s = asyncio.get_running_loop().time() + _SHARE_OF_LIFETIME * lifetime_s
 
     async def request(self, request: Message, *, version: int | None = None, timeout_s: float = 30.0) -> Any:
-        """Send a request and return the response. Raises Disconnected, UnsupportedVersion."""
+        """Send a request and return the response. Raises Disconnected, UnsupportedVersion.
+
+        The timeout closes the connection even if the caller was cancelled: later responses can't overtake.
+        """
         loop = asyncio.get_running_loop()
         sent_s = loop.time()
         future = self.send(request, version=version)
-        on_timer = self._report_overdue if timeout_s > _OVERDUE_S else self._give_up
-        self._timers[future] = loop.call_later(min(timeout_s, _OVERDUE_S), on_timer, future, timeout_s)
-        try:
-            response = await future
-        finally:
-            self._timers.pop(future).cancel()
+        if timeout_s > _OVERDUE_S:
+            timer = loop.call_later(_OVERDUE_S, self._report_overdue, future, sent_s, timeout_s)
+        else:
+            timer = loop.call_later(timeout_s, self._give_up, future, timeout_s)
+        self._timers[future] = timer
+        response = await future
         if self.on_response is not None:
             self.on_response((loop.time() - sent_s) * 1000)
         return response
@@ -259,6 +262,8 @@ class Channel(asyncio.BufferedProtocol):
             else:
                 assert isinstance(token, int), "our own tokens are numbers"
                 future = self._waiting.pop(token)
+                if timer := self._timers.pop(future, None):
+                    timer.cancel()
                 if not future.done():
                     future.set_result(response)
                 if self._is_retired:
@@ -272,9 +277,9 @@ class Channel(asyncio.BufferedProtocol):
         if self._on_close is not None:
             self._on_close()
 
-    def _report_overdue(self, future: "asyncio.Future[Any]", timeout_s: float) -> None:
+    def _report_overdue(self, future: "asyncio.Future[Any]", sent_s: float, timeout_s: float) -> None:
         loop = asyncio.get_running_loop()
-        self._timers[future] = loop.call_later(timeout_s - _OVERDUE_S, self._give_up, future, timeout_s)
+        self._timers[future] = loop.call_at(sent_s + timeout_s, self._give_up, future, timeout_s)
         if self.on_overdue is not None:
             self.on_overdue(future)
 
@@ -288,6 +293,9 @@ class Channel(asyncio.BufferedProtocol):
     def _break(self, error: Disconnected) -> None:
         self.close()
         self._finish_opening(error)
+        for timer in self._timers.values():
+            timer.cancel()
+        self._timers.clear()
         waiting = self._waiting
         self._waiting = {}
         for future in waiting.values():
