@@ -8,6 +8,7 @@ from tests.sim.scenarios.services.dependency import Defect
 from tests.sim.scenarios.services.readers import Storing
 from tests.sim.scenarios.services.records import KEY_COUNT, PARTITION_COUNT
 from tests.sim.scenarios.services.scenario import NODE_SETTINGS, ServiceRun
+from tests.sim.scenarios.services.sinks import OrderedSinkTask
 from tests.support.quiet_week import DEPLOY_S, SHORT_EXPIRY, WEEK_S
 
 _FAULT_S: Final = 20
@@ -23,7 +24,7 @@ class LongLifeRun(ServiceRun):
     async def _run_episodes(self) -> None:
         episodes = [self._deploy_after_quiet_week, self._fail_over_to_spare]
         # These kinds have no circuit breaker, and retry each record while its partition waits.
-        if not (issubclass(self._kind.reader, Storing) or self._kind.buffer_s):
+        if not (issubclass(self._kind.reader, Storing | OrderedSinkTask) or self._kind.buffer_s):
             episodes.append(self._fail_one_key)
         await self._handle_all_keys()
         for episode in self._random.sample(episodes, len(episodes)):
