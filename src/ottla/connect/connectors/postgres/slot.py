@@ -30,6 +30,8 @@ class Retention:
         self._held = deque[tuple[int, int]]()
         """Pairs of a time and the LSN that was stored then."""
         self._released_lsn = 0
+        self.keeps_all = False
+        """Whether no LSN may be confirmed at present."""
 
     def released_lsn(self, stored_lsn: int, now_ms: int) -> int:
         """Return the LSN to confirm, or 0. It moves only with the stored offset, so not in an outage."""
@@ -37,7 +39,7 @@ class Retention:
             self._held.append((now_ms, stored_lsn))
             while self._held and abs(now_ms - self._held[0][0]) >= self._retention_ms:
                 _, self._released_lsn = self._held.popleft()
-        return self._released_lsn
+        return 0 if self.keeps_all else self._released_lsn
 
 
 async def confirmed_lsn(session: Session, name: str) -> int | None:

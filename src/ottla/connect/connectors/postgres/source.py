@@ -29,6 +29,7 @@ from ottla.connect.connectors.postgres.review import review
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import Retention, check_no_gap, confirmed_lsn, create_slot
 from ottla.connect.connectors.postgres.snapshot import Snapshot
+from ottla.connect.connectors.postgres.standby import STANDBY_WARNING, is_standby_candidate
 from ottla.connect.connectors.postgres.stream import Stream
 from ottla.connect.connectors.typed_fields.type_header import type_headers
 
@@ -244,7 +245,9 @@ class PostgresSource(SnapshotSource, CaptureConfig):
         """Compare the catalog with the inventory, and plan the next snapshot."""
         is_first = not progress.inventory and progress.table_oid is not None
         async with aclosing(await Session.connect(self.libpq_options())) as session:
-            problems = await complete_publication(session, self)
+            self._retention.keeps_all = await is_standby_candidate(session)
+            problems = [STANDBY_WARNING] if self._retention.keeps_all else []
+            problems += await complete_publication(session, self)
             progress, refusals = await review(session, self, progress)
             progress, waits = await plan_snapshot(session, self, progress, is_first=is_first)
         problems += [*refusals.values(), *waits]

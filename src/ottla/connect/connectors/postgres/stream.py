@@ -148,7 +148,7 @@ class Stream:
         if 0 < self._timeout_s < self._silent_s:
             raise Retry(f"PostgreSQL has sent nothing for {self._timeout_s:g} s, its wal_sender_timeout.")
         if 0 < self._timeout_s / 4 < self._silent_s:
-            self._send_status(self._released_lsn(), wants_reply=True)
+            self._send_status(0, wants_reply=True)
 
     def _released_lsn(self) -> int:
         stored = self._task.stored_offset(self._events.partition) or {}
@@ -295,6 +295,9 @@ class Stream:
         with suppress(Retry):  # the next read fails too
             while self._unread_since_ms is None or wall_ms() - self._unread_since_ms <= _UNREAD_MS_MAX:
                 self._send_status(self._released_lsn())
+                # The slot keeps that LSN. But a client whose last LSN is 0 can't become a synchronous
+                # standby, if synchronous_standby_names changes before the next review.
+                self._send_status(0)
                 await asyncio.sleep(self._config.status_update_interval_ms / 1000)
             await self._session.aclose()
 
