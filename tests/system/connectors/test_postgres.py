@@ -149,7 +149,8 @@ def test_a_former_or_future_partition_has_the_settings_of_its_parent(
         create table t (id int primary key, a text, b text) partition by list (id);
         create table old partition of t default
     """)
-    with streaming(database, column_mask_with_2_chars="public.t.a", **columns) as source:
+    mode = {"publication_autocreate_mode": "all_tables"}  # it also sends the first changes of a new table
+    with streaming(database, column_mask_with_2_chars="public.t.a", **mode, **columns) as source:
         source.restart()
         database.execute(retention)
         assert summary(source.read(1)) == [("c", 1, "**")]
@@ -560,9 +561,11 @@ def test_a_table_gets_its_snapshot_although_no_offset_says_that_it_has_joined(da
         assert summary(source.read(1)) == [("u", 7, 2)]
 
 
-def test_the_changes_of_a_replaced_table_are_captured(database: Database) -> None:
+def test_a_publication_of_all_tables_has_the_changes_of_a_replaced_table(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 0), (2, 0)")
-    with capture(database, table_include_list="public.beds") as source:
+    with capture(
+        database, table_include_list="public.beds", publication_autocreate_mode="all_tables"
+    ) as source:
         assert len(source.read()) == 2
         database.execute("create table staging (like beds including all); insert into staging table beds")
         database.execute("drop table beds; alter table staging rename to beds")

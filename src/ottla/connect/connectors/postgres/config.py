@@ -98,11 +98,12 @@ class CaptureConfig(Configurable):
     """The replication slot, which is created at the first start. Each connector needs its own."""
     publication_name: str = setting(default="dbz_publication", check=not_empty)
     """The publication, which decides for which tables the server sends changes."""
-    publication_autocreate_mode: Literal["all_tables", "filtered", "disabled"] = "all_tables"
+    publication_autocreate_mode: Literal["all_tables", "filtered", "disabled"] | None = None
     """`all_tables` creates a missing publication, and needs a superuser.
 
     `filtered` adds the captured tables when it finds them, and needs a user who owns these tables. Tables
-    are never removed. It is best with `table.include.list`, because it avoids most warnings.
+    are never removed. Default: `filtered` with a list of tables or schemas, and otherwise `all_tables`. The
+    default never alters a publication that you have created.
     """
     publish_via_partition_root: bool = False
     """Whether a new publication treats a partitioned table as one table."""
@@ -195,6 +196,12 @@ class CaptureConfig(Configurable):
     def takes_snapshots(self) -> bool:
         """Whether snapshots start without a request."""
         return self.snapshot_mode in ("initial", "always")
+
+    @property
+    def has_list(self) -> bool:
+        """Whether a list includes or excludes tables or schemas."""
+        included = self.table_include_list or self.schema_include_list
+        return bool(included or self.table_exclude_list or self.schema_exclude_list)
 
     def captures_table(self, schema: str, table: str) -> bool:
         if schema == _REPACK_SCHEMA and schema not in self.schema_include_list:

@@ -1,21 +1,31 @@
 """Creates the publication, and finds the tables that it has or lacks."""
 
 import logging
+from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from ottla.connect.api.errors import ConnectError, Retry
-from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.session import Session, TableUnavailable, identifier
+from ottla.connect.connectors.postgres.config import CaptureConfig, matches
+from ottla.connect.connectors.postgres.session import Session, TableUnavailable, identifier, literal
 from ottla.connect.connectors.postgres.slot import START_ANEW
 
 _log: Final = logging.getLogger("ottla.connect")
 _TABLES: Final = """
-    SELECT nspname, relname, relpersistence = 'u', relkind = 'r' AND NOT relispartition
+    SELECT c.oid, nspname, relname, relpersistence = 'u', relkind = 'r' AND NOT relispartition
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
     WHERE relkind IN ('r', 'p') AND relpersistence <> 't'
         AND c.oid >= 16384 AND nspname <> 'information_schema'
 """
-_HAS_ALL_TABLES: Final = "SELECT puballtables FROM pg_publication WHERE pubname = %s"
+_PUBLICATION: Final = """
+    SELECT puballtables, obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = %s
+"""
+_OWN_COMMENT: Final = "Ottla adds the captured tables to this publication."
+"""Marks a publication that capture has created. Databases store this string, so it must not change."""
+_LINEAGES: Final = """
+    SELECT ARRAY(SELECT relid::oid FROM pg_partition_ancestors(oid))
+    FROM pg_class WHERE relispartition AND relkind = 'r'
+"""
+"""For each partition that stores rows, its oid and those of its ancestors."""
 _MEMBERS: Final = """
     SELECT nspname, relname FROM pg_publication p JOIN pg_publication_rel ON p.oid = prpubid
         JOIN pg_class c ON c.oid = prrelid JOIN pg_namespace n ON n.oid = relnamespace
@@ -42,6 +52,15 @@ _PUBLISHED: Final = """
 """
 
 
+class _Table(NamedTuple):
+    oid: int
+    schema: str
+    name: str
+    is_unlogged: bool
+    is_plain: bool
+    """Whether it is neither partitioned nor a partition."""
+
+
 class Published(NamedTuple):
     """A table of the publication."""
 
@@ -66,8 +85,8 @@ async def ensure_publication(session: Session, config: CaptureConfig, *, has_off
     publication as it was at the time of that change.
     """
     name = identifier(config.publication_name)
-    mode = config.publication_autocreate_mode
-    found = await session.query(_HAS_ALL_TABLES, config.publication_name)
+    mode = config.publication_autocreate_mode or ("filtered" if config.has_list else "all_tables")
+    found = await session.query(_PUBLICATION, config.publication_name)
     options = " WITH (publish_via_partition_root)" if config.publish_via_partition_root else ""
     if not found and has_offset:
         raise ConnectError(
@@ -79,9 +98,8 @@ async def ensure_publication(session: Session, config: CaptureConfig, *, has_off
     if not found and mode == "all_tables":
         await _define(session, config, f"CREATE PUBLICATION {name} FOR ALL TABLES{options}")
     elif not found:
-        if not await _wanted_tables(session, config):
-            raise ConnectError("No table matches. Check table.include.list, whose names have a schema.")
-        await _define(session, config, f"CREATE PUBLICATION {name}{options}")
+        comment = f"COMMENT ON PUBLICATION {name} IS {literal(_OWN_COMMENT)}"
+        await _define(session, config, f"CREATE PUBLICATION {name}{options}; {comment}")
 
 
 async def complete_publication(session: Session, config: CaptureConfig) -> list[str]:
@@ -90,19 +108,23 @@ async def complete_publication(session: Session, config: CaptureConfig) -> list[
     No table is removed, because another connector may use the same publication.
     """
     name = config.publication_name
-    may_add = config.publication_autocreate_mode == "filtered"
-    may_add = may_add and await session.query(_HAS_ALL_TABLES, name) == [(False,)]
-    wanted = await _wanted_tables(session, config)
+    may_add = await _may_add_tables(session, config)
+    wanted = [
+        table
+        for table in await _tables(session)
+        if config.captures_table(table.schema, table.name) or config.is_signal_table(table.schema, table.name)
+    ]
     published = await published_tables(session, config)
     members = {*await session.query(_MEMBERS, name), *((table.schema, table.name) for table in published)}
+    unpublished = await _unpublished_partitions(session, published)
     problems = []
-    for schema, table, is_unlogged, is_plain in wanted:
+    for oid, schema, table, is_unlogged, is_plain in wanted:
         if (schema, table) in members:
             continue
         add = f"ALTER PUBLICATION {identifier(name)} ADD TABLE ONLY {identifier(schema, table)}"
         lacks = f"The table {schema}.{table} is not captured"
-        # Without a list of tables, the publication is the operator's choice.
-        is_named = bool(config.table_include_list) or config.is_signal_table(schema, table)
+        # Without a list, the publication is the operator's choice.
+        is_named = config.has_list or config.is_signal_table(schema, table)
         if is_unlogged and is_named:
             problems.append(f"{lacks}. Run: ALTER TABLE {identifier(schema, table)} SET LOGGED;")
         elif may_add and not is_unlogged:
@@ -110,20 +132,48 @@ async def complete_publication(session: Session, config: CaptureConfig) -> list[
                 await session.probe(add)
             except TableUnavailable as error:
                 problems.append(f"{lacks}. {error} As an administrator, run: {add};")
-        elif is_named and is_plain:
+        elif is_named and (is_plain or oid in unpublished):
             problems.append(f"{lacks}, because the publication lacks it. Run: {add};")
-    if (
-        not any(config.captures_table(schema, table) for schema, table, *_ in wanted)
-        and config.table_include_list
-    ):
-        problems.append("No table matches table.include.list, whose names have a schema.")
+    problems += _unmatched("include", config.schema_include_list, config.table_include_list, wanted)
     return problems + await _lost_partitions(session, config)
 
 
-async def _wanted_tables(session: Session, config: CaptureConfig) -> list[tuple[str, str, bool, bool]]:
-    """Return the schema and name of each table, whether it is unlogged, and whether it is a plain table."""
-    tables = await session.query(_TABLES)
-    return [row for row in tables if config.captures_table(*row[:2]) or config.is_signal_table(*row[:2])]
+async def log_unmatched_exclusions(session: Session, config: CaptureConfig) -> None:
+    """Log exclusions that match nothing. They raise no alert, because they may be meant for future tables."""
+    tables = await _tables(session)
+    for problem in _unmatched("exclude", config.schema_exclude_list, config.table_exclude_list, tables):
+        _log.warning("%s", problem)
+
+
+async def _may_add_tables(session: Session, config: CaptureConfig) -> bool:
+    """An administrator's publication needs an explicit `filtered`: a new table can stop its subscribers."""
+    mode = config.publication_autocreate_mode
+    for has_all_tables, comment in await session.query(_PUBLICATION, config.publication_name):
+        if not has_all_tables:
+            return mode == "filtered" or (mode is None and comment == _OWN_COMMENT)
+    return False
+
+
+async def _tables(session: Session) -> list[_Table]:
+    return [_Table(*row) for row in await session.query(_TABLES)]
+
+
+async def _unpublished_partitions(session: Session, published: list[Published]) -> set[int]:
+    """Return the oids of the partitions whose changes the server does not send, and of their ancestors."""
+    oids = {table.oid for table in published}
+    return {
+        oid for (lineage,) in await session.query(_LINEAGES) if oids.isdisjoint(lineage) for oid in lineage
+    }
+
+
+def _unmatched(kind: str, of_schemas: list[str], of_tables: list[str], tables: list[_Table]) -> Iterator[str]:
+    """Yield a warning for each of the two lists that has patterns which match none of the tables."""
+    schemas = {table.schema for table in tables}
+    names = [f"{table.schema}.{table.name}" for table in tables]
+    if patterns := ", ".join(pattern for pattern in of_schemas if not matches([pattern], *schemas)):
+        yield f"These names in schema.{kind}.list match no table: {patterns}."
+    if patterns := ", ".join(pattern for pattern in of_tables if not matches([pattern], *names)):
+        yield f"These names in table.{kind}.list match no table: {patterns}. A name is SCHEMA.TABLE."
 
 
 async def _lost_partitions(session: Session, config: CaptureConfig) -> list[str]:

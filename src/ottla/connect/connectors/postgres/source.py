@@ -23,6 +23,7 @@ from ottla.connect.connectors.postgres.publication import (
     complete_publication,
     ensure_publication,
     log_keyless_tables,
+    log_unmatched_exclusions,
     published_tables,
 )
 from ottla.connect.connectors.postgres.review import review
@@ -168,6 +169,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             first = CaptureProgress(0, table_oid=0 if self.takes_snapshots else None)
             progress = await self._reviewed(await self._after_requests(stored) or first)
             await log_keyless_tables(session, self)
+            await log_unmatched_exclusions(session, self)
             if patterns := inventory.unmatched_patterns(inventory.decode(progress.inventory), self):
                 _log.warning(
                     "These masks or exclusions hide nothing, because they match no SCHEMA.TABLE.COLUMN of a "

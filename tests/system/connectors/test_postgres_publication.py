@@ -1,0 +1,121 @@
+"""The default publication harms no table outside of the lists, and the status names what it lacks."""
+
+import re
+from collections.abc import Iterator
+
+import pytest
+
+from ottla.connect.connectors.postgres import source as capturing
+from tests.support.postgres import Database
+from tests.system.connectors.test_postgres import BEDS, drop_slots, streaming, summary, wait_for_warning
+
+pytestmark = pytest.mark.needs("postgres")
+LISTS = [
+    {"table.include.list": "public.beds.*"},
+    {"table.exclude.list": "app.notes"},
+    {"schema.include.list": "public"},
+    {"schema.exclude.list": "app"},
+    {"table.whitelist": "public.beds.*"},
+]
+PARTITIONED = f"{BEDS} partition by list (id); create table beds_1 partition of beds for values in (1)"
+
+
+@pytest.fixture(autouse=True)
+def _with_a_keyless_table(database: Database, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    monkeypatch.setattr(capturing, "_REVIEW_INTERVAL_MS", 0)
+    monkeypatch.setattr(capturing, "_REVIEW_INTERVAL_MS_MAX", 0)
+    database.execute("create schema app; create table app.notes (note text)")
+    yield
+    drop_slots(database)
+
+
+@pytest.mark.parametrize("keys", LISTS, ids=str)
+def test_the_application_still_deletes_from_other_tables(database: Database, keys: dict[str, str]) -> None:
+    database.execute(BEDS)
+    with streaming(database, **keys) as source:
+        database.execute("delete from app.notes; insert into beds values (1, 0)")
+        assert (summary(source.read(1)), source.warning) == ([("c", 1, 0)], None)
+
+
+@pytest.mark.parametrize("keys", [{}, {**LISTS[0], "publication.autocreate.mode": "all_tables"}], ids=str)
+def test_all_tables_are_published_without_a_list_or_on_request(
+    database: Database, keys: dict[str, str]
+) -> None:
+    with streaming(database, **keys):
+        assert database.execute("select puballtables from pg_publication") == [(True,)]
+
+
+@pytest.mark.parametrize(("keys", "table"), [*((keys, BEDS) for keys in LISTS), (LISTS[0], PARTITIONED)])
+def test_the_publication_of_an_administrator_gets_a_warning_and_no_table(
+    database: Database, keys: dict[str, str], table: str
+) -> None:
+    database.execute(f"{table}; create publication dbz_publication")
+    with streaming(database, **keys) as source:
+        assert database.execute("select from pg_publication_tables") == []
+        assert "public.beds is not captured, because the publication lacks it" in (source.warning or "")
+
+
+@pytest.mark.parametrize("content", ["all tables", "tables in schema public", "table beds", "table beds_1"])
+@pytest.mark.parametrize("via_root", [False, True])
+def test_a_partitioned_table_whose_rows_are_published_gets_no_warning(
+    database: Database, content: str, via_root: bool
+) -> None:
+    options = f"with (publish_via_partition_root = {via_root})"
+    database.execute(f"{PARTITIONED}; create publication dbz_publication for {content} {options}")
+    with streaming(database, **LISTS[0]) as source:
+        assert source.warning is None
+
+
+@pytest.mark.parametrize("via_root", [False, True])
+def test_a_new_partition_is_captured_from_its_first_row(database: Database, via_root: bool) -> None:
+    database.execute(PARTITIONED)
+    with streaming(database, publish_via_partition_root=via_root, **LISTS[0]) as source:
+        database.execute("create table beds_2 partition of beds default; insert into beds values (2, 0)")
+        assert summary(source.read(1)) == [("c", 2, 0)]
+
+
+def test_capture_may_start_before_its_only_table_exists(database: Database) -> None:
+    with streaming(database, **LISTS[0]) as source:
+        source.restart()
+        database.execute(f"{BEDS}; insert into beds values (1, 0)")
+        assert summary(source.read(1)) == [("r", 1, 0)]
+
+
+def test_rows_that_were_deleted_before_their_table_was_published_cause_a_warning(database: Database) -> None:
+    with streaming(database, **LISTS[0]) as source:
+        database.execute(BEDS)
+        database.execute("insert into beds values (1, 0); delete from beds")
+        wait_for_warning(source, "earlier events may be missing")
+
+
+def test_a_user_who_does_not_own_a_table_gets_the_statement_that_adds_it(database: Database) -> None:
+    user = f"{database.name}_user"
+    database.execute(f"""
+        {BEDS}; insert into beds values (1, 0); create user {user} replication password 'p';
+        grant select on beds to {user}; grant create on database {database.name} to {user}
+    """)
+    with streaming(database, database_user=user, database_password="p", **LISTS[0]) as source:
+        [statement] = re.findall(r"ALTER PUBLICATION.*;", source.warning or "")
+        database.execute(statement)
+        assert summary(source.read(1)) == [("r", 1, 0)]
+
+
+@pytest.mark.parametrize(
+    ("key", "valid"), [("table.include.list", "PUBLIC.beds"), ("schema.include.list", "public")]
+)
+def test_the_status_has_each_included_name_that_matches_nothing(
+    database: Database, key: str, valid: str
+) -> None:
+    database.execute(BEDS)
+    with streaming(database, **{key: f"beds,{valid},public.bed"}) as source:
+        assert f"{key} match no table: beds, public.bed." in (source.warning or "")
+
+
+@pytest.mark.parametrize(
+    ("key", "valid"), [("table.exclude.list", "app.notes"), ("schema.exclude.list", "app")]
+)
+def test_only_the_log_has_an_exclusion_that_matches_nothing(
+    database: Database, caplog: pytest.LogCaptureFixture, key: str, valid: str
+) -> None:
+    with streaming(database, **{key: f"{valid},.*_tmp"}) as source:
+        assert (f"{key} match no table: .*_tmp." in caplog.text, source.warning) == (True, None)
