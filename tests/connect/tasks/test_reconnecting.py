@@ -1,14 +1,14 @@
-"""A sink that connects in `open` gets a new connection after an outage, and a source shows its outage."""
+"""A connector that connects in `open` gets a new connection after an outage, which a source shows."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import pytest
 
-from ottla.connect import Retry, Sink, SinkRecord, Source
+from ottla.connect import Retry, Sink, SinkRecord, Source, SourceRecord
 from ottla.protocol.ids import TopicPartition
-from ottla.testing import Kafka, SinkDriver
-from tests.connect.tasks.running import TOLERANT, in_loop, runner, running, until
+from ottla.testing import Kafka, SinkDriver, SourceDriver
+from tests.connect.tasks.running import FILE, TOLERANT, in_loop, line, runner, running, until, values
 
 pytestmark = pytest.mark.integration
 
@@ -99,3 +99,89 @@ async def test_the_attempts_of_a_source_are_one_wait_until_it_recovers(kafka: Ka
     async with running(task):
         await until(lambda: len(since) == 4 and task.progress.step is None)
     assert 0 < since[1] == since[3]
+
+
+class Reading(Source):
+    """Its connection drops before line 2, and the next attempt to connect is refused."""
+
+    topic: str
+
+    def __post_init__(self) -> None:
+        self.calls: list[str] = []
+
+    def open(self) -> None:
+        self.calls.append("open")
+        if self.calls.count("open") == 2:
+            raise ConnectionRefusedError
+        self._last = (self.task.offset(FILE) or {"line": 0})["line"]
+
+    def close(self) -> None:
+        self.calls.append("close")
+        if self.calls == ["open", "close"]:
+            raise BrokenPipeError
+
+    def _next_line(self) -> SourceRecord:
+        if self._last == 1 and self.calls == ["open"]:
+            raise Retry("The connection is lost.")
+        self._last += 1
+        return line(self.topic, str(self._last), self._last)
+
+
+class Polling(Reading):
+    def poll(self) -> list[SourceRecord]:
+        return [self._next_line()] if self._last < 3 else []
+
+
+class Yielding(Reading):
+    def poll(self) -> Iterator[SourceRecord]:
+        assert self._last == 0 or "close" in self.calls, "no poll gets the broken connection"
+        while self._last < 3:
+            yield self._next_line()
+
+
+class Pushing(Reading):
+    async def run(self) -> None:
+        while self._last < 3:
+            await self.task.enqueue(self._next_line())
+
+
+@pytest.mark.parametrize("kind", [Polling, Yielding, Pushing])
+@in_loop
+async def test_a_source_is_closed_and_opened_after_an_outage_and_repeats_no_record(
+    kafka: Kafka, kafka_topic: str, kind: type[Reading]
+) -> None:
+    source = kind.configured({"topic": kafka_topic})
+    async with running(runner(kafka.bootstrap, source)) as task:
+        await until(lambda: task.progress.records >= 3)
+    assert await values(kafka, kafka_topic) == ["1", "2", "3"]
+    assert source.calls == ["open", "close", "open", "open", "close"]
+
+
+@pytest.mark.parametrize("kind", [Polling, Yielding, Pushing])
+def test_the_driver_reopens_a_source_too(kind: type[Reading]) -> None:
+    with SourceDriver(kind, {"topic": "lines"}) as source:
+        assert [record.value for record in source.read(3)] == ["1", "2", "3"]
+
+
+@in_loop
+async def test_a_source_that_cannot_get_its_records_again_keeps_them_in_an_outage(
+    kafka: Kafka, kafka_topic: str
+) -> None:
+    unsent = [line(kafka_topic, "a", 1)]
+
+    class Receiving(Source):
+        async def open(self) -> None:
+            self._received: list[SourceRecord] = []
+
+        async def run(self) -> None:
+            if unsent:
+                self._received.append(unsent.pop())
+                raise Retry("The connection is lost.")
+            await self.drain()
+
+        async def drain(self) -> None:
+            while self._received:
+                await self.task.enqueue(self._received.pop())
+
+    async with running(runner(kafka.bootstrap, Receiving())):
+        assert await values(kafka, kafka_topic, 1) == ["a"]

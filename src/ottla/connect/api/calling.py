@@ -1,16 +1,14 @@
 """Calls the methods of a connector, whether they are asynchronous or block."""
 
 import asyncio
-from collections.abc import AsyncIterable, Callable, Iterable
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from inspect import isawaitable, iscoroutinefunction
 from typing import Any, TypeVar
 
 from ottla.client.runtime.timed_call import run_in_thread
 from ottla.connect.api.connector import MaybeAsync, Source
-from ottla.connect.api.errors import ConnectError, Retry, explain
-from ottla.connect.api.passing import snapshot
-from ottla.connect.api.records import SourceRecord
+from ottla.connect.api.errors import ConnectError, explain
 
 Result = TypeVar("Result")
 
@@ -48,47 +46,6 @@ class Caller:
 
     def close(self) -> None:
         self._thread.shutdown(wait=False, cancel_futures=True)
-
-
-async def poll_source(source: Source, caller: Caller) -> list[SourceRecord]:
-    """Return the records of one `poll`. A plain generator runs in the thread of the plain methods."""
-    result: object = await caller.call(source.poll)
-    if isinstance(result, list):
-        return result
-    records: list[SourceRecord] = []
-    try:
-        if isinstance(result, AsyncIterable):
-            collect: Callable[..., MaybeAsync[None]] = _collect_async
-            await caller.call(collect, result, records)
-        elif isinstance(result, tuple):
-            records += result
-        elif isinstance(result, Iterable):
-            await caller.call(records.extend, map(snapshot, result))
-        else:
-            raise ConnectError(f"It has returned a {type(result).__name__}. Return a list of records, or [].")
-    except Retry:
-        # Otherwise keep the records, which the source may not be able to read again. The next poll raises
-        # Retry again.
-        if not records:
-            raise
-    return records
-
-
-async def _collect_async(generator: AsyncIterable[SourceRecord], records: list[SourceRecord]) -> None:
-    async for record in generator:
-        records.append(snapshot(record))  # noqa: PERF401  # the records before an error count
-
-
-async def run_source(source: Source, caller: Caller) -> None:
-    """Call the source's `run` method.
-
-    If the call is cancelled, a synchronous `run` learns of the cancellation through `source.blocking`.
-    """
-    try:
-        await caller.call(source.run)
-    except asyncio.CancelledError:
-        source.blocking.stop()
-        raise
 
 
 def _is_default(method: object) -> bool:

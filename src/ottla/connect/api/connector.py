@@ -55,7 +55,7 @@ class Connector(Plugin, ABC):
     def open(self) -> MaybeAsync[None]:
         """Connect to the other system. Called before the task moves records.
 
-        After an outage or an unexpected error, the task of a sink calls `close`, and then `open` again.
+        After an outage or an unexpected error, the task calls `close`, and then `open` again.
         """
         return None
 
@@ -118,7 +118,7 @@ class Source(Connector):
         """Pass records to `self.task.send` or `enqueue` until cancelled. Replaces `poll`.
 
         A plain `run` uses `self.blocking`, and returns when `self.blocking.wait_for_stop` does. After Retry,
-        `run` is called again.
+        the source is reopened, and `run` is called again.
         """
         raise NotImplementedError
 
@@ -127,7 +127,8 @@ class Source(Connector):
 
         Override this method if senders do not repeat unacknowledged records. The task then keeps running
         while its worker can't reach the group, so another worker may run the same task at the same time. Its
-        producer never times out, and uses transactions only with `can_resume_exactly`.
+        producer never times out, and uses transactions only with `can_resume_exactly`. The source is not
+        reopened after Retry, because it would lose those records.
         """
 
     @property
@@ -249,7 +250,7 @@ class Sink(SinkExtras):
 
 
 class SelfReconnecting:
-    """Marks a built-in sink that recovers from an outage itself, and whose back-off `close` would lose."""
+    """Marks a built-in connector that recovers from an outage itself, and whose state `close` would lose."""
 
 
 def has_state(sink: Sink) -> bool:

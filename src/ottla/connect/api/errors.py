@@ -47,7 +47,7 @@ class RetriableDataError(DataError):
 
 
 class RefusedByReceiver(DataError):
-    """The receiver has refused one record. The dead letter keeps the response, which no log or status shows.
+    """The receiver has refused one record. The dead letter keeps the response, which no status shows.
 
     Example:
         ```python

@@ -11,7 +11,7 @@ from typing import Final, Literal, Self
 
 import msgspec
 
-from ottla.connect.api.connector import Source
+from ottla.connect.api.connector import SelfReconnecting, Source
 from ottla.connect.api.records import Position
 
 _ID: Final = "snapshot_request"
@@ -48,7 +48,7 @@ class SnapshotRequest(msgspec.Struct, forbid_unknown_fields=True):
         ]
 
 
-class SnapshotSource(Source):
+class SnapshotSource(Source, SelfReconnecting):
     """A source with one task, which applies each stored `SnapshotRequest` when it starts."""
 
     @abstractmethod

@@ -1,11 +1,12 @@
 """Calls the methods of a task's connector, and gives their errors one form."""
 
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
 
 from ottla.connect.api.calling import Caller
-from ottla.connect.api.connector import MaybeAsync
+from ottla.connect.api.connector import Connector, MaybeAsync
 from ottla.connect.api.errors import ConnectError, Retry, TaskStopped, explain
 from ottla.connect.tasks.steps import Steps
 
@@ -50,6 +51,18 @@ class ConnectorCalls:
             if isinstance(error, ExceptionGroup) and error.split((Retry, TaskStopped))[1] is None:
                 raise Retry(explain(_first(error))) from error
             raise CallFailed(f"{self.kind}'s {name}", _first(error)) from error
+
+    async def reopen(self, connector: Connector) -> None:
+        """Close and open the connector. Raises Retry after any error of `open`, which has worked before."""
+        if self.is_open:
+            self.is_open = False
+            with suppress(Retry, CallFailed):  # a broken connection may refuse to close
+                await self.attempt("close", connector.close)
+        try:
+            await self.attempt("open", connector.open)
+        except CallFailed as error:
+            raise Retry(f"The {self.kind} can't connect again: {explain(error.cause)}") from None
+        self.is_open = True
 
 
 def _first(error: Exception) -> Exception:

@@ -15,7 +15,7 @@ from ottla.client.core.failure_policy import CallOverdue, SkippedByOperator
 from ottla.client.dead_letters.requests import place_of
 from ottla.client.runtime.timed_call import TimedCall
 from ottla.connect.api.connector import MaybeAsync, SelfReconnecting, Sink
-from ottla.connect.api.errors import ConnectError, DataError, Retry, WriteRefused, explain
+from ottla.connect.api.errors import ConnectError, DataError, Retry, WriteRefused
 from ottla.connect.api.records import SinkRecord
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.core.task_spec import TaskSpec
@@ -146,25 +146,13 @@ class SinkCalls:
         """Call a method once. If the last call has failed, close and open the sink first."""
         try:
             if self.needs_reopening:
-                await self._reopen()
+                await self._calls.reopen(self._sink)
+                self.needs_reopening = False
             return await self._calls.attempt(name, method, *arguments)
         except (Retry, CallFailed, asyncio.CancelledError) as error:
             is_answer = isinstance(error, CallFailed) and isinstance(error.cause, DataError | WriteRefused)
             self.needs_reopening = self._is_reopened and not is_answer
             raise
-
-    async def _reopen(self) -> None:
-        """Raise Retry after any error of `open`, which has worked before, and which no record has caused."""
-        if self._calls.is_open:
-            self._calls.is_open = False
-            with suppress(Retry, CallFailed):  # a broken connection may refuse to close
-                await self._calls.attempt("close", self._sink.close)
-        try:
-            await self._calls.attempt("open", self._sink.open)
-        except CallFailed as error:
-            raise Retry(f"The sink can't connect again: {explain(error.cause)}") from None
-        self._calls.is_open = True
-        self.needs_reopening = False
 
     async def _run(self, work: Callable[[], Awaitable[None]], write: Write | None) -> None:
         assert self._call is None, "a sink has one call at a time"

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import AbstractAsyncContextManager, ExitStack, suppress
-from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -12,10 +11,10 @@ from ottla.client.dead_letters.replays import ReplayTarget
 from ottla.client.dead_letters.requests import Replay, Requests
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException
-from ottla.connect.api.calling import poll_source, run_source
 from ottla.connect.api.connector import MaybeAsync, Source
 from ottla.connect.api.errors import ConnectError, Retry, TaskStopped, explain
 from ottla.connect.api.records import Position, SourceRecord
+from ottla.connect.api.source_calls import SourceCalls
 from ottla.connect.config.connector_config import Configured, SourceConfig
 from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.core.source_offsets import SourceOffset
@@ -52,6 +51,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
         self.connector, self.id = spec.id
         self.count = spec.count_of_tasks
         self._source = configured.connector
+        self._source_calls = SourceCalls(self._source, self._calls.caller)
         self._storage = storage
         self._is_pushed = type(self._source).run is not Source.run
         if self._is_pushed == (type(self._source).poll is not Source.poll):
@@ -177,11 +177,8 @@ class SourceRunner(BaseRunner, ReplayTarget):
             self._follow_replays(producer, self)
 
     async def _poll(self) -> None:
-        poll: Callable[[], MaybeAsync[list[SourceRecord]]] = partial(
-            poll_source, self._source, self._calls.caller
-        )
         while not self._ended.is_set():
-            records: list[SourceRecord] = await self._calls.call("poll", poll)
+            records = await self._steps.of_connector("the source's poll", self._poll_once)
             self._check_running()
             if records:
                 self._writer.accept(records)
@@ -190,12 +187,23 @@ class SourceRunner(BaseRunner, ReplayTarget):
             else:
                 await asyncio.sleep(self._source.poll_interval_ms / 1000)
 
+    async def _poll_once(self) -> list[SourceRecord]:
+        if self._source_calls.needs_reopening:
+            await self._reopen()
+        poll: Callable[[], MaybeAsync[list[SourceRecord]]] = self._source_calls.poll
+        return await self._calls.attempt("poll", poll)
+
+    async def _reopen(self) -> None:
+        self._check_running()
+        await self._calls.reopen(self._source)
+        self._source_calls.needs_reopening = False
+
     async def _run(self) -> None:
         """Call the source's `run`, and call it again after Retry.
 
         If `run` returns, the source has no more records.
         """
-        run: Callable[[], MaybeAsync[None]] = partial(run_source, self._source, self._calls.caller)
+        run: Callable[[], MaybeAsync[None]] = self._source_calls.run
         loop = asyncio.get_running_loop()
         failures = 0
         failed_after_s = 0.0
@@ -215,6 +223,8 @@ class SourceRunner(BaseRunner, ReplayTarget):
                         outage.close()
                         outage.enter_context(self._steps.step("the source's run"))
                     await self._steps.back_off("the source's run", error, failures)
+                    if self._source_calls.needs_reopening:
+                        await self._steps.of_connector("the source's open", self._reopen)
                 else:
                     return
 

@@ -96,6 +96,8 @@ class Driver(ABC):
         first, *_ = await self._caller.call(connector.split, config.tasks_max)
         self._configured = configure_connector({**self._properties, **first}, self._worker)
         self._pipeline = Pipeline(self._configured, self._worker)
+        self._is_connected = True
+        """False between the `close` and the `open` that follow an outage."""
         await self._open()
         self._is_open = True
 
@@ -108,7 +110,7 @@ class Driver(ABC):
         try:
             if kill:
                 await self._caller.call(vars(connector).clear)
-            else:
+            elif self._is_connected:
                 await self._caller.call(connector.close)
         finally:
             self._caller.close()

@@ -6,12 +6,12 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from typing import Final, NamedTuple
 
-from ottla.connect.api.calling import poll_source, run_source
 from ottla.connect.api.connector import Source
-from ottla.connect.api.errors import DataError, Retry, TaskStopped
+from ottla.connect.api.errors import DataError, Retry, TaskStopped, explain
 from ottla.connect.api.passing import check_positions
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Position, SourceRecord
+from ottla.connect.api.source_calls import SourceCalls
 from ottla.connect.core.source_offsets import SourceOffset, decode_offset, encode_key, encode_offset
 from ottla.connect.tasks.pipeline import StageError
 from ottla.testing.connect.driver import Config, Driver, cancel
@@ -134,6 +134,7 @@ class SourceDriver(Driver):
         source = self._configured.connector
         assert isinstance(source, Source), "the argument has this type"
         self._source = source
+        self._calls = SourceCalls(source, self._caller)
         self._latest = dict(self._stored)
         self._buffer = deque[_Buffered]()
         source.task = self
@@ -144,8 +145,24 @@ class SourceDriver(Driver):
     async def _run_source(self) -> None:
         while True:
             with suppress(Retry):
-                return await run_source(self._source, self._caller)
+                await self._reopen_after_outage()
+                return await self._calls.run()
             await asyncio.sleep(_PAUSE_S)
+
+    async def _reopen_after_outage(self) -> None:
+        """Close and open the source as a task does. Raises Retry after any error of `open`."""
+        if not self._calls.needs_reopening:
+            return
+        if self._is_connected:
+            self._is_connected = False
+            with suppress(Exception):  # a broken connection may refuse to close
+                await self._caller.call(self._source.close)
+        try:
+            await self._caller.call(self._source.open)
+        except Exception as error:
+            raise Retry(explain(error)) from error
+        self._is_connected = True
+        self._calls.needs_reopening = False
 
     async def _stop(self, kill: bool) -> None:
         if self._running is not None:
@@ -177,7 +194,8 @@ class SourceDriver(Driver):
         """Run the source, and return whether it has emitted anything."""
         if self._running is None:
             with suppress(Retry):
-                for record in await poll_source(self._source, self._caller):
+                await self._reopen_after_outage()
+                for record in await self._calls.poll():
                     self._accept(record, None)
         elif self._running.done():
             self._running.result()

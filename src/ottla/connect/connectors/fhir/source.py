@@ -9,7 +9,7 @@ from urllib.parse import parse_qsl
 
 from ottla import __version__
 from ottla.config.settings import not_empty, setting
-from ottla.connect.api.connector import Source
+from ottla.connect.api.connector import SelfReconnecting, Source
 from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.connectors.fhir.cursor import Cursor, ResourceChange, parse_instant
@@ -34,7 +34,7 @@ def _check_query(query: str) -> None:
         raise ValueError(f"It can't have {', '.join(_OWN_PARAMETERS)}")
 
 
-class FhirSource(Source, ServerConfig):
+class FhirSource(Source, SelfReconnecting, ServerConfig):
     """Reads all resources from a FHIR R4 server, and then follows their changes and deletions."""
 
     class_name = "ottla.connect.FhirSource"

@@ -12,6 +12,7 @@ from paho.mqtt.client import MQTTMessage
 
 from ottla import __version__
 from ottla.connect import ConnectError, Header, Schema, Source, SourceRecord, Type, setting
+from ottla.connect.api.connector import SelfReconnecting
 from ottla.connect.connectors.mqtt.config import REFUSED_KEYS, MqttConfig
 from ottla.connect.connectors.mqtt.subscriber import Subscriber
 from ottla.connect.connectors.mqtt.topics import Route, check_filter, check_kafka_topic, is_shared, overlap
@@ -49,7 +50,7 @@ def _check_qos(qos: int) -> None:
         raise ValueError("Use 1. With QoS 2, a message would be acknowledged before Kafka has it")
 
 
-class MqttSourceConnector(MqttConfig, Source):
+class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
     """Subscribes to [MQTT](../connectors/mqtt.md) topics, and acknowledges each message when Kafka has it."""
 
     class_name = "io.confluent.connect.mqtt.MqttSourceConnector"

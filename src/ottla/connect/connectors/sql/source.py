@@ -9,7 +9,7 @@ import sqlalchemy as sa
 from ottla import __version__
 from ottla.client.runtime.ports import current_ports
 from ottla.config.config_exception import ConfigException, invalid
-from ottla.connect.api.connector import Source
+from ottla.connect.api.connector import SelfReconnecting, Source
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.api.records import Header, Position, SourceRecord
 from ottla.connect.connectors.sql import foreign_settings
@@ -21,7 +21,7 @@ from ottla.connect.connectors.sql.tables import TableName
 from ottla.connect.connectors.typed_fields.type_header import type_headers
 
 
-class SqlSource(Source, SourceConfig):
+class SqlSource(Source, SelfReconnecting, SourceConfig):
     """Polls tables or a query for new and changed rows. It waits for rows that are committed out of order."""
 
     class_name = "io.confluent.connect.jdbc.JdbcSourceConnector"

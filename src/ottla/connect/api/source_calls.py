@@ -1,0 +1,63 @@
+"""The calls of a source's `poll` and `run`, for tasks and for the test driver."""
+
+import asyncio
+from collections.abc import AsyncIterable, Callable, Iterable
+
+from ottla.connect.api.calling import Caller
+from ottla.connect.api.connector import MaybeAsync, SelfReconnecting, Source
+from ottla.connect.api.errors import ConnectError, Retry
+from ottla.connect.api.passing import snapshot
+from ottla.connect.api.records import SourceRecord
+
+
+class SourceCalls:
+    """Gets the records of a source, and notes when its connection may be broken."""
+
+    def __init__(self, source: Source, caller: Caller) -> None:
+        self._source = source
+        self._caller = caller
+        holds_records = type(source).drain is not Source.drain
+        self._is_reopened = not holds_records and not isinstance(source, SelfReconnecting)
+        self.needs_reopening = False
+        """Whether the caller must close and open the source before the next call, and then reset this."""
+
+    async def poll(self) -> list[SourceRecord]:
+        """Return the records of one `poll`. A plain generator runs in the thread of the plain methods."""
+        records: list[SourceRecord] = []
+        try:
+            result: object = await self._caller.call(self._source.poll)
+            if isinstance(result, list):
+                return result
+            if isinstance(result, AsyncIterable):
+                collect: Callable[..., MaybeAsync[None]] = _collect_async
+                await self._caller.call(collect, result, records)
+            elif isinstance(result, tuple):
+                records += result
+            elif isinstance(result, Iterable):
+                await self._caller.call(records.extend, map(snapshot, result))
+            else:
+                raise ConnectError(
+                    f"It has returned a {type(result).__name__}. Return a list of records, or []."
+                )
+        except Exception as error:
+            self.needs_reopening = self._is_reopened
+            # Keep the records before an outage, because the source may not be able to read them again.
+            if not (records and isinstance(error, Retry)):
+                raise
+        return records
+
+    async def run(self) -> None:
+        """Call `run`. A plain `run` learns of a cancellation through `source.blocking`."""
+        try:
+            await self._caller.call(self._source.run)
+        except asyncio.CancelledError:
+            self._source.blocking.stop()
+            raise
+        except Exception:
+            self.needs_reopening = self._is_reopened
+            raise
+
+
+async def _collect_async(generator: AsyncIterable[SourceRecord], records: list[SourceRecord]) -> None:
+    async for record in generator:
+        records.append(snapshot(record))  # noqa: PERF401  # the records before an error count
