@@ -379,3 +379,27 @@ def test_the_status_names_the_transaction_that_new_rows_wait_for(
         wait_until(lambda: source.read() == [] and "results wait for the end" in (source.warning or ""))
         slow.commit()
         assert (len(source.read(2)), source.warning) == (2, None)
+
+
+@pytest.mark.parametrize(
+    ("written", "configured", "is_held"),
+    [
+        ("Europe/Madrid", "UTC", True),
+        ("Pacific/Kiritimati", "UTC", True),
+        ("Asia/Kathmandu", "Asia/Kolkata", True),
+        ("UTC", "America/Lima", True),
+        ("Asia/Tokyo", "Asia/Tokyo", False),
+        ("America/Lima", "America/Lima", False),
+        ("America/Lima", "UTC", False),
+    ],
+)
+def test_the_status_says_when_a_time_zone_holds_rows_back(
+    database: Database, written: str, configured: str, is_held: bool
+) -> None:
+    database.execute("create table results (id int primary key, changed timestamp not null)")
+    database.execute(
+        "insert into results values (1, '2020-01-01'), (2, timezone(%s, now() - interval '2 s'))", written
+    )
+    with source_of(database, "timestamp", db_timezone=configured) as source:
+        assert ids(source, 1) + ids(source) == ([1] if is_held else [1, 2])
+        assert (f"db.timezone={configured}" in (source.warning or "")) == is_held

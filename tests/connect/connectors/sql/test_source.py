@@ -223,3 +223,17 @@ def test_an_interrupted_bulk_starts_anew_if_its_rows_have_moved(
         source.restart()
         db.execute(f"delete from t where id = {deleted}")
         assert ids(source, 2) == rest
+
+
+def test_the_warning_of_future_timestamps_ends_with_their_rows(db: Sqlite) -> None:
+    db.execute(TABLE, "insert into results values (1, datetime('now', '+1 hour'))")
+    with source_of(db, "timestamp+incrementing") as source:
+        assert (ids(source), "db.timezone=UTC" in str(source.warning)) == ([], True)
+        db.execute("delete from results")
+        assert (ids(source), source.warning) == ([], None)
+
+
+def test_a_delay_or_a_little_clock_skew_causes_no_warning(db: Sqlite) -> None:
+    db.execute(TABLE, "insert into results values (1, datetime('now', '+30 seconds'))")
+    with source_of(db, "timestamp", timestamp_delay_interval_ms=3_600_000) as source:
+        assert (ids(source), source.warning) == ([], None)

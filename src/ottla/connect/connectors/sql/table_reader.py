@@ -32,6 +32,7 @@ _BLIND_DELAY_MS: Final = 30_000
 _ROUNDING: Final = timedelta(seconds=1)
 """A margin for rounding. If a column keeps only whole seconds, a new row's timestamp can be this old."""
 _WARNING_S: Final = 60
+"""Rows that wait for longer cause a warning."""
 _EVERYTHING: Final[sa.ColumnClause[Any]] = sa.literal_column("*")
 _UNKNOWN_ELEMENTS: Final = (
     sa.Enum,
@@ -65,8 +66,8 @@ class TableReader:
         self.due_s = 0.0
         self.barrier: Barrier | None = None
         self._waiting_since_s = 0.0
-        self.warning: str | None = None
-        """Why new rows have waited for long, if they do."""
+        self._transaction_warning: str | None = None
+        self._future_warning: str | None = None
         self._below: tuple[int, Any] | None = None
         """The offset and the table's highest id, noted when the highest id was found to be below the offset.
         """
@@ -78,6 +79,11 @@ class TableReader:
             self._from = sa.text(f"({query}\n) AS ottla_query")
         else:
             self._from = sa.table(table.name, schema=table.schema)
+
+    @property
+    def warning(self) -> str | None:
+        """Why new rows wait for long, if they do."""
+        return self._transaction_warning or self._future_warning
 
     def read(self, connection: sa.Connection, offset: Position, now_s: float) -> Iterator[list[SourceRecord]]:
         """Yield the rows after the offset that are safe to read.
@@ -94,7 +100,7 @@ class TableReader:
         if self.barrier is not None and self._is_passed(connection, order, self.barrier, now_s):
             position = self.barrier.position
             self.barrier = None
-            self.warning = None
+            self._transaction_warning = None
             conditions = [*order.after(offset), order.up_to(position)]
             yield from self._batches(connection, order.terms, conditions, partial(_with_offsets, order))
 
@@ -155,7 +161,9 @@ class TableReader:
         conditions = order.after(offset)
         if order.timestamp_names:
             self._check_timestamps(connection, order)
-            latest = _clock(connection) - max(_ROUNDING, timedelta(milliseconds=delay_ms))
+            now = _clock(connection)
+            self._future_warning = self._warning_of_future_rows(connection, order, now)
+            latest = now - max(_ROUNDING, timedelta(milliseconds=delay_ms))
             conditions.append(order.not_later_than(latest, self._fields.zone))
             delay_ms = 0
         position = connection.scalar(self._select(sa.func.max(order.terms[0])).where(*conditions))
@@ -164,6 +172,16 @@ class TableReader:
             return None
         self._waiting_since_s = now_s + delay_ms / 1000
         return Barrier(position, now_s + delay_ms / 1000, self._open_transactions(connection, order))
+
+    def _warning_of_future_rows(self, connection: sa.Connection, order: Order, now: datetime) -> str | None:
+        is_ahead = ~order.not_later_than(now + timedelta(seconds=_WARNING_S), self._fields.zone)
+        if connection.scalar(self._select(sa.func.max(order.terms[0]).is_(None)).where(is_ahead)):
+            return None
+        return (
+            f"Rows of {self.name} are held back, because their {' or '.join(order.timestamp_names)} is in "
+            f"the future. If it is a local time, change db.timezone={self._config.db_timezone} to its zone. "
+            "Otherwise correct the rows, or the clock of their writer."
+        )
 
     def _check_lower_ids(self, connection: sa.Connection, order: Order, offset: Position) -> None:
         """Detect ids that have restarted below the offset.
@@ -203,7 +221,9 @@ class TableReader:
             return True
         if now_s >= self._waiting_since_s + _WARNING_S:
             names = ", ".join(sorted(barrier.waiting_for.running | barrier.waiting_for.prepared))
-            self.warning = f"New rows of {self.name} wait for the end of these transactions: {names}."
+            self._transaction_warning = (
+                f"New rows of {self.name} wait for the end of these transactions: {names}."
+            )
         return False
 
     def _open_transactions(self, connection: sa.Connection, order: Order) -> Any:
