@@ -137,3 +137,27 @@ async def test_an_operator_skips_a_message_and_sends_another_one_again(
             await reader_requests.send_again(readers, plan, 10)
     [letter] = await read(kafka, f"{kafka_topic}.failed")
     assert (control_id(letter.value or b""), lab.attempts["4"]) == ("3", 2)
+
+
+@pytest.mark.parametrize(
+    ("error", "reason"),
+    [
+        ("ERR|||206^Jane Doe^HL70357|E", "AR, with the error 206 (record locked)."),
+        ("ERR|^^^207&Jane Doe", "AR, with the error 207 (internal error)."),
+        ("ERR|||Jane Doe", "AR."),
+    ],
+)
+@pytest.mark.parametrize("logs_content", [False, True])
+@in_loop
+async def test_the_reason_of_a_rejection_shows_before_a_skip_and_its_text_only_on_request(
+    kafka: Kafka, caplog: pytest.LogCaptureFixture, error: str, reason: str, logs_content: bool
+) -> None:
+    topic = kafka.topic()
+    kafka.produce(topic, admission(3))
+    keys = {"errors.log.enable": "true", "errors.log.include.messages": str(logs_content)}
+    with receiver(lambda _: ack("3", "AR", error)) as port:
+        async with running(sink_of(kafka, topic, port, keys)) as task:
+            await until(lambda: any(record.error_class for record in task.progress.waiting_records))
+            assert f"The receiver returned {reason}" in str(task.progress.waiting_reason)
+    assert "Jane Doe" not in repr(task.progress)
+    assert caplog.text.count("Jane Doe") == logs_content

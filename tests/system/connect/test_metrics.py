@@ -60,13 +60,14 @@ def test_a_stalled_sink_says_where_it_waits(tmp_path: Path, kafka: Kafka) -> Non
     kafka.produce(topic, b"a")
     keys = {"offset.storage.file.filename": "o", "task.stuck.timeout.ms": "5000"}
     with (
-        WebServer(lambda _: Reply(502)) as server,
+        WebServer(lambda _: Reply(502, headers={"Retry-After": "600"})) as server,
         WorkerProcess(tmp_path, kafka.bootstrap, keys).start() as worker,
     ):
         settings = {"topics": topic, "http_api_url": server.url, "retry_backoff_ms": 1}
         worker.put("out", "HttpSinkConnector", value_converter="StringConverter", **settings)
         stall = re.compile(f"The task is stalled: {topic}-0 waits at offset 0 since .* UTC, after Retry.")
         worker.expect(lambda: any(stall.match(task.get("trace", "")) for task in worker.tasks("out")))
+        assert f"{server.url} returned 502." in worker.tasks("out")[0]["trace"]
         scrape = Scrape(worker.url)
         with urlopen(f"{worker.url}/ottla/overview") as response:
             [task] = json.load(response)["connectors"][0]["tasks"]

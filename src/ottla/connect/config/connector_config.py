@@ -51,7 +51,10 @@ class ConnectorConfig(Configurable):
     errors_log_enable: bool = False
     """Whether each failed record is logged, with its offset and the reason."""
     errors_log_include_messages: bool = False
-    """Whether the log includes the content of failed source records, which may be sensitive."""
+    """Whether the log includes failed source records and responses to waiting HL7 messages.
+
+    Their content may be sensitive.
+    """
     errors_deadletterqueue_topic_name: str = ""
     """The dead letter topic, which gets the failed records. If empty, no dead letters are written."""
     errors_deadletterqueue_topic_replication_factor: int = setting(default=3, type="SHORT")

@@ -159,6 +159,9 @@ class SinkBacklog:
     def failure_of(self, record: RawRecord) -> FailedAttempt | None:
         return self._queues[partition_of(record)].failures.get(record.offset)
 
+    def failure_at(self, partition: TopicPartition, offset: int) -> FailedAttempt | None:
+        return self._queues.get(partition, _Queue()).failures.get(offset)
+
     def is_skipped(self, record: RawRecord) -> bool:
         return record.offset in self._queues[partition_of(record)].skipped
 

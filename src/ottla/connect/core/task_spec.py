@@ -62,6 +62,8 @@ class TaskProgress:
     """The step that is repeated after an error that suggests an outage, or None."""
     waiting_records: tuple[WaitingRecord, ...] = ()
     """The records of a sink that have waited for `task.stuck.timeout.ms`."""
+    waiting_reason: str | None = None
+    """The last error of the waiting record that the status names, without record content."""
     topics: set[str] = field(default_factory=set)
     """The topics that the task has read or written."""
 

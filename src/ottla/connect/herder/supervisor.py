@@ -69,8 +69,8 @@ class SupervisedTask:
             )
         if not (health := Health.of_reader(self.waiting_records)):
             is_postponed = any(record.error_class == Postponed.__name__ for record in self.waiting_records)
-            remedy = self.progress.last_error if is_postponed else None
-            return f"The task is stalled: {health.reason} {remedy or ''}".rstrip()
+            cause = self.progress.last_error if is_postponed else self.progress.waiting_reason
+            return f"The task is stalled: {health.reason} {cause or ''}".rstrip()
         return f"{stuck}: it waits for {self.progress.step}." if self._step_s * 1000 > timeout_ms else None
 
     @property
@@ -199,7 +199,8 @@ class SupervisedTask:
         if trace and (self.status is None or not (self.status.trace or "").startswith(trace)):
             _log.warning("Task %s: %s", self._id, trace)
         if trace is None and self.waiting_records:
-            trace = f"Other keys go on, but {self.waiting_records[0]}"
+            trace = f"Other keys go on, but {self.waiting_records[0]} {self.progress.waiting_reason or ''}"
+            trace = trace.rstrip()
         if trace is None and self.progress.is_started and self.progress.outage:
             trace = f"The task waits for {self.progress.outage}, which is tried again."
         if self.progress.activity:

@@ -104,10 +104,9 @@ class _Worker:
 
     def report(self, report: Report) -> None:
         """Send a report. Exit if the worker is frozen, because its group then starts this task elsewhere."""
-        error, warning = (
-            text and self.scrub(text) for text in (report.progress.last_error, report.progress.warning)
-        )
-        progress = replace(report.progress, last_error=error, warning=warning)
+        texts = report.progress.last_error, report.progress.warning, report.progress.waiting_reason
+        error, warning, reason = (text and self.scrub(text) for text in texts)
+        progress = replace(report.progress, last_error=error, warning=warning, waiting_reason=reason)
         self.pipe.send("report", report._replace(progress=progress))
         self._unseen += report.progress.is_started
         if self._unseen > self._unseen_max:

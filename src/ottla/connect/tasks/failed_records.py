@@ -27,6 +27,7 @@ _TO_GO_ON: Final = (
     "To continue after such records, set errors.tolerance=all, and errors.deadletterqueue.topic.name to keep "
     "them."
 )
+_LOGGED_BYTES_MAX: Final = 4096
 _log = logging.getLogger("ottla.connect")
 
 
@@ -46,6 +47,12 @@ class FailedRecords:
             return behavior != "fail"
         is_of_table = self._capture is not None and isinstance(error.cause, SchemaRefused)
         return (error.is_invalid_record or is_of_table) and self._config.errors_tolerance == "all"
+
+    def log_response(self, location: str, refusal: RefusedByReceiver) -> None:
+        """Log the response to a record that waits, if the user has asked for content in the log."""
+        if self._config.errors_log_enable and self._config.errors_log_include_messages:
+            response = refusal.response[:_LOGGED_BYTES_MAX]
+            _log.error("Task %s: %s waits after this response: %r", self._task, location, response)
 
     def tolerate(
         self,

@@ -17,8 +17,17 @@ from ottla.client.core.failure_policy import (
 )
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException
-from ottla.connect.api.errors import ConnectError, DataError, RetriableDataError, Retry, WriteRefused, explain
+from ottla.connect.api.errors import (
+    ConnectError,
+    DataError,
+    RetriableDataError,
+    Retry,
+    RetryAfterRefusal,
+    WriteRefused,
+    explain,
+)
 from ottla.connect.config.connector_config import ConnectorConfig
+from ottla.connect.core.sink_backlog import FailedAttempt
 from ottla.connect.tasks.dead_letters import DeadLetters
 from ottla.connect.tasks.failed_records import FailedRecords, location_in_kafka
 from ottla.connect.tasks.pipeline import Encoded, Stage, StageError
@@ -75,6 +84,14 @@ class SinkFailures:
         )
         may_wait = self.producer is not None and is_of_record and not self.is_tolerated(record, error)
         return retry if decision.action is Action.GIVE_UP and may_wait else decision
+
+    def report_wait(self, record: RawRecord, error: StageError, previous: FailedAttempt | None) -> None:
+        """Report that a record is tried again. Of several refusals in a row, log only the first response."""
+        location = location_in_kafka(record)
+        self._steps.survive(f"{location} is tried again after {error}")
+        was_refused = previous is not None and isinstance(previous.error, RetryAfterRefusal)
+        if isinstance(error.cause, RetryAfterRefusal) and not was_refused:
+            self._failed_records.log_response(location, error.cause.refusal)
 
     async def give_up(self, failures: Sequence[tuple[RawRecord, StageError]]) -> None:
         """Count records, and write durable dead letters. Raises ConnectError unless they are tolerated."""

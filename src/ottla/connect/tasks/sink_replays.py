@@ -9,6 +9,7 @@ from ottla.client.core.health import WaitingRecord
 from ottla.client.dead_letters.replays import ReplayTarget
 from ottla.client.dead_letters.requests import Place, Replay, place_of
 from ottla.client.runtime.ports import wall_ms
+from ottla.connect.api.errors import explain
 from ottla.connect.core.sink_backlog import BacklogSettings, SinkBacklog
 from ottla.connect.tasks.sink_writer import SinkParts, SinkWriter
 from ottla.protocol.ids import TopicPartition
@@ -35,6 +36,15 @@ class SinkReplays(ReplayTarget):
     def waiting_records(self) -> tuple[WaitingRecord, ...]:
         times = int(asyncio.get_running_loop().time() * 1000), wall_ms()
         return self._fetched.watch.waiting_records(*times) + self._replayed.watch.waiting_records(*times)
+
+    def waiting_reason(self, records: Sequence[WaitingRecord]) -> str | None:
+        """Return the last error of the first record that stalls its partition, or else of the first one."""
+        if not records:
+            return None
+        record = next((record for record in records if record.stalls_partition), records[0])
+        place = record.partition, record.offset
+        failure = self._fetched.failure_at(*place) or self._replayed.failure_at(*place)
+        return None if failure is None else explain(failure.error)
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
         for backlog in (self._fetched, self._replayed):

@@ -175,6 +175,7 @@ class SinkRunner(BaseRunner):
         await asyncio.sleep(self._tick_s)
         report_progress(self._consumer)
         self.progress.set_waiting_records(self.replays.waiting_records())
+        self.progress.waiting_reason = self.replays.waiting_reason(self.progress.waiting_records)
 
     async def _report_late_rejections(self) -> None:
         while True:

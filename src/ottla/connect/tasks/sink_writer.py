@@ -247,9 +247,9 @@ class SinkWriter:
                 given_up.append((record, error))
             else:
                 assert isinstance(error.cause, Exception), "other errors end the task"
+                self._failures.report_wait(record, error, self._backlog.failure_of(record))
                 is_in_order = isinstance(error.cause, RetryInOrder)
                 self._backlog.delay(record, error.cause, decision, _now_s(), is_in_order=is_in_order)
-                self._steps.survive(f"{location_in_kafka(record)} is tried again after {error}")
         await self._give_up(given_up)
 
     async def _give_up(self, failed: Sequence[tuple[RawRecord, StageError]]) -> None:

@@ -13,6 +13,7 @@ CODES: Final = ("AA", "AE", "AR", "CA", "CE", "CR")
 _CONDITIONS: Final = ("AL", "NE", "ER", "SU")
 _FAULTS_OF_MESSAGE: Final = re.compile(r"10[0-4]|20[0-5]")
 """The codes of HL7 table 0357 for an invalid message. The other codes are errors of the receiver."""
+_ERRORS_OF_RECEIVER: Final = {"206": "206 (record locked)", "207": "207 (internal error)"}
 _FIRST_LINE: Final = re.compile(rb"MSH[!-~][^\r\n]*")
 _UNKNOWN: Final = Message([Segment(["MSH", "|", "^~\\&"])], STANDARD)
 
@@ -22,14 +23,20 @@ class Acknowledgement(NamedTuple):
 
     code: str
     control_id: str
-    fault: str | None
-    """The error code (HL7 table 0357) in the ERR segment, if that code means an invalid message."""
+    error_code: str
+    """From the ERR segment. Only a code of HL7 table 0357 is shown, because other text may name a patient."""
     data: bytes
 
+    @property
+    def fault(self) -> str | None:
+        """The error code, if it means an invalid message."""
+        return self.error_code if _FAULTS_OF_MESSAGE.fullmatch(self.error_code) else None
+
     def refusal(self, detail: str = "", *, attempts: int = 1) -> RefusedByReceiver:
-        fault = f", with the error {self.fault}" if self.fault else ""
+        error = self.fault or _ERRORS_OF_RECEIVER.get(self.error_code)
+        reason = f", with the error {error}" if error else ""
         return RefusedByReceiver(
-            f"The receiver returned {self.code}{detail}{fault}.",
+            f"The receiver returned {self.code}{detail}{reason}.",
             code=self.code,
             response=self.data,
             attempts=attempts,
@@ -95,6 +102,6 @@ def read_acknowledgement(data: bytes) -> Acknowledgement | None:
     )
     if (code := message.get("MSA-1").strip()) not in CODES:
         return None
-    fault = message.get("ERR-3") or message.get("ERR-1.4")
+    error_code = message.get("ERR-3") or message.get("ERR-1.4")
     control_id = message.get("MSA-2").strip()
-    return Acknowledgement(code, control_id, fault if _FAULTS_OF_MESSAGE.fullmatch(fault) else None, data)
+    return Acknowledgement(code, control_id, error_code, data)

@@ -26,6 +26,7 @@ from ottla.schemas.hl7.json_form import as_message
 from ottla.schemas.hl7.message import Message, Segment
 
 _ACK_BYTES_MAX: Final = 2**20
+_TO_SEE_RESPONSE: Final = "With errors.log.enable and errors.log.include.messages, the log has its response."
 
 
 def _check_codes(codes: list[str]) -> None:
@@ -120,9 +121,8 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
             if self.retry_attempts is not None and attempts >= self.retry_attempts:
                 raise ack.refusal(f" in all of retry.attempts={self.retry_attempts}", attempts=attempts)
             self._attempts[place] = attempts
-            raise MessageNotAccepted(
-                f"The receiver returned {ack.code} in attempt {attempts}.", ack.refusal()
-            )
+            refusal = ack.refusal()
+            raise MessageNotAccepted(f"{refusal} {_TO_SEE_RESPONSE}", refusal)
         if not ack.is_positive:
             raise ack.refusal()
 

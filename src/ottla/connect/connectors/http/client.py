@@ -55,6 +55,7 @@ class Client:
         )
         self._next_s = 0.0
         self._retry_s = 0.0
+        self._retry_reason = ""
         self._failures = 0
         self._signer = config.signer()
         self._token = ""
@@ -97,8 +98,8 @@ class Client:
         await self._peers.aclose()
 
     async def _attempt(self, method: str, target: str, headers: Mapping[str, str], body: bytes) -> Response:
-        if (pause_s := self._retry_s - _now_s()) > _SLEEP_S_MAX:
-            raise Retry(f"The next request to {self.origin} is due in {pause_s:.0f} s.")
+        if self._retry_s - _now_s() > _SLEEP_S_MAX:
+            raise Retry(self._retry_reason)
         if (pause_s := max(self._next_s, self._retry_s) - _now_s()) > 0:
             await asyncio.sleep(pause_s)
         all_headers = {**headers, **self._headers}
@@ -129,7 +130,8 @@ class Client:
             )
         pause_s = max(self._config.retry_backoff_ms / 1000, _retry_after_s(response) if response else 0)
         self._retry_s = _now_s() + pause_s
-        raise Retry(text) from None
+        self._retry_reason = f"{text} Requests pause for {pause_s:.0f} s." if pause_s > _SLEEP_S_MAX else text
+        raise Retry(self._retry_reason) from None
 
     async def _credentials(self) -> Credentials:
         config = self._config
