@@ -41,6 +41,7 @@ RUN_BY_OTHER_TESTS = {
     "docs/guide.md",
     "docs/operations/starting.md",
     "docs/connectors/tutorial.md",
+    "docs/connectors/hl7.md",
     "docs/clients/testing.md",
     "docs/operations/image.md",
     "docs/operations/docker.md",
@@ -51,7 +52,7 @@ RUN_BY_OTHER_TESTS = {
     "docs/clients/recipes.md",
     "docs/clients/data-frames.md",
 }
-"""Other files of this folder, and test_securing.py, run them."""
+"""Other files of this folder, test_securing.py and test_hl7_rows.py run them."""
 WITH_FRAGMENTS = {
     "docs/clients/error-handling.md",
     "docs/clients/reference.md",
