@@ -13,7 +13,7 @@ from ottla.client.core.producer.appender import (
 from ottla.client.core.producer.batch import Batch, record_size
 from ottla.client.core.producer.partition_queue import NO_BATCH, PartitionQueue
 from ottla.client.core.producer.partitioner import Partitioner
-from ottla.client.core.producer.producer import ProducerCore
+from ottla.client.core.producer.producer import Failed, ProducerCore
 from ottla.client.core.producer.settings import ProducerSettings
 from ottla.client.core.producer.transactions import Transactions
 from ottla.client.producing.deliveries import Deliveries
@@ -160,6 +160,10 @@ class RecordBuffer:
         """Make the next record use `wait_and_append`, because `append` and `offer` do not check the state."""
         self.appender.bytes_left = 0
         self._inbox.close()
+
+    def halt(self, failure: Failed) -> None:
+        """Fail all later records of a partition. Call it in `deliveries.on_outcome`, before they are sent."""
+        self._core.halt(failure)
 
     def drain_inbox(self) -> None:
         """Append the records that `offer` has accepted."""

@@ -136,6 +136,8 @@ class Sender:
                 self._deliveries.complete(self._core.fail_waiting(_as_api_error(error)))
             now_ms = self._time_ms()
             self._deliveries.complete(self._core.expire(now_ms))
+            if halted := self._core.fail_halted():
+                self._deliveries.complete(halted)
             for send in self._core.ready(now_ms, flush=self._flushes > 0):
                 task = asyncio.create_task(self._send(send))
                 self._sends[task] = None

@@ -156,6 +156,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
             stored = await self._storage.load()
         if self._dead_letters.topic:
             await self._topics.ensure(self._dead_letters.topic)
+        is_strict = self._configured.config.errors_tolerance != "all"
         parts = Parts(
             producer=producer,
             pipeline=self._pipeline,
@@ -163,6 +164,8 @@ class SourceRunner(BaseRunner, ReplayTarget):
             failed_records=self._failed_records,
             dead_letters=self._dead_letters,
             topics=self._topics,
+            # A transaction is aborted instead. A source that drains can't get the later records again.
+            halts_at_refusal=is_strict and not self.is_exactly_once and not self._needs_drain,
         )
         if self._transactions is None:
             self._writer = SourceWriter(parts, stored)

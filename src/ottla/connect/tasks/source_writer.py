@@ -55,6 +55,8 @@ class Parts(NamedTuple):
     failed_records: FailedRecords
     dead_letters: DeadLetters
     topics: TopicCreation
+    halts_at_refusal: bool
+    """Whether a partition gets no more records after a broker has refused one. The task then fails."""
 
 
 class Outgoing(Submitted):
@@ -67,7 +69,7 @@ class Outgoing(Submitted):
     error: StageError | None = None
     """Set if `encoded` is a dead letter."""
     is_isolated: bool = False
-    """Whether the record is sent in a batch of its own, so that any error is known to concern this record."""
+    """Whether any error counts as one of this record, which is then not tried in a batch of its own."""
     number: int = 0
     """The sequence number, in the order of the source."""
     is_offered: bool = False
@@ -454,8 +456,7 @@ class SourceWriter:
         """Acknowledge or refuse all records of a batch that the producer has completed."""
         tickets = cast("list[tuple[int, Outgoing]]", outcome.batch.tickets)
         if isinstance(outcome, Failed):
-            for _, outgoing in tickets:
-                self.refuse(outgoing, outcome.error)
+            self._on_failure(outcome, [outgoing for _, outgoing in tickets])
             return
         if self._written is not None:
             self._written += [
@@ -469,6 +470,18 @@ class SourceWriter:
                 count += 1
         self.progress.records += count
         self._has_acknowledgements.set()
+
+    def _on_failure(self, failure: Failed, records: list[Outgoing]) -> None:
+        """Refuse the records of a batch. A partition has one batch in flight, so no later one is sent yet."""
+        error = failure.error
+        is_final = self._parts.halts_at_refusal and not any(outgoing.is_offered for outgoing in records)
+        if is_final:
+            self._producer.buffer.halt(failure)
+            if isinstance(error, RecordRefused) and len(records) > 1:
+                error = ApiError(error.code, f"This record or a later one of its batch is refused: {error}")
+        for outgoing in records:
+            outgoing.is_isolated |= is_final
+            self.refuse(outgoing, error)
 
     def _drop(self, outgoing: Outgoing) -> None:
         """Complete a record without writing it."""

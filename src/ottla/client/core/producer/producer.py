@@ -98,6 +98,8 @@ class ProducerCore:
         """Sizes that the brokers accept, by topic, learned from batches that they refused as too large."""
         self._refusals: dict[TopicPartition, tuple[int, str]] = {}
         """The time and the text of the last error response for each partition, to explain a timeout."""
+        self._halted: dict[TopicPartition, ApiError] = {}
+        """The partitions that get no more records, each with the error for its batches."""
         self.last_batch_number = 0
         self.topics_to_refresh: set[str] = set()
         """Topics whose metadata must be refreshed. The caller clears the set."""
@@ -293,6 +295,19 @@ class ProducerCore:
             self._note_failure(batch, error)
             self._remove(batch)
         return [Failed(batch, error) for batch in waiting]
+
+    def halt(self, failure: Failed) -> None:
+        """Send nothing more to the partition of a failed batch, so that no record overtakes that batch."""
+        self._halted.setdefault(failure.batch.partition, failure.error)
+
+    def fail_halted(self) -> list[Outcome]:
+        """Fail the records of halted partitions. Call it before `ready`."""
+        outcomes: list[Outcome] = []
+        for partition, error in self._halted.items():
+            queue = self.queue(partition)
+            while queue.batches and not queue.in_flight:
+                outcomes.append(self._fail(queue.batches[0], error.code, str(error)))
+        return outcomes
 
     # --- sending a batch -------------------------------------------------------------------------
 
