@@ -13,7 +13,7 @@ _MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule"
 
 
 @contextmanager
-def guarded_broker() -> Iterator[tuple[Kafka, dict[str, str]]]:
+def guarded_broker(**settings: str) -> Iterator[tuple[Kafka, dict[str, str]]]:
     """Yield the broker's listener for super users, and the keys of a console for its listener with logins."""
     plain, controller, sasl = free_ports(3)
     listeners = f"PLAINTEXT://127.0.0.1:{plain},CONTROLLER://127.0.0.1:{controller},LOGIN://127.0.0.1:{sasl}"
@@ -26,7 +26,7 @@ def guarded_broker() -> Iterator[tuple[Kafka, dict[str, str]]]:
         "authorizer_class_name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super_users": "User:ANONYMOUS;User:root",
     }
-    with broker(**config) as kafka:
+    with broker(**config, **settings) as kafka:
         kafka._loop.run(_add_users(f"127.0.0.1:{plain}"))
         keys = {
             "kafka.bootstrap.servers": f"127.0.0.1:{sasl}",

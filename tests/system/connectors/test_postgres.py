@@ -113,7 +113,11 @@ def test_partitions_inherit_masks_and_exclusions(database: Database) -> None:
     with capture(database, column_mask_with_2_chars="public.t.a", column_exclude_list="public.t.b") as source:
         assert summary(source.read(1)) == [("r", 1, "**")]
         database.execute("alter table t rename a to c; insert into t values (2, 'Ada')")
-        wait_for_warning(source, "left out: The masked or excluded column public.t.a was renamed")
+        with pytest.raises(ConnectError, match=r"column public\.t\.a was renamed"):
+            source.read(1)
+        source._properties["column.mask.with.2.chars"] = "public.t.(a|c)"
+        source.restart()
+        assert summary(source.read(1)) == [("c", 2, "**")]
 
 
 def test_a_child_table_inherits_masks_and_exclusions(database: Database) -> None:
@@ -211,13 +215,17 @@ def test_field_names_are_adjusted_for_avro(database: Database, keys: dict[str, s
         (record,) = source.read(1)
         assert (record.key, record.value["after"]) == ({"_1st": 1}, {"_1st": 1, "a_o_x": "*"})
         database.execute("alter table t add a_o_x int; insert into t values (2)")
-        wait_for_warning(source, "same field name")
+        with pytest.raises(ConnectError, match="same field name"):
+            source.read(1)
 
 
 def test_a_mask_that_would_give_all_rows_one_key_is_refused(database: Database) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 60)")
-    with capture(database, column_mask_with_2_chars=".*id") as source:
-        wait_for_warning(source, "must be unique")
+    with (
+        capture(database, column_mask_with_2_chars=".*id") as source,
+        pytest.raises(ConnectError, match="must be unique"),
+    ):
+        source.read(1)
 
 
 def test_a_transaction_that_is_open_at_the_start_appears_once(database: Database) -> None:
@@ -251,6 +259,32 @@ def test_an_interrupted_snapshot_continues_without_gap_or_repeat(database: Datab
         source.restart()
         database.execute("update c set n = 2")
         assert summary(source.read(1)) == [("u", "y", 2)]
+
+
+def test_a_resumed_snapshot_doubles_no_row_of_a_table_without_a_key(database: Database) -> None:
+    database.execute(f"{BEDS}; insert into beds values (1, 0); create table notes as select 1 n")
+    with capture(database) as source:
+        source.read(1)
+        source.restart()
+        database.execute("insert into notes values (2)")
+        assert summary(source.read(2)) == [("r", 1), ("r", 2)]
+
+
+def test_an_insert_whose_key_the_snapshot_cannot_look_up_is_sent(database: Database) -> None:
+    database.execute(f"{BEDS}; insert into beds values (1, 0), (2, 0)")
+    with capture(database) as source:
+        source.read(1)
+        source.restart()
+        database.execute("insert into beds values (3, 0); alter table beds rename id to bed")
+        assert summary(source.read(3)) == [("c", 3, 0), ("r", 2, 0), ("r", 3, 0)]
+
+
+def test_a_connector_without_an_offset_warns_of_a_used_slot(database: Database) -> None:
+    database.execute(BEDS)
+    with streaming(database) as first:
+        assert first.warning is None
+    with capture(database) as second:
+        wait_for_warning(second, "may repeat events")
 
 
 def test_a_restart_inside_a_transaction_continues_at_the_next_change(database: Database) -> None:
@@ -703,11 +737,11 @@ def test_a_snapshot_gives_way_to_a_migration(database: Database) -> None:
 
 @pytest.mark.parametrize("setting", ["column.exclude.list", "column.mask.with.2.chars"])
 @pytest.mark.parametrize("is_streaming", [False, True])
-def test_a_rename_that_exposes_a_column_leaves_out_its_table(
+def test_a_tolerated_rename_that_exposes_a_column_leaves_out_its_table(
     database: Database, setting: str, *, is_streaming: bool
 ) -> None:
     database.execute(f"{BEDS}; insert into beds values (1, 60), (2, 60)")
-    with capture(database, **{setting: "public.beds.bpm"}) as source:
+    with capture(database, errors_tolerance="all", **{setting: "public.beds.bpm"}) as source:
         source.read(1)
         if is_streaming:
             database.execute("insert into beds values (3, 60)")

@@ -48,6 +48,10 @@ def values(deployment: Deployment, topic: str, count: int | None = None) -> list
     ]
 
 
+def tolerant(topic: str) -> dict[str, str]:
+    return {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": topic}
+
+
 def test_the_examples_of_the_page_work(deployment: Deployment, database: Database) -> None:
     database.execute("""
         create table beds as select 7 id;
@@ -79,8 +83,29 @@ def test_the_outbox_recipe_publishes_only_the_events_of_committed_transactions(
         recipe["admit"]("luis", 7)
     recipe["admit"]("luis", 8)
     recipe["engine"].dispose()
-    assert values(deployment, "outbox.event.admission", 2) == [{"bed": 7}, {"bed": 8}]
+    assert sorted(values(deployment, "outbox.event.admission", 2), key=str) == [{"bed": 7}, {"bed": 8}]
     deployment.worker.request("DELETE", "/connectors/hospital")
+
+
+def test_a_renamed_connector_with_the_old_offsets_repeats_nothing(
+    deployment: Deployment, database: Database
+) -> None:
+    database.execute("create table t (id int primary key); insert into t values (1)")
+    worker = deployment.worker
+    keys = database.capture_keys() | JSON | {"topic.prefix": "moved", "slot.name": "moved"}
+    worker.put("old", CONNECTOR, **keys)
+    values(deployment, "moved.public.t", 1)
+    worker.request("PUT", "/connectors/old/stop")
+    worker.expect(lambda: worker.tasks("old") == [])
+    _, offsets = worker.request("GET", "/connectors/old/offsets")
+    new = {"name": "new", "config": keys | {"connector.class": CONNECTOR}, "initial_state": "STOPPED"}
+    worker.expect(lambda: worker.request("POST", "/connectors", new)[0], equals=201)
+    worker.expect(lambda: worker.request("PATCH", "/connectors/new/offsets", offsets)[0], equals=200)
+    worker.request("PUT", "/connectors/new/resume")
+    database.execute("insert into t values (2)")
+    assert [event["after"]["id"] for event in values(deployment, "moved.public.t", 2)] == [1, 2]
+    for name in ("old", "new"):
+        worker.request("DELETE", f"/connectors/{name}")
 
 
 def test_the_status_of_a_running_task_has_its_warning(deployment: Deployment, database: Database) -> None:
@@ -127,7 +152,7 @@ def test_commands_and_a_button_dismiss_a_warning_and_request_a_snapshot(
     worker.request("DELETE", "/connectors/orders")
 
 
-def test_a_change_that_cannot_be_written_stops_no_other_table_and_the_status_names_its_table(
+def test_a_tolerated_change_stops_no_other_table_and_the_status_names_its_table(
     deployment: Deployment, database: Database
 ) -> None:
     def warned() -> set[str]:
@@ -144,7 +169,8 @@ def test_a_change_that_cannot_be_written_stops_no_other_table_and_the_status_nam
     worker = deployment.worker
     with schema_registry(deployment.kafka) as url:
         avro = {"value.converter": "AvroConverter", "value.converter.schema.registry.url": url}
-        worker.put("one", CONNECTOR, topic_prefix="one", slot_name="one", **database.capture_keys(), **avro)
+        keys = database.capture_keys() | avro | tolerant("failed.one")
+        worker.put("one", CONNECTOR, topic_prefix="one", slot_name="one", **keys)
         deployment.kafka.read("one.public.healthy", 1, timeout_ms=60_000)
         database.execute("""
             insert into nan values (1, 'NaN');
@@ -158,7 +184,7 @@ def test_a_change_that_cannot_be_written_stops_no_other_table_and_the_status_nam
         worker.request("DELETE", "/connectors/one")
 
 
-def test_a_missing_topic_stops_no_other_table_and_the_status_names_its_table(
+def test_a_tolerated_missing_topic_stops_no_other_table_and_the_status_names_its_table(
     database: Database, tmp_path: Path
 ) -> None:
     database.execute("""
@@ -177,7 +203,7 @@ def test_a_missing_topic_stops_no_other_table_and_the_status_names_its_table(
             "transforms.route.regex": ".*healthy",
             "transforms.route.replacement": topic,
         }
-        keys = database.capture_keys() | JSON | routing | {"errors.tolerance": "all"}
+        keys = database.capture_keys() | JSON | routing | tolerant("failed.lost")
         worker.start().put("lost", CONNECTOR, topic_prefix="lost", slot_name="lost", **keys)
         worker.expect(lambda: "public.homeless (some of its changes" in worker.trace("lost"))
         database.execute("insert into homeless values (2); insert into healthy values (2)")

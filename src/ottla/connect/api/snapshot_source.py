@@ -56,5 +56,18 @@ class SnapshotSource(Source, SelfReconnecting):
         """Raise ConnectError if the source can't fulfil a request. Called without a task."""
 
     @abstractmethod
-    def on_left_out(self, topic: str) -> None:
-        """Called when a failed record is tolerated, with its topic before all transformations."""
+    def table_of(self, topic: str) -> str | None:
+        """Return the table whose records have this topic before all transformations, if there is one."""
+
+    @abstractmethod
+    def on_left_out(self, table: str) -> None:
+        """Called when a failed record of a table is tolerated."""
+
+
+def stop_text(table: str, reason: str) -> str:
+    """Return the status of a task that can't deliver a row or a change. `reason` consists of sentences."""
+    return (
+        f"Capture has stopped at the table {table}, and goes on in order when the cause is fixed. {reason} "
+        "To go on without this table, take it out of the captured tables. What is skipped is missing in "
+        "its topic, and no snapshot repeats the events of an outbox."
+    )

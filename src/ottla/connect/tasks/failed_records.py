@@ -1,14 +1,15 @@
 """Applies `errors.tolerance` and `errors.log.*` to failed records."""
 
 import logging
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any, Final
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.connect.api.errors import ConnectError, RefusedByReceiver, SchemaRefused
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.api.reporting_sink import ReportingSink
-from ottla.connect.api.snapshot_source import SnapshotSource
+from ottla.connect.api.snapshot_source import SnapshotSource, stop_text
 from ottla.connect.config.connector_config import Configured
 from ottla.connect.core.task_spec import TaskId, TaskProgress
 from ottla.connect.tasks.dead_letters import as_json
@@ -80,10 +81,23 @@ class FailedRecords:
         self._progress.failed_records += 1
         self._progress.last_error = text
 
-    def tell_source(self, topic: str) -> None:
-        """Let change data capture warn of the table whose record was tolerated."""
-        if self._capture is not None:
-            self._capture.on_left_out(topic)
+    @contextmanager
+    def naming_table(self, source_topic: str, topic: str | None = None) -> Iterator[None]:
+        """Around `tolerate`, name the table of a captured change: in the task's error, or else in a warning.
+
+        Args:
+            source_topic: The record's topic before all transformations.
+            topic: The topic to which it could not be written.
+        """
+        if self._capture is None or (table := self._capture.table_of(source_topic)) is None:
+            yield
+            return
+        try:
+            yield
+        except ConnectError as error:
+            reason = f"The change is for the topic {topic}. {error}" if topic else str(error)
+            raise ConnectError(stop_text(table, reason)) from error.__cause__
+        self._capture.on_left_out(table)
 
     def _behavior(self, error: StageError) -> str | None:
         """Return the sink's `behavior.on.error`, if it is set and concerns this error."""

@@ -352,8 +352,8 @@ class SourceWriter:
             if outgoing.is_offered and outgoing.original is None and final.is_invalid_record:
                 self._return_to_source(outgoing, final)
                 return None
-            self._parts.failed_records.tolerate(location, final, record)
-            self._parts.failed_records.tell_source(record.topic)
+            with self._parts.failed_records.naming_table(record.topic):
+                self._parts.failed_records.tolerate(location, final, record)
             final.attempts += outgoing.earlier_attempts
             outgoing.error = final
             outgoing.is_topic_from_sender = False
@@ -420,8 +420,8 @@ class SourceWriter:
         if outgoing.error is None:
             outgoing.error = error = StageError(Stage.KAFKA_PRODUCE, _PRODUCER, cause)
             error.attempts += outgoing.earlier_attempts
-            self._parts.failed_records.tolerate(location, error)
-            self._parts.failed_records.tell_source(outgoing.source_topic)
+            with self._parts.failed_records.naming_table(outgoing.source_topic, outgoing.encoded[0]):
+                self._parts.failed_records.tolerate(location, error)
             letter = dead_letters.of_refused(outgoing.encoded, outgoing.partition, outgoing.offset, error)
         else:
             start = outgoing.original

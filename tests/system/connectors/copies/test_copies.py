@@ -170,7 +170,6 @@ def test_the_copy_is_equal_although_its_worker_is_killed(
 def test_a_listed_pair_is_refused(request: pytest.FixtureRequest, column: ColumnType, refuser: str) -> None:
     way = ("plain", refuser) if refuser in DATABASES else (refuser, "postgres")
     route = Route(request, "capture", *way)
-    route.formats["errors.tolerance"] = "none"  # or the source would write dead letters
     History(Random(0), route.source, route.target, [column])
     with closing(route.connect(Random(0))) as link, pytest.raises(ConnectError, match=r"c0.* Use "):
         link.advance(4)

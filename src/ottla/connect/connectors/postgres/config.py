@@ -8,6 +8,8 @@ from typing import Final, Literal, Self
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Configurable, Secret, not_empty, setting
+from ottla.connect.api.errors import ConnectError
+from ottla.connect.api.snapshot_source import stop_text
 from ottla.connect.connectors.postgres.column_masks import ColumnMask, parse_column_masks
 from ottla.connect.connectors.postgres.types import Codecs
 from ottla.connect.connectors.typed_fields.debezium import PLACEHOLDER
@@ -174,11 +176,13 @@ class CaptureConfig(Configurable):
     max_batch_size: int = setting(default=2048, type="INT", at_least=1, importance="LOW")
     """The maximum number of replication messages per batch."""
     masks: list[ColumnMask] = field(init=False, default_factory=list)
+    is_tolerant: bool = field(init=False, default=False)
 
     @classmethod
     def configured(cls, properties: Mapping[str, str]) -> Self:
         config = super().configured(properties)
         config.masks = parse_column_masks(properties)
+        config.is_tolerant = properties.get("errors.tolerance", "").strip().lower() == "all"
         patterns = "".join(config.table_include_list)
         if (config.masks or config.column_exclude_list) and (not patterns or {"*", "+"} & set(patterns)):
             raise ConfigException(
@@ -209,6 +213,12 @@ class CaptureConfig(Configurable):
         return _is_wanted(self.schema_include_list, self.schema_exclude_list, schema) and _is_wanted(
             self.table_include_list, self.table_exclude_list, f"{schema}.{table}"
         )
+
+    def check_may_leave_out(self, table: str, reason: str) -> None:
+        """Raise ConnectError unless `errors.tolerance` lets capture pass a table that it can't read."""
+        if not self.is_tolerant:
+            advice = "To skip what can't be read, set errors.tolerance=all."
+            raise ConnectError(stop_text(table, f"{reason} {advice}"))
 
     def is_signal_table(self, schema: str, table: str) -> bool:
         return self.signal_data_collection == f"{schema}.{table}"

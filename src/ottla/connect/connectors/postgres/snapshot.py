@@ -23,6 +23,7 @@ from ottla.connect.connectors.postgres.pgoutput import (
 )
 from ottla.connect.connectors.postgres.progress import CaptureProgress, KeyPart
 from ottla.connect.connectors.postgres.publication import Published, published_tables
+from ottla.connect.connectors.postgres.row_lookup import lookup_query
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 from ottla.connect.connectors.postgres.tables import Table
 
@@ -111,8 +112,16 @@ class Snapshot:
             except ConnectError as error:
                 await session.query("ROLLBACK TO part")
                 name = f"{published.schema}.{published.name}"
+                if (await self._newest_inventory(known)).get(oid) != current[oid]:
+                    raise Retry(f"The table {name} was migrated before the snapshot could lock it.") from None
+                config.check_may_leave_out(name, str(error))
                 self.progress = self.progress.with_gap(name, f"the snapshot has left it out: {error}")
             await session.query("RELEASE part")
+        await session.query("SAVEPOINT prepared")
+
+    async def _newest_inventory(self, known: inventory.Inventory) -> inventory.Inventory:
+        async with aclosing(await Session.connect(self._config.libpq_options())) as session:
+            return await inventory.read_inventory(session, self._config, known)
 
     async def give_way_to_migrations(self) -> None:
         """End the snapshot's session when a statement waits for its locks. The snapshot then resumes.
@@ -132,6 +141,19 @@ class Snapshot:
             except ConnectError as error:
                 _log.warning("The snapshot can't check whether it delays a migration: %s", error)
                 return
+
+    async def will_read(self, table: Table, row: Row) -> bool:
+        """Return whether the rows that are not read yet have the key of a row. See `row_lookup.py`."""
+        part = next((part for part in self._parts if part.table.relation.oid == table.relation.oid), None)
+        if part is None:
+            return False
+        try:
+            return bool(await self._session.query(lookup_query(f"({part.query}) part", table, row)))
+        except Retry:
+            raise
+        except ConnectError:
+            await self._session.query("ROLLBACK TO prepared")
+            return False
 
     async def has_passed(self, table: Table, row: Row) -> bool:
         """Return whether a row lies in the range that an earlier, interrupted snapshot has already read."""

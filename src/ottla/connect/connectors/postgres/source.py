@@ -46,6 +46,11 @@ _ACTIVITY_INTERVAL_MS: Final = 5_000
 _DELAY_MS_MAX: Final = 60_000
 """A later snapshot causes a warning when the changes have waited for it this long."""
 _INVALID: Final = "some of its changes were left out; the last error or their dead letters say why"
+_USED_SLOT: Final = (
+    "The connector had no offset, but its slot {slot} existed. So it may repeat events that were sent "
+    "before. When you rename or move a connector, carry its offsets over. A restart of the task ends this "
+    "warning."
+)
 _BLOCKERS: Final = """
     SELECT DISTINCT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity
     WHERE datname = current_database() AND usename = user
@@ -65,17 +70,12 @@ class PostgresSource(SnapshotSource, CaptureConfig):
     can_resume_exactly = True
     poll_interval_ms = 0
 
-    @classmethod
-    def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
-        """All tables share one log, so a task that stopped at an invalid record would hold them all."""
-        if properties.get("errors.tolerance", "all").strip().lower() != "all":
-            return properties
-        topic = f"failed.{properties.get('topic.prefix', '').strip()}"  # outside of the pattern PREFIX.*
-        return {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": topic} | properties
+    def table_of(self, topic: str) -> str | None:
+        table = self._events.tables.get(topic)
+        return None if table is None else f"{table.relation.schema}.{table.relation.name}"
 
-    def on_left_out(self, topic: str) -> None:
-        if table := self._events.tables.get(topic):
-            self._incomplete.add(f"{table.relation.schema}.{table.relation.name}")
+    def on_left_out(self, table: str) -> None:
+        self._incomplete.add(table)
 
     def type_headers(self, record: SourceRecord) -> tuple[Header, ...]:
         return type_headers(record) if self.extended_headers_enabled else ()
@@ -103,6 +103,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
         """The tables with invalid records whose warning is not in the offset yet."""
         self._problems: list[str] = []
         self._delay: list[str] = []
+        self._repeats: list[str] = []
         self._owes_snapshot = self.snapshot_mode == "always"
         self._retention = Retention(self.slot_retention_ms)
         self._events = Events(
@@ -137,7 +138,11 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             await asyncio.wait(self._reporting, timeout=_PATIENCE_S)
 
     def _warn(self, waits: Sequence[str] = ()) -> None:
-        self.task.warn(warning_of(self.task.connector, self._gaps, [*waits, *self._delay, *self._problems]))
+        self.task.warn(
+            warning_of(
+                self.task.connector, self._gaps, [*waits, *self._delay, *self._repeats, *self._problems]
+            )
+        )
 
     def _with_incomplete(self, progress: CaptureProgress) -> CaptureProgress:
         while self._incomplete:
@@ -183,6 +188,9 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                     self.task.report("A snapshot begins.")
                 reader = None if progress.table_oid is None else session
                 position = await create_slot(self, is_temporary=stored is not None, reader=reader)
+                if stored is None:  # so that the next task knows the slot as its own
+                    progress = progress._replace(position=position)
+                    await self.task.advance(self._events.partition, progress.offset())
                 if reader is not None:
                     snapshot = Snapshot(reader, position, self, self._events)
                     await snapshot.prepare(Catalog(self), progress)
@@ -264,8 +272,11 @@ class PostgresSource(SnapshotSource, CaptureConfig):
         confirmed = await confirmed_lsn(session, self.slot_name)
         offset = self.task.offset(self._events.partition)
         if offset is None:
-            table_oid = 0 if self.takes_snapshots else None
-            return None if confirmed is None else CaptureProgress(confirmed, table_oid=table_oid)
+            if confirmed is None:
+                return None
+            self._repeats = [_USED_SLOT.format(slot=self.slot_name)]
+            _log.warning("%s", *self._repeats)
+            return CaptureProgress(confirmed, table_oid=0 if self.takes_snapshots else None)
         progress = from_debezium(offset, confirmed or 0) if "lsn" in offset else CaptureProgress.of(offset)
         await check_no_gap(session, self.slot_name, confirmed, progress.position)
         return progress

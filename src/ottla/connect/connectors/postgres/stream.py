@@ -27,6 +27,7 @@ from ottla.connect.connectors.postgres.pgoutput import (
 )
 from ottla.connect.connectors.postgres.progress import CaptureProgress
 from ottla.connect.connectors.postgres.review import GONE, Review, review
+from ottla.connect.connectors.postgres.row_lookup import is_in_table
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 from ottla.connect.connectors.postgres.slot import Retention
 from ottla.connect.connectors.postgres.snapshot import Snapshot
@@ -49,7 +50,7 @@ class Stream:
 
     An interrupted snapshot resumes with a newer view of the tables, so the rows that it has already read may
     be outdated. A stream therefore runs first. It emits the changes of those rows up to the newer view, and
-    skips the inserts and updates of unread rows.
+    skips the updates of unread rows. It skips an insert only if the snapshot will read its key.
 
     Args:
         snapshot: The newer view. The stream ends at its position.
@@ -75,7 +76,7 @@ class Stream:
         self._tables: dict[int, Table | None] = {}
         self._names: dict[int, str] = {}
         self._refusals: dict[int, str] = {}
-        """By oid, why the changes of a captured table are left out."""
+        """By oid, why the changes of a captured table can't be read."""
         self._review: Review | None = None
         """The review that is newer than the messages of the current batch, if one was needed."""
         self._unread: set[int] = set()
@@ -249,6 +250,7 @@ class Stream:
             self.progress = after_signal(change.new or [], self.progress)
         if (table := self._tables[change.oid]) is None:
             if refusal := self._refusals.get(change.oid):
+                self._config.check_may_leave_out(self._names[change.oid], refusal)
                 self._add_gap(change.oid, f"its changes were left out: {refusal}")
             return []
         if change.op == "t" and "t" in self._config.skipped_operations:
@@ -259,15 +261,22 @@ class Stream:
         if lacks_values(table, change):
             change = await with_current_values(await self._query_session(), table, change, xid)
         place = Place(lsn, xid, committed_us, self._previous_commit_lsn, self._origin)
-        progress = self.progress
-        if change.oid in self._unread and change.oid not in progress.requested:
-            return self._events.of(table, change, place, progress.offset(), "dt")  # its snapshot follows
-        if self._snapshot is None or change.oid in progress.repeated:
-            return self._events.of(table, change, place, progress.offset())
         # After a crash or a restore of Kafka, a copy can have rows that the offset counts as unread.
         # The snapshot replaces these rows, but deletes none.
-        ops = "cudt" if change.new and await self._snapshot.has_passed(table, change.new) else "dt"
+        ops = "dt" if await self._is_left_to_snapshot(table, change, xid) else "cudt"
         return self._events.of(table, change, place, self.progress.offset(), ops)
+
+    async def _is_left_to_snapshot(self, table: Table, change: TableChange, xid: int) -> bool:
+        """Return whether the new row of a change is skipped, because a snapshot follows."""
+        if change.new is None:
+            return False
+        if change.oid in self._unread and change.oid not in self.progress.requested:
+            return change.op != "c" or await is_in_table(await self._query_session(), table, change.new, xid)
+        if self._snapshot is None or change.oid in self.progress.repeated:
+            return False
+        if change.op == "c":
+            return await self._snapshot.will_read(table, change.new)
+        return not await self._snapshot.has_passed(table, change.new)
 
     def _add_gap(self, oid: int, reason: str) -> None:
         self.progress = self.progress.with_gap(self._names[oid], reason)

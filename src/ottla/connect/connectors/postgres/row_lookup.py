@@ -1,0 +1,34 @@
+"""Looks up whether an inserted row still exists, so that a snapshot will deliver it.
+
+The row of an outbox is deleted at once, and only its insert has the event. If a lookup fails, as after a
+migration of the key, the row counts as gone: a duplicate is better than a loss.
+"""
+
+from ottla.connect.api.errors import Retry
+from ottla.connect.connectors.postgres.large_values import check_visible
+from ottla.connect.connectors.postgres.pgoutput import Row, printable
+from ottla.connect.connectors.postgres.session import Session, TableUnavailable, identifier, literal
+from ottla.connect.connectors.postgres.tables import Table
+
+
+def lookup_query(rows: str, table: Table, row: Row) -> str:
+    """Return a query for the key of a row in the FROM item `rows`. Without a key, any row matches."""
+    columns = table.relation.columns
+    conditions = [_equals(columns[at].name, row[at]) for at in table.identity]
+    return f"SELECT 1 FROM {rows} WHERE {' AND '.join(conditions) or 'true'} LIMIT 1"  # noqa: S608
+
+
+def _equals(column: str, text: str | None) -> str:
+    return "false" if text is None else f"{identifier(column)} = {literal(printable(text))}"
+
+
+async def is_in_table(session: Session, table: Table, row: Row, xid: int) -> bool:
+    """Return whether a table now has the key of a row that transaction `xid` has inserted. Raises Retry."""
+    await check_visible(session, xid)
+    name = identifier(table.relation.schema, table.relation.name)
+    try:
+        return bool(await session.probe(lookup_query(name, table, row)))
+    except TableUnavailable as error:
+        if error.is_busy:
+            raise Retry(f"Another transaction has locked the table {name}.") from None
+        return False

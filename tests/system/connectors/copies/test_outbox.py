@@ -1,0 +1,213 @@
+"""All events of an outbox arrive, first in order for each key, and only once with exactly-once tasks.
+
+Capture is interrupted at one of its stages, and then meets a limit until an operator lifts it. As in
+production, the broker needs a login, checks ACLs, creates no topics, and syncs before it acknowledges.
+"""
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from itertools import product
+from random import Random
+
+import pytest
+
+from ottla.client import Admin
+from ottla.client.admin import Acl, AclFilter, Operation, PatternType, PermissionType, ResourceType
+from ottla.connect.connectors.postgres import stream
+from ottla.connect.tasks import sender_topics
+from ottla.testing import Kafka
+from tests.support.guarded import guarded_broker
+from tests.support.postgres import Database
+from tests.support.seeded import must
+from tests.support.waiting import wait_until_async
+from tests.system.connectors.copies.outbox import Outbox
+from tests.system.connectors.test_postgres import drop_slots
+
+pytestmark = pytest.mark.needs("postgres")
+Production = tuple[Kafka, dict[str, str]]
+Stage = Callable[[Outbox], Awaitable[None]]
+Limit = Callable[[Outbox], AbstractAsyncContextManager[None]]
+"""Commits an event that capture can't deliver, and removes the cause at the end of the block."""
+
+
+@pytest.fixture(scope="module")
+def production() -> Iterator[Production]:
+    """A broker, and the login of a user who may write only the topics `test-*`."""
+
+    async def grant() -> None:
+        async with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+            await allow(admin, "test-")
+
+    with guarded_broker(auto_create_topics_enable="false", log_flush_interval_messages="1") as (kafka, keys):
+        asyncio.run(grant())
+        yield kafka, {key.removeprefix("kafka."): text.replace("root", "ana") for key, text in keys.items()}
+
+
+@pytest.fixture(autouse=True)
+def _without_pauses_and_slots(monkeypatch: pytest.MonkeyPatch, database: Database) -> Iterator[None]:
+    monkeypatch.setattr(stream, "_WAIT_S", 0.02)
+    yield
+    drop_slots(database)
+
+
+async def allow(admin: Admin, prefix: str) -> None:
+    topics = (ResourceType.TOPIC, prefix, PatternType.PREFIXED)
+    tasks = (ResourceType.TRANSACTIONAL_ID, "workers-", PatternType.PREFIXED)
+    grants = [(topics, Operation.CREATE), (topics, Operation.WRITE), (tasks, Operation.WRITE)]
+    acls = [
+        Acl(*resource, "User:ana", "*", operation, PermissionType.ALLOW) for resource, operation in grants
+    ]
+    await admin.create_acls(acls)
+
+    async def are_applied() -> bool:
+        return set(acls) <= set(await admin.describe_acls(AclFilter()))
+
+    await wait_until_async(are_applied, "the ACLs")
+
+
+async def in_first_snapshot(outbox: Outbox) -> None:
+    await outbox.interrupt_snapshot()
+
+
+async def in_stream(outbox: Outbox) -> None:
+    await outbox.interrupt_stream()
+
+
+async def in_repeated_snapshot(outbox: Outbox) -> None:
+    await outbox.run_to_end()
+    outbox.keys["snapshot.mode"] = "always"
+    await outbox.interrupt_snapshot()
+
+
+async def added_in_first_snapshot(outbox: Outbox) -> None:
+    outbox.keys["table.include.list"] = "public.beds"
+    await outbox.interrupt_snapshot()
+    outbox.keys["table.include.list"] += ",public.outbox"
+
+
+async def added_in_stream(outbox: Outbox) -> None:
+    outbox.keys["table.include.list"] = "public.beds"
+    await outbox.interrupt_stream()
+    outbox.keys["table.include.list"] += ",public.outbox"
+
+
+async def restored_into_snapshot(outbox: Outbox) -> None:
+    await outbox.interrupt_snapshot()
+    async with outbox.lost_in_restore():
+        outbox.emit_some()
+        await outbox.run_to_end()
+
+
+@asynccontextmanager
+async def size_of_topic(outbox: Outbox) -> AsyncIterator[None]:
+    await outbox.admin.create_topic(outbox.topic, 1, configs={"max.message.bytes": "5000"})
+    outbox.emit("ana", size=6_000)
+    yield
+    await outbox.admin.alter_configs(outbox.topic, {"max.message.bytes": "100000"})
+    await allow(outbox.admin, f"{outbox.topic}-")  # when the broker has a later ACL, it has the setting too
+
+
+@asynccontextmanager
+async def size_of_request(outbox: Outbox) -> AsyncIterator[None]:
+    await outbox.admin.create_topic(outbox.topic, 1, configs={"max.message.bytes": "2000000"})
+    outbox.emit("ana", size=1_100_000)
+    yield
+    outbox.keys["producer.override.max.request.size"] = "2000000"
+
+
+@asynccontextmanager
+async def age_of_record(outbox: Outbox) -> AsyncIterator[None]:
+    await outbox.admin.create_topic(outbox.topic, 1, configs={"message.timestamp.before.max.ms": "3600000"})
+    outbox.emit("ana", at="2020-01-01")
+    outbox.emit("ana", size=20_000)  # in a batch of its own
+    yield
+    del outbox.keys["transforms.outbox.table.field.event.timestamp"]
+
+
+@asynccontextmanager
+async def missing_topic(outbox: Outbox) -> AsyncIterator[None]:
+    await outbox.admin.create_topic(outbox.topic, 1)
+    keys = outbox.keys
+    outbox.keys = {key: text for key, text in keys.items() if not key.startswith("topic.creation.")}
+    outbox.topic += "-new"
+    outbox.emit("ana")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(sender_topics, "_FIRST_PAUSES", 2)
+        yield
+    outbox.keys = keys
+
+
+@asynccontextmanager
+async def forbidden_topic(outbox: Outbox) -> AsyncIterator[None]:
+    outbox.topic = f"other-{outbox.topic}-events"
+    outbox.emit("ana")
+    yield
+    await allow(outbox.admin, outbox.topic)
+
+
+@asynccontextmanager
+async def inexpressible_value(outbox: Outbox) -> AsyncIterator[None]:
+    outbox.emit("ana", price="NaN")
+    yield
+    outbox.keys["decimal.handling.mode"] = "string"
+
+
+@asynccontextmanager
+async def ambiguous_column(outbox: Outbox) -> AsyncIterator[None]:
+    outbox.keys["field.name.adjustment.mode"] = "avro"
+    outbox.database.execute('alter table outbox add "a b" int, add a_b int')
+    outbox.emit("ana")
+    yield
+    del outbox.keys["field.name.adjustment.mode"]
+
+
+STAGES: list[Stage] = [
+    in_stream,
+    in_first_snapshot,
+    in_repeated_snapshot,
+    added_in_first_snapshot,
+    added_in_stream,
+    restored_into_snapshot,
+]
+LIMITS: list[Limit] = [
+    size_of_topic,
+    size_of_request,
+    age_of_record,
+    missing_topic,
+    forbidden_topic,
+    inexpressible_value,
+    ambiguous_column,
+]
+SHORT = [(STAGES[at % len(STAGES)], limit) for at, limit in enumerate(LIMITS)]
+CASES = [
+    pytest.param(*case, marks=[] if case in SHORT else [pytest.mark.slow]) for case in product(STAGES, LIMITS)
+]
+
+
+async def judge(outbox: Outbox, stage: Stage, limit: Limit) -> None:
+    await stage(outbox)
+    outbox.emit_some()
+    async with limit(outbox):
+        for _ in range(2):
+            outbox.emit_some()
+            status = await outbox.run_until_failure()
+            must("table public.outbox" in status, "The status names the table", status)
+    await outbox.run_to_end()
+    await outbox.compare()
+
+
+@pytest.mark.parametrize("delivery", ["at_least_once", "exactly_once"])
+@pytest.mark.parametrize(("stage", "limit"), CASES)
+def test_each_event_arrives_in_order(
+    production: Production, database: Database, stage: Stage, limit: Limit, delivery: str
+) -> None:
+    async def run() -> None:
+        kafka, login = production
+        random = Random(f"{stage.__name__} {limit.__name__} {delivery}")
+        async with Admin(bootstrap_servers=kafka.bootstrap) as admin, asyncio.timeout(120):
+            is_exactly_once = delivery == "exactly_once"
+            outbox = Outbox(database, kafka, admin, login, random=random, is_exactly_once=is_exactly_once)
+            await judge(outbox, stage, limit)
+
+    asyncio.run(run())
