@@ -1,11 +1,13 @@
 """A backup in object storage."""
 
+import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from ottla.testing import broker
+from tests.support.certificates import create_certificates
 from tests.support.waiting import wait_until
 from tests.system.backup.commands import ottla
 from tests.system.connectors.s3_server import BUCKET, SECRET, USER, S3Server
@@ -47,3 +49,14 @@ def test_a_missing_bucket_is_named(server: S3Server) -> None:
             "backup", "run", "s3://missing", kafka.bootstrap, code=1, variables=variables_of(server)
         )
     assert "NoSuchBucket" in error
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("minio"), reason="minio is not installed")
+def test_the_error_about_a_private_ca_names_the_variable_that_helps(tmp_path: Path) -> None:
+    certificates = create_certificates(tmp_path)
+    with S3Server(tmp_path, certificates) as server:
+        variables = variables_of(server)
+        assert "SSL_CERT_FILE" in ottla("backup", "list", URL, code=1, variables=variables)
+        variables["SSL_CERT_FILE"] = str(certificates.authority)
+        assert "has no backup" in ottla("backup", "list", URL, code=1, variables=variables)

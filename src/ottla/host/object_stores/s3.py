@@ -23,6 +23,12 @@ _CAUSES: Final = (
     r"\b(InvalidCertificate|ConnectionRefused|ConnectionReset|TimedOut|dns error)\b",
 )
 """Where obstore's long messages state the cause."""
+_CHECK_ACCESS: Final = (
+    "Check the bucket, and AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
+)
+_CHECK_TRUST: Final = (
+    "Check the certificate's names and dates. For a private CA, set SSL_CERT_FILE to its PEM file."
+)
 _AFTER_THE_END: Final = "status code: 416"
 """The object ends before the range begins."""
 
@@ -90,10 +96,9 @@ class S3Objects:
             yield
         except (BaseError, OSError, ValueError) as error:
             causes = (found[1] for pattern in _CAUSES if (found := re.search(pattern, str(error))))
-            raise StoreUnavailable(
-                f"The store {self._url} can't be used: {next(causes, type(error).__name__)}. Check the "
-                "bucket, and AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
-            ) from None
+            cause = next(causes, type(error).__name__)
+            advice = _CHECK_TRUST if cause == "InvalidCertificate" else _CHECK_ACCESS
+            raise StoreUnavailable(f"The store {self._url} can't be used: {cause}. {advice}") from None
 
 
 def _open_bucket(url: str, options: Mapping[str, str]) -> S3Store:
