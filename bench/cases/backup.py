@@ -59,6 +59,17 @@ def _measure(contender: Contender, *, restores: bool) -> Figures:
     }
 
 
+def _restore_topic(contender: Contender) -> Figures:
+    count = int(_RECORDS * contender.scale) // 10
+    with contender.new(1, {}) as nodes, tempfile.TemporaryDirectory(prefix="backup-") as backup:
+        nodes.start()
+        with nodes.topic() as topic:
+            produce(nodes.bootstrap, topic, count, text(_SIZE))
+            _run("backup", "run", backup, nodes.bootstrap)
+            took_s, _ = _run("restore", "topics", backup, nodes.bootstrap, f"--topic={topic}", "--as=copy")
+    return {THROUGHPUT: count * _SIZE / 1e6 / took_s}
+
+
 def _promote(contender: Contender, megabytes: int) -> Figures:
     """Measure from the command that promotes a running standby until a client has written to it."""
     count = int(megabytes * 1e6 / _SIZE * contender.scale)
@@ -90,6 +101,7 @@ def _promote(contender: Contender, megabytes: int) -> Figures:
 CASES = [
     Case("back up 2 GB", partial(_measure, restores=False), (Contender,)),
     Case("restore 2 GB", partial(_measure, restores=True), (Contender,), once=True),
+    Case("restore a topic of 200 MB", _restore_topic, (Contender,), once=True),
     Case("promote a standby of 100 MB", partial(_promote, megabytes=100), (Contender,), once=True),
     Case("promote a standby of 10 GB", partial(_promote, megabytes=10_000), (Contender,), once=True),
 ]
