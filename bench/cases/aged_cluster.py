@@ -73,7 +73,17 @@ def _lose_site(contender: Contender, copies: int, *, uses_s3: bool) -> Figures:
                 _fill_mirror(root, first_site.bootstrap)
             (root / "tier.properties").write_text(f"{URL}={root / 'tier'}\n")
             mirroring = ("--tier", str(root / "tier.properties"), "--mirror", f"{stores}/mirror")
-            run([*_OTTLA, "backup", "run", f"{stores}/backup", first_site.bootstrap, *mirroring])
+            run(
+                [
+                    *_OTTLA,
+                    "backup",
+                    "run",
+                    f"{stores}/backup",
+                    first_site.bootstrap,
+                    *mirroring,
+                    "--take-over-mirror",
+                ]
+            )
 
         apache = ApacheKafka(root / "second", overrides=_SETTINGS | {URL: f"{stores}/mirror"})
         node = OttlaNode(

@@ -226,7 +226,7 @@ services:
     <<: *admin
     profiles: [admin]
     volumes: ["admin-secrets:/etc/kafka/secrets:ro", "./cluster:/cluster:ro", *backup-directory]
-    env_file: [{path: "${BACKUP_ENV:-backup.env}", required: false}]
+    env_file: [{path: "${BACKUP_ENV:-backup.env}", required: false}, {path: mirror.env, required: false}]
 
 volumes:
   controller-1:

@@ -10,9 +10,9 @@ from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject
 from ottla.backup.repository.expiry import expire
 from ottla.backup.repository.manifest import Gap
 from ottla.backup.repository.points import find_point
-from ottla.backup.repository.verification import verify
 from ottla.backup.restoring.committed import CommittedRecords
 from ottla.backup.restoring.positions import find_positions
+from ottla.backup.verification import verify
 from ottla.client import Producer
 from ottla.client.connecting.cluster import cluster_of
 from ottla.host.ports import StoreUnavailable

@@ -1,6 +1,7 @@
 """The mirror of an encrypted tier is encrypted, so a second site needs the key pair as well as the store."""
 
 import asyncio
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -9,8 +10,10 @@ from click.testing import CliRunner
 from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
+from ottla.backup.mirror.mirror import MirrorStores
+from ottla.backup.repository.points import find_point
 from ottla.backup.restoring.standby import Standby
-from ottla.cli.commands import restore, standby
+from ottla.cli.commands import backup, restore, standby
 from ottla.cli.toolkit.backup_access import open_backup
 from ottla.cli.toolkit.new_nodes import NewNodes
 from ottla.client.runtime.ports import wall_ms
@@ -24,6 +27,7 @@ _MISTAKES = {
     "no key pair": "lacks its key pair 'k1'",
     "another key pair": "does not decrypt it",
     "another store": "can't read the history",
+    "the old tier": f"Set {URL} to",
 }
 
 
@@ -46,18 +50,24 @@ class Stores:
 
     def __init__(self, directory: Path) -> None:
         self.backup, self.mirror = directory / "backup", directory / "mirror"
+        self.tier = directory / "tier"
         self.key_pair = new_key_pair(directory)
         with_history(self._fill, **self.key_pair)()
 
     async def _fill(self, site: TieredSite) -> None:
         self.point_ms = (await site.back_up()).point_ms
-        for directory, store in ((self.backup, site.store), (self.mirror, site.mirror)):
+        for directory, store in (
+            (self.backup, site.store),
+            (self.mirror, site.mirror),
+            (self.tier, site.tier),
+        ):
             for key, content in store.objects.items():
                 (directory / key).parent.mkdir(parents=True, exist_ok=True)
                 (directory / key).write_bytes(content)
 
     def second_site(self, directory: Path, mistake: str | None) -> NewNodes:
-        settings = {URL: str(directory if mistake == "another store" else self.mirror)}
+        wrong_stores = {"another store": directory, "the old tier": self.tier}
+        settings = {URL: str(wrong_stores.get(mistake or "", self.mirror))}
         if mistake != "no key pair":
             settings |= new_key_pair(directory) if mistake == "another key pair" else self.key_pair
         return NewNodes(str(directory / "data"), 1, None, None, list(settings.items()))
@@ -116,3 +126,55 @@ def test_a_standby_that_cannot_read_the_history_is_not_ready_but_is_promoted_wit
     result = CliRunner().invoke(standby.command, ["promote", *options_of(new)])
     assert result.exit_code == 0
     assert "Warning: Node 1 can't read the history" in result.output
+
+
+def test_a_drill_refuses_the_old_tier(stores: Stores, tmp_path: Path) -> None:
+    original = stores.second_site(tmp_path, mistake=None)
+    asyncio.run(stores.follow(original))
+    new = stores.second_site(tmp_path / "drill", "the old tier")
+    result = CliRunner().invoke(standby.command, ["drill", "--from", original.directory, *options_of(new)])
+    assert result.exit_code == 1
+    assert _MISTAKES["the old tier"] in result.output
+
+
+def test_a_restore_of_topics_refuses_the_old_tier(stores: Stores, tmp_path: Path) -> None:
+    (file := tmp_path / "tier.properties").write_text(f"{URL}={stores.tier}")
+    arguments = ["topics", str(stores.backup), "127.0.0.1:1", "--topic=vitals", f"--tier={file}"]
+    result = CliRunner().invoke(restore.command, arguments)
+    assert result.exit_code == 1
+    assert _MISTAKES["the old tier"] in result.output
+
+
+def test_verify_needs_no_key_pair_and_says_what_it_has_not_read(stores: Stores) -> None:
+    result = CliRunner().invoke(
+        backup.command, ["verify", str(stores.backup), f"--mirror={stores.mirror}"], standalone_mode=False
+    )
+    assert result.return_value == 0
+    assert "segments were not read" in result.output
+
+
+def test_verify_without_the_mirror_asks_for_it_and_calls_nothing_intact(stores: Stores) -> None:
+    result = CliRunner().invoke(backup.command, ["verify", str(stores.backup)], standalone_mode=False)
+    assert result.return_value == 3
+    assert "Add --mirror" in result.output
+    assert "intact" not in result.output
+
+
+@pytest.mark.parametrize("is_added_later", [False, True])
+def test_without_a_key_pair_points_go_on_and_a_full_copy_waits(stores: Stores, is_added_later: bool) -> None:
+    async def check(site: TieredSite) -> None:
+        await site.back_up()
+        await site.admit("Rosa", "Juan")
+        names = await site.names()
+        outdated = MirrorStores(site.settings._replace(key_pairs={}), site.tier, site.mirror)
+        with suppress(TimeoutError):
+            await asyncio.wait_for(site.back_up(follows=True, needs_new_base=True, mirror=outdated), 12)
+        point = await find_point(await site.repository())
+        assert "lacks its key pair 'k1'" in point.restore_point.omissions[0]
+        if is_added_later:
+            point = await site.back_up()
+        assert point.series == 1 + is_added_later
+        await site.lose_and_restore()
+        assert await site.names() == names
+
+    with_history(check, **stores.key_pair)()

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from ottla.backup.copying.status import StatusReporter
 from ottla.backup.errors import BackupError, ClusterReplaced
 from ottla.backup.mirror.hand_over import HandOver
 from ottla.backup.mirror.mirror import MirrorStores
@@ -15,14 +16,18 @@ from ottla.backup.mirror.stores import open_tier
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import find_point
 from ottla.backup.repository.repository import Repository
-from ottla.backup.repository.verification import verify
+from ottla.backup.restoring.new_cluster import NewCluster
+from ottla.backup.restoring.node import NodeToRestore
+from ottla.backup.restoring.tier_check import TierCheck
 from ottla.backup.restoring.topic import TopicRestore
+from ottla.backup.verification import is_restorable, verify
 from ottla.client import Producer
 from ottla.client.connecting.cluster import cluster_of
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
-from ottla.server.config.tiering import store_settings
+from ottla.server.config.tiering import URL, store_settings
 from ottla.server.core.controller import delete_topics as topic_deletion
+from ottla.sim.mount import Mount
 from ottla.sim.world import SimWorld
 from tests.backup.site import ADDRESS, VITALS, Site
 from tests.backup.test_standby import SecondSite
@@ -112,7 +117,8 @@ async def test_neither_a_new_base_nor_a_new_url_copies_history_again(site: Tiere
     await site.back_up()
     await site.back_up(needs_new_base=True)
     site.store = SimStore()
-    assert not (await site.back_up()).restore_point.omissions
+    stores = MirrorStores(site.settings, site.tier, site.mirror, takes_over=True)
+    assert not (await site.back_up(mirror=stores)).restore_point.omissions
     assert site.mirror.repeats == 0
 
 
@@ -282,10 +288,19 @@ async def test_a_run_that_leaves_out_the_mirror_is_in_doubt_until_a_new_base(sit
 
 
 @with_history
-async def test_a_verification_says_that_the_series_also_needs_its_mirror(site: TieredSite) -> None:
+async def test_a_verification_passes_only_with_the_mirror(site: TieredSite) -> None:
     await site.back_up()
-    [series] = await verify(await site.repository())
-    assert series.needs_mirror
+    repository = await site.repository()
+    for store in (site.mirror, None, SimStore(), site.tier):
+        assert is_restorable(await verify(repository, mirror=store)) == (store is site.mirror)
+
+
+@with_history
+async def test_a_verification_names_history_that_never_reached_the_mirror(site: TieredSite) -> None:
+    await site.tier.delete(keys_with("Luis", site.tier.objects))
+    await site.back_up()
+    [series] = await verify(await site.repository(), mirror=site.mirror)
+    assert series.mirror_problem == "The offsets 1 to 1 of vitals-0 were not mirrored."
 
 
 @with_history
@@ -409,3 +424,58 @@ async def test_a_standby_is_promoted_while_both_stores_are_unavailable(site: Tie
     await site.admit("Rosa")
     site.mirror.is_available = True
     assert await site.names() == [*_NAMES, "Rosa"]
+
+
+@pytest.mark.parametrize("problem", ["no restore point", "incomplete", "overdue"])
+def test_the_old_backup_is_erased_only_once_the_new_cluster_has_a_complete_one(problem: str) -> None:
+    @with_history
+    async def check(site: TieredSite) -> None:
+        async with Producer(**ADDRESS) as producer:
+            await StatusReporter(producer, follows=True).report(await site.back_up())
+        point = await site.back_up()
+        await site.lose_and_restore()
+        handing = await site.hand_over(site.mirror)
+        site.store = SimStore()
+        async with Producer(**ADDRESS) as producer:
+            reporter = StatusReporter(producer, follows=True)
+            if problem == "incomplete":
+                point.restore_point.omissions.append("The history is not mirrored.")
+                await reporter.report(point)
+            elif problem == "overdue":
+                point.confirmed_ms -= 600_000
+                await reporter.report(point)
+            with pytest.raises(BackupError, match=problem):
+                await handing.check(erases=True)
+            await reporter.report(await site.back_up(mirror=None))
+        await handing.check(erases=True)
+
+    check()
+
+
+async def problem_of_restore(site: TieredSite, store: SimStore) -> str:
+    repository = await Repository.open(site.store, None)
+    point = await find_point(repository)
+    cluster = NewCluster(point, [1], label="second", history=await repository.history(point))
+    node = NodeToRestore(site.machine.config, Mount(site.machine.disk), object_store=store)
+    return await TierCheck(node, repository.cluster_id).problem(cluster)
+
+
+@with_history
+async def test_a_second_restore_accepts_the_mirror_after_its_hand_over(site: TieredSite) -> None:
+    await site.back_up()
+    await site.lose_and_restore()
+    await site.hand_over(site.mirror)
+    assert not await problem_of_restore(site, site.mirror)
+
+
+@with_history
+async def test_a_failback_refuses_both_earlier_stores_and_names_the_setting(site: TieredSite) -> None:
+    await site.back_up()
+    await site.lose_and_restore()
+    await site.hand_over(site.mirror)
+    site.store = SimStore()
+    new_mirror = SimStore()
+    await site.back_up(mirror=MirrorStores(site.settings, site.mirror, new_mirror))
+    assert URL in await problem_of_restore(site, site.tier)
+    assert URL in await problem_of_restore(site, site.mirror)
+    assert not await problem_of_restore(site, new_mirror)

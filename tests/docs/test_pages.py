@@ -47,6 +47,7 @@ RUN_BY_OTHER_TESTS = {
     "docs/operations/docker.md",
     "docs/operations/kubernetes.md",
     "docs/operations/systemd.md",
+    "docs/operations/disaster-recovery.md",
     "docs/operations/privacy.md",
     "docs/operations/security.md",
     "docs/clients/recipes.md",

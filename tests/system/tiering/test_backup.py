@@ -29,6 +29,8 @@ def test_a_restored_cluster_serves_the_history_and_replaces_its_original(tiered:
     with ottla_node(directory, overrides=[f"{URL}={mirror}"]) as node:
         assert "without --erase first" in ottla(*hand_over, node.bootstrap, "--erase", code=1)
         ottla(*hand_over, node.bootstrap)
+        assert "still needed" in ottla(*hand_over, node.bootstrap, "--erase", code=1)
+        ottla("backup", "run", backup.with_name("new-backup"), node.bootstrap)
         ottla(*hand_over, node.bootstrap, "--erase")
         assert committed(node.bootstrap, TOPIC) == tiered.committed
     back_up(tiered, code=1)
@@ -42,3 +44,14 @@ def test_a_topic_is_restored_with_its_history_into_a_cluster_without_tiers(tiere
     with ottla_node(backup.with_name("laptop")) as node:
         ottla("restore", "topics", backup, node.bootstrap, "--topic", TOPIC, "--tier", file)
         assert committed(node.bootstrap, TOPIC) == tiered.committed
+
+
+def test_a_new_url_must_take_the_mirror_over_and_is_warned_of_plain_text(tiered: TieredCluster) -> None:
+    backup, mirror = back_up(tiered)
+    mirroring = ("--tier", backup.with_name("tier.properties"), "--mirror", mirror)
+    second = ("backup", "run", backup.with_name("second"), tiered.cluster.bootstrap, *mirroring)
+    errors = ottla(*second, code=1)
+    assert "Warning: The mirror is not encrypted" in errors
+    assert "belongs to another backup" in errors
+    ottla(*second, "--take-over-mirror")
+    ottla("backup", "verify", backup, "--mirror", mirror)

@@ -27,10 +27,9 @@ class Backups:
         self._processes.start("backup", Program([*command, *history, *connection]))
 
     async def verify(self, cluster_id: str) -> bool:
-        """Return whether the backup is intact, and has a restore point."""
-        return await self._processes.run(
-            "backup", Program(["ottla", "backup", "verify", *self._access(cluster_id)])
-        )
+        """Return whether the backup and its mirror are intact, and have a restore point."""
+        command = ["ottla", "backup", "verify", *self._access(cluster_id), f"--mirror={self.mirror}"]
+        return await self._processes.run("backup", Program(command))
 
     async def exists(self, cluster_id: str) -> bool:
         return (self._directory / cluster_id / "backup.json").exists()

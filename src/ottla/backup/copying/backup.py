@@ -76,7 +76,7 @@ class Backup:
         self._current: Manifest | None = None
         """A manifest of the series that gets the restore points. Only earlier series can expire."""
         self._mirror = options.mirror and Mirror(
-            cluster, repository.cluster_id, options.mirror, options.excluded
+            cluster, repository, options.mirror, excluded=options.excluded, keep_ms=options.keep_ms
         )
         self._expiry_failure = ""
         self._omissions: list[str] = []

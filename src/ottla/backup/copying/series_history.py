@@ -90,7 +90,9 @@ class SeriesHistory:
         for partition, local_start in local_starts.items():
             await self._advance(partition, local_start)
             if is_base and self._manifest.copy_of(partition).end_offset < local_start:
-                raise UnstableCluster(f"A full copy waits for the mirror. {self._mirror.outage}".strip())
+                raise UnstableCluster(
+                    " ".join(["A full copy waits for the mirror.", *self._mirror.problems()])
+                )
         await self._write()
         self._awaits_mirror = any(self._holes.values()) and bool(
             self._mirror.pending or not self._mirror.is_available
@@ -132,7 +134,7 @@ class SeriesHistory:
         if prefix and ((is_behind and is_first_base) or not _holes(mirrored, prefix, copy.start_offset)):
             self._start_after(copy, prefix, last_epoch=prefix.epochs[-1].epoch if prefix.epochs else -1)
             copy.lacks_producers = False
-        elif is_behind and self._mirror.is_available and partition_id not in self._mirror.pending:
+        elif is_behind and not self._mirror.expects_more(partition_id):
             # The cluster has lost the missing segments, so there is nothing to wait for.
             self._start_after(copy, prefix or _prefix_without_producers(mirrored, local_start), last_epoch=-1)
             copy.lacks_producers = prefix is None

@@ -1,12 +1,15 @@
 """Ends the drill of a restored cluster: makes it the owner of the mirror, and stops the old backup."""
 
 from ottla.backup.errors import BackupError
+from ottla.backup.mirror.claims import CLAIMS
 from ottla.backup.mirror.cluster_catalog import ClusterCatalog
 from ottla.backup.mirror.stores import delete_all, keys_of, mirror_owner, segment_keys, top_names
 from ottla.backup.repository.points import last_manifests
 from ottla.backup.repository.repository import Repository
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.cluster_view import NO_LEADER, ClusterView
 from ottla.host.ports import ObjectStore
+from ottla.overview.cluster.backup_status import STATUS_PARTITION, fetch_backup_status
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.protocol.uuid import is_restored, uuid_text
 from ottla.server.core.tiering.layout import OWNER
@@ -24,7 +27,10 @@ class HandOver:
         self.cluster_id = ""
 
     async def check(self, *, erases: bool = False) -> None:
-        """Raise BackupError unless the cluster was restored from these stores. Changes nothing."""
+        """Raise BackupError unless the cluster was restored from these stores. Changes nothing.
+
+        With `erases`, the cluster must also have a complete backup of its own.
+        """
         view = await self._cluster.refresh(None)
         self.cluster_id = view.cluster_id or ""
         if not is_restored(self.cluster_id):
@@ -43,6 +49,8 @@ class HandOver:
             )
         if erases and not is_done:
             raise BackupError("The stores are not handed over yet. Run the command without --erase first.")
+        if erases and (problem := await self._problem_of_new_backup(view)):
+            raise BackupError(f"The old backup is still needed, so nothing was erased. {problem}")
 
     async def run(self) -> None:
         if self._backup:
@@ -65,6 +73,23 @@ class HandOver:
             for series in await self._backup.series():
                 await self._backup.delete(series)
 
+    async def _problem_of_new_backup(self, view: ClusterView) -> str | None:
+        """A restore leaves out the status topic, so a status is from a backup of the restored cluster."""
+        status = None
+        if view.partitions_of(STATUS_PARTITION.topic):
+            leader = view.leader(STATUS_PARTITION)
+            status = await fetch_backup_status(self._cluster, None if leader == NO_LEADER else leader)
+        if status is None:
+            return (
+                "The new cluster shows no restore point. Start its backup. With ACLs, the backup must be "
+                f"allowed to write the topic {STATUS_PARTITION.topic}, and you to read it."
+            )
+        if status.omissions:
+            return "The latest restore point of the new cluster is incomplete. `ottla backup list` says why."
+        if status.age_ms > status.age_max_ms:
+            return "The next restore point of the new cluster is overdue. Check that its backup runs."
+        return None
+
     async def _check_backup(self, backup: Repository, topic_ids: set[bytes]) -> None:
         if successor := await backup.successor():
             raise _taken("backup", successor)
@@ -78,7 +103,7 @@ class HandOver:
         owner = await read_owner(mirror)
         if owner and is_restored(owner):
             raise _taken("mirror", owner)
-        names = set(await top_names(mirror)) - {OWNER}
+        names = set(await top_names(mirror)) - {OWNER, CLAIMS}
         if not owner:
             is_accepted = not names or owner == ""  # an interrupted hand-over has emptied the object
         elif self._backup:

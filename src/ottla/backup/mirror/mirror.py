@@ -1,6 +1,7 @@
 """Copies each remote segment once from the cluster's store to the mirror, and keeps the mirror intact."""
 
 import asyncio
+import logging
 from bisect import bisect_left, insort
 from collections import defaultdict
 from collections.abc import AsyncIterator, Container, Iterable
@@ -10,19 +11,21 @@ from typing import Final, NamedTuple
 
 from ottla.backup.errors import BackupError
 from ottla.backup.gathering import gather_all
+from ottla.backup.mirror.claims import CLAIMS, Claimant
 from ottla.backup.mirror.cluster_catalog import ClusterCatalog
-from ottla.backup.mirror.stores import delete_all, keys_of, mirror_owner, open_tier, segment_keys, top_names
+from ottla.backup.mirror.stores import delete_all, keys_of, open_tier, segment_keys
 from ottla.backup.progress import ProgressCallback, no_progress
+from ottla.backup.repository.repository import Repository
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import current_ports
 from ottla.host.ports import ObjectStore
 from ottla.protocol.errors import KafkaError
 from ottla.server.config.tiering import StoreSettings
 from ottla.server.core.log.remote_prefix import RemotePrefix
-from ottla.server.core.tiering.layout import OWNER, RemoteDamage
+from ottla.server.core.tiering.layout import RemoteDamage, UndecryptableCopy
 from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy
-from ottla.server.runtime.tiering.objects import read_owner
 
+_log = logging.getLogger("ottla.backup")
 _LISTING_INTERVAL_S: Final = 3600
 _STALLED_S: Final = 900
 _PREFIX_TIMEOUT_S: Final = 30
@@ -36,13 +39,21 @@ class MirrorStores(NamedTuple):
     settings: StoreSettings
     source: ObjectStore
     target: ObjectStore
+    takes_over: bool = False
+    """Whether to claim the mirror even if it belongs to another backup of the cluster."""
 
 
 class Mirror:
-    """The mirror of one cluster. Failures of the stores and of the cluster only show in `problems`."""
+    """The mirror of one backup. Failures of the stores and of the cluster only show in `problems`."""
 
     def __init__(
-        self, cluster: Cluster, cluster_id: str, stores: MirrorStores, excluded: Container[str]
+        self,
+        cluster: Cluster,
+        repository: Repository,
+        stores: MirrorStores,
+        *,
+        excluded: Container[str],
+        keep_ms: int | None,
     ) -> None:
         """Raises ConfigException if the key pairs can't be read."""
         self.catalog = ClusterCatalog(cluster)
@@ -55,7 +66,8 @@ class Mirror:
         self.outage = ""
         """Why the last attempt to use the stores has failed, if it has."""
         self._cluster = cluster
-        self._cluster_id = cluster_id
+        self._cluster_id = repository.cluster_id
+        self._claimant = Claimant(stores.target, repository, keep_ms, takes_over=stores.takes_over)
         self._excluded = excluded
         self._store = stores.target
         self._source = open_tier(stores.settings, stores.source)
@@ -63,6 +75,8 @@ class Mirror:
         self._seen: set[bytes] = set()
         """The ids of the copies in `copies`, `pending` and `_failures`."""
         self._failures: dict[SegmentCopy, str] = {}
+        self._undecryptable: set[SegmentCopy] = set()
+        """The copies in `pending` and `_failures` whose key pair this process lacks."""
         self._unverified: list[SegmentCopy] = []
         self._verified_blocks = 0
         """How much of the last copy in `_unverified` was read."""
@@ -82,7 +96,16 @@ class Mirror:
         if self._failures:
             count = len(self._failures)
             found.append(f"The mirror lacks {count} of the remote segments. {min(self._failures.values())}")
+        if not self._undecryptable.isdisjoint(self._failures):
+            found.append(
+                "Full copies wait for a key pair. Add it to the file of --tier, and restart the backup."
+            )
         return found
+
+    def expects_more(self, partition: PartitionId) -> bool:
+        """Return whether the mirror may lack segments of a partition that the cluster has not lost."""
+        lacks_key = any(copy.partition == partition for copy in self._undecryptable)
+        return not self.is_available or partition in self.pending or lacks_key
 
     async def follow(self, interval_s: float) -> None:
         """Work until the task is cancelled."""
@@ -126,15 +149,23 @@ class Mirror:
         async with self._attempt(), asyncio.timeout(_PREFIX_TIMEOUT_S):
             try:
                 return await self._target.prefix(copy, start=0)
-            except RemoteDamage:
-                self._transfer_again([copy])
+            except RemoteDamage as damage:
+                self._repair(copy, damage)
         return None
 
     async def expire(self, listed: Iterable[SegmentCopy]) -> None:
         """Delete the copies that are neither `listed` nor in the cluster. Raises KafkaError."""
         await self._check_owner()
+        if await self._claimant.is_shared():
+            _log.warning(
+                "Erased records stay in the mirror until the --keep of its previous backup has passed. If "
+                "you have deleted that backup, delete all objects in %s/ of the mirror but the last.",
+                CLAIMS,
+            )
+            return
         keys = await segment_keys(self._store)
         await self.catalog.catch_up()
+        await self._check_owner()  # again, because a listing can take minutes
         kept = {
             copy.id: copy
             for copies in (listed, self.catalog.copies(), *self.in_use.values())
@@ -147,16 +178,8 @@ class Mirror:
         await delete_all(self._store, keys - {key for copy in kept.values() for key in keys_of(copy)})
 
     async def claim(self) -> None:
-        """Become the owner of an empty mirror. Raises BackupError for other stores, and StoreUnavailable."""
-        own = mirror_owner(self._cluster_id)
-        # Later, an empty mirror is a share that is no longer mounted.
-        if self._listed_s == -inf and not await top_names(self._store):
-            await self._store.create(OWNER, own.encode())
-        if (owner := await read_owner(self._store)) != own:
-            raise BackupError(
-                f"The mirror does not belong to {own}: its owner is {owner or 'not named'}. Mount the right "
-                "store, or start the backup with an empty directory or prefix as --mirror."
-            )
+        """Raise BackupError unless the mirror is, or now becomes, this backup's. Raises StoreUnavailable."""
+        await self._claimant.check()
 
     async def _check_owner(self) -> None:
         if (await self._cluster.refresh([])).cluster_id != self._cluster_id:
@@ -194,6 +217,12 @@ class Mirror:
     def _is_wanted(self, copy: SegmentCopy) -> bool:
         return copy.state is CopyState.FINISHED and copy.partition.topic not in self._excluded
 
+    def _repair(self, copy: SegmentCopy, damage: RemoteDamage) -> None:
+        """Transfer an unreadable copy again. Damage to its wrapped key looks like a missing key pair."""
+        if isinstance(damage, UndecryptableCopy) and copy.id in self.copies[copy.partition]:
+            self._undecryptable.add(copy)
+        self._transfer_again([copy])
+
     def _transfer_again(self, copies: Iterable[SegmentCopy]) -> None:
         self._enqueue(copy for copy in copies if self.copies[copy.partition].pop(copy.id, None))
 
@@ -226,9 +255,14 @@ class Mirror:
         except RemoteDamage as damage:
             await self.catalog.catch_up()
             self._failures.pop(copy, None)  # so that the failures take turns
-            if self.catalog.is_finished(copy):  # otherwise the copy has expired
-                self._failures[copy] = str(damage)
+            if not self.catalog.is_finished(copy):  # it has expired
+                self._undecryptable.discard(copy)
+                return
+            self._failures[copy] = str(damage)
+            if isinstance(damage, UndecryptableCopy):
+                self._undecryptable.add(copy)
         else:
+            self._undecryptable.discard(copy)
             self._failures.pop(copy, None)
             self.copies[copy.partition][copy.id] = copy
 
@@ -247,8 +281,8 @@ class Mirror:
                     blocks -= 1
                 if self._verified_blocks < stored.manifest.block_count:
                     return
-            except RemoteDamage:
-                self._transfer_again([copy])
+            except RemoteDamage as damage:
+                self._repair(copy, damage)
                 blocks -= 1
             self._unverified.pop()
             self._verified_blocks = 0

@@ -5,6 +5,7 @@ import os
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
 from contextlib import aclosing
 from functools import partial
+from hashlib import sha256
 from typing import Final, Self
 
 import msgspec
@@ -27,6 +28,8 @@ class _Header(msgspec.Struct):
     """None if the backup is not encrypted."""
     cluster_id: bytes = b""
     """Sealed like an object, so that it reveals a wrong key."""
+    nonce: bytes = b""
+    """Distinguishes the backups of one cluster, also without a salt."""
 
 
 class Repository:
@@ -39,6 +42,8 @@ class Repository:
         self._header = header
         self._sealing = sealing
         self.cluster_id = cluster_id
+        self.id = sha256(header).hexdigest()[:32]
+        """Identifies the backup, also after a move to another URL."""
         self.remembers_lengths = False
         """Whether `length` looks only for later manifests, because a listing can take many requests."""
         self._lengths: dict[int, int] = {}
@@ -73,7 +78,8 @@ class Repository:
         names = [name for name in await store.names("") if not name.startswith((".", "lost+found"))]
         if not names:
             salt = os.urandom(16) if secret else None
-            header = _Header(FORMAT_VERSION, salt, _sealing(secret, salt).seal(_HEADER, cluster_id.encode()))
+            sealed_id = _sealing(secret, salt).seal(_HEADER, cluster_id.encode())
+            header = _Header(FORMAT_VERSION, salt, sealed_id, nonce=os.urandom(16))
             await store.create(_HEADER, msgspec.json.encode(header))
         elif _HEADER not in names:
             raise BackupError(f"The URL has {names[0]}, but no backup. Choose an empty directory or prefix.")

@@ -122,7 +122,8 @@ class Standby:
             if stage.lack(self._newest):  # a promotion after a kill must know it too
                 await stage.save()
         self._tier_checks = self._tier_checks or [
-            TierCheck(stage.node, mirror_of=stage.checkpoint.cluster_id) for stage in self._stages
+            TierCheck(stage.node, mirror_of=stage.checkpoint.cluster_id, is_standby=True)
+            for stage in self._stages
         ]
         problems = await asyncio.gather(*(check.problem(self._newest) for check in self._tier_checks))
         self._tier_problem = max(problems)

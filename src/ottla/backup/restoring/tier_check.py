@@ -4,12 +4,15 @@ import asyncio
 from collections import deque
 from typing import Final
 
+from ottla.backup.errors import BackupError
+from ottla.backup.mirror.claims import is_mirror_of
 from ottla.backup.mirror.stores import mirror_owner, open_tier
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.node import NodeToRestore
 from ottla.config.config_exception import ConfigException
-from ottla.host.ports import StoreUnavailable
-from ottla.server.config.tiering import URL, has_tiered_storage, store_settings
+from ottla.host.object_stores.urls import store_at
+from ottla.host.ports import ObjectStore, StoreUnavailable
+from ottla.server.config.tiering import URL, StoreSettings, has_tiered_storage, store_settings
 from ottla.server.core.tiering.layout import RemoteDamage
 from ottla.server.core.tiering.records import SegmentCopy
 from ottla.server.runtime.tiering.objects import Objects
@@ -20,10 +23,15 @@ _TIMEOUT_S: Final = 15
 class TierCheck:
     """Opens the oldest and the newest segment of each new list, and then one more at each call."""
 
-    def __init__(self, node: NodeToRestore, mirror_of: str | None = None) -> None:
-        """With `mirror_of`, the store must also be the mirror of that cluster, and not its own store."""
+    def __init__(self, node: NodeToRestore, mirror_of: str, *, is_standby: bool = False) -> None:
+        """The store must be the mirror of the cluster `mirror_of`, and not that cluster's own store.
+
+        A restore also accepts a mirror that was handed over: a node can be late, or the first point wrong.
+        """
         self._node = node
         self._mirror_of = mirror_of
+        self._is_standby = is_standby
+        self._store = node.object_store
         self._objects: Objects | None = None
         self._history_object = ""
         self._copies: list[SegmentCopy] = []
@@ -38,7 +46,7 @@ class TierCheck:
         try:
             async with asyncio.timeout(_TIMEOUT_S):
                 await self._check(cluster)
-        except (ConfigException, StoreUnavailable, RemoteDamage, TimeoutError) as error:
+        except (BackupError, ConfigException, StoreUnavailable, RemoteDamage, TimeoutError) as error:
             cause = str(error) or "Its store does not respond."
             return f"Node {config.node_id} can't read the history of the tiered topics. {cause}"
         return ""
@@ -47,9 +55,14 @@ class TierCheck:
         values = self._node.config.values
         if not has_tiered_storage(values):
             raise ConfigException(f"Set {URL} to the mirror of the backup.")
-        objects = self._objects = self._objects or open_tier(store_settings(values), self._node.object_store)
-        if self._mirror_of and await objects.owner() != mirror_owner(self._mirror_of):
-            raise ConfigException(f"Its store is not the mirror of {mirror_owner(self._mirror_of)}.")
+        settings = store_settings(values)
+        store = self._store = self._store or store_at(settings.url, settings.s3_options)
+        objects = self._objects = self._objects or open_tier(settings, store)
+        owner = await objects.owner()
+        if owner not in (mirror_owner(self._mirror_of), cluster.id):
+            await require_mirror(settings, store, self._mirror_of)
+        if self._is_standby and owner != mirror_owner(self._mirror_of):
+            raise BackupError("The mirror was handed over to a restored cluster.")
         if cluster.manifest.history_object != self._history_object:
             self._history_object = cluster.manifest.history_object
             self._copies = sorted(cluster.remote_copies, key=lambda copy: copy.max_timestamp)
@@ -61,3 +74,12 @@ class TierCheck:
         while self._due:
             await objects.open(self._due[0])
             self._due.popleft()
+
+
+async def require_mirror(settings: StoreSettings, store: ObjectStore, cluster_id: str) -> None:
+    """Raise BackupError unless the store of `settings` is a cluster's mirror. Raises StoreUnavailable."""
+    if not await is_mirror_of(store, cluster_id, settings.key_prefix):
+        raise BackupError(
+            f"The store {settings.url} is not the mirror, whose object `owner` says "
+            f"`{mirror_owner(cluster_id)}`. Set {URL} to the --mirror of the backup."
+        )

@@ -20,7 +20,7 @@ from ottla.backup.mirror.mirror import MirrorStores
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import find_point, last_manifests, restore_points, time_text
 from ottla.backup.repository.repository import Repository
-from ottla.backup.repository.verification import verify
+from ottla.backup.verification import VerifiedSeries, is_restorable, verify
 from ottla.cli.shared.client_properties import ClientProperties, read_properties
 from ottla.cli.toolkit.backup_access import (
     at_option,
@@ -78,6 +78,9 @@ def _own_topic(name: str) -> str:
     "--tier", type=FILE, metavar="FILE", help="A broker's properties, which name its tiered storage."
 )
 @click.option("--mirror", metavar="URL", help="With --tier: copy each remote segment once to this store.")
+@click.option(
+    "--take-over-mirror", is_flag=True, help="Replace the backup that has the mirror, as for a new key."
+)
 @click.option("--new-base", is_flag=True, help="Copy everything again, for example after damage.")
 @click.option(
     "--controller-config",
@@ -94,7 +97,13 @@ def run(
     The exit code is 3 if the restore point lacks something, or is in doubt.
     """
     key = _required_key(key_file, is_declined=options["no_encryption"])
-    mirror = _mirror_stores(options["tier"], options["mirror"])
+    mirror = _mirror_stores(options["tier"], options["mirror"], takes_over=options["take_over_mirror"])
+    if key and mirror and mirror.settings.key_pair_id is None:
+        click.echo(
+            "Warning: The mirror is not encrypted, because the tier is not. The backup's key does not "
+            "protect it. Set rsm.config.encryption.enabled on the brokers, and in the file of --tier.",
+            err=True,
+        )
     file = options["controller_config"]
     controller_settings = ClientProperties(read_properties(file)).settings("ottla-backup") if file else None
     producer = Producer(
@@ -149,9 +158,11 @@ async def _run_until_stopped(backup: Backup, reporter: StatusReporter, *, follow
         running.result()
 
 
-def _mirror_stores(tier: str | None, mirror: str | None) -> MirrorStores | None:
+def _mirror_stores(tier: str | None, mirror: str | None, *, takes_over: bool) -> MirrorStores | None:
     if bool(tier) != bool(mirror):
         raise click.UsageError("Give both --tier and --mirror, or neither.")
+    if takes_over and not mirror:
+        raise click.UsageError("--take-over-mirror needs --tier and --mirror.")
     if not (tier and mirror):
         return None
     settings = tier_settings(tier)
@@ -160,7 +171,8 @@ def _mirror_stores(tier: str | None, mirror: str | None) -> MirrorStores | None:
         raise click.UsageError(
             "--mirror names the cluster's own store. Choose an empty one at the second site."
         )
-    return MirrorStores(settings, store_at(settings.url, settings.s3_options), store_at(mirror, creates=True))
+    source = store_at(settings.url, settings.s3_options)
+    return MirrorStores(settings, source, store_at(mirror, creates=True), takes_over=takes_over)
 
 
 def _required_key(key_file: str | None, *, is_declined: bool) -> bytes | None:
@@ -269,35 +281,49 @@ def show_ends(url: str, key_file: str | None, at_ms: int, as_json: bool) -> None
 @command.command("verify")
 @click.argument("url")
 @key_option
+@click.option("--mirror", metavar="URL", help="The mirror of the backup, if it has one.")
 @json_option
-def verify_objects(url: str, key_file: str | None, as_json: bool) -> int:
-    """Read every object, and check it. The exit code is 3 after damage, or without a restore point."""
-    with progress_bar("Verifying") as progress:
-        results = run_on_backup(url, key_file, lambda repository: verify(repository, progress))
-    screen: Screen = []
-    for result in results:
-        count = result.restore_points
-        last = f", the last at {time_text(result.last_point_ms)}" if count else ""
-        points = f"{count} intact restore point{'s' * (count != 1)}"
-        screen.append(f"Series {result.series}: {size_text(result.bytes)}, {points}{last}.")
-        screen += [styled(f"  {gap}", "yellow") for gap in result.gaps]
-        if result.damage:
-            screen.append(
-                styled(f"  {result.damage} Later restore points of this series may need it.", "red")
-            )
-    if any(result.needs_mirror for result in results):
-        screen.append("The history in the mirror was not read. The backup checks it while it runs.")
+def verify_objects(url: str, key_file: str | None, mirror: str | None, as_json: bool) -> int:
+    """Read every object of the backup, and check that the mirror has all its segments.
+
+    The exit code is 3 after damage, without a restore point, or if the backup needs --mirror.
+    """
+
+    async def read(repository: Repository) -> list[VerifiedSeries]:
+        with progress_bar("Verifying") as progress:
+            return await verify(repository, progress, store_at(mirror) if mirror else None)
+
+    results = run_on_backup(url, key_file, read)
+    screen: Screen = [line for result in results for line in _series_screen(result)]
+    if mirror and any(result.needs_mirror for result in results):
+        screen.append(
+            "The contents of the mirror's segments were not read. A running backup reads them in turn, and "
+            "copies missing or damaged segments again if the cluster still has them."
+        )
     if results and results[0].damage:
         declined = () if read_key(key_file) else ("--no-encryption",)
-        repair = backup_command("run", url, key_file, *declined, "--new-base")
+        mirroring = ("--tier", "FILE", "--mirror", mirror) if mirror else ()
+        repair = backup_command("run", url, key_file, *declined, *mirroring, "--new-base")
         screen.append(f"To make usable restore points again: {repair}")
     print(
         json.dumps(list(map(asdict, results)), indent=2)
         if as_json
         else render(screen or ["No restore point yet."])
     )
-    is_usable = any(result.restore_points for result in results)
-    return 0 if is_usable and not any(result.damage for result in results) else EXIT_PROBLEMS
+    return 0 if is_restorable(results) else EXIT_PROBLEMS
+
+
+def _series_screen(result: VerifiedSeries) -> Screen:
+    count = result.restore_points
+    last = f", the last at {time_text(result.last_point_ms)}" if count else ""
+    points = f"{count} {'readable' if result.mirror_problem else 'intact'} restore point{'s' * (count != 1)}"
+    screen: Screen = [f"Series {result.series}: {size_text(result.bytes)}, {points}{last}."]
+    screen += [styled(f"  {gap}", "yellow") for gap in result.gaps]
+    if result.damage:
+        screen.append(styled(f"  {result.damage} Later restore points of this series may need it.", "red"))
+    if result.mirror_problem:
+        screen.append(styled(f"  {result.mirror_problem}", "red"))
+    return screen
 
 
 @command.command("hand-over")
@@ -317,7 +343,7 @@ def hand_over(
 ) -> None:
     """End a drill: let the restored cluster change the mirror, and stop the old backup at URL for good.
 
-    Leave out URL if the old backup is lost.
+    Leave out URL if the old backup is lost. --erase needs a complete backup of the restored cluster.
     """
     if not (url or mirror):
         raise click.UsageError("Name the URL of the old backup, its --mirror, or both.")

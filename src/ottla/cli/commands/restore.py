@@ -12,6 +12,7 @@ from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import find_point, find_predecessor, time_text
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
+from ottla.backup.restoring.tier_check import require_mirror
 from ottla.backup.restoring.topic import RECORD_BYTES_MAX, RestoredTopic, TopicRestore
 from ottla.cli.toolkit.backup_access import (
     at_option,
@@ -34,6 +35,7 @@ from ottla.cli.toolkit.options import FILE, combined, json_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, printable, progress_bar
 from ottla.client import Admin, Producer
 from ottla.client.configuring.properties import client_properties
+from ottla.host.object_stores.urls import store_at
 
 _point_options = combined(
     key_option,
@@ -77,7 +79,7 @@ def restore_cluster(
             repository.on_damage = lambda damage: damages.add(str(damage))
         elif "broker" in nodes[0].config.roles:  # a controller reads no data object
             await repository.check_listing(point)
-        await check_history(cluster, nodes, only_warns=skip_damage)
+        await check_history(cluster, nodes, mirror_of=repository.cluster_id, only_warns=skip_damage)
         await write_nodes(repository, cluster, nodes)
         return cluster
 
@@ -113,13 +115,16 @@ def restore_topics(
     """Restore topics into a running cluster, with the offsets of their groups."""
     if new_name and len(set(topics)) > 1:
         raise click.UsageError("--as names one topic. Restore the other topics with another command.")
-    mirror = open_tier(tier_settings(tier)) if tier else None
+    settings = tier_settings(tier) if tier else None
+    mirror = open_tier(settings) if settings else None
     damages: set[str] = set()
 
     async def restore(repository: Repository) -> tuple[str, list[RestoredTopic]]:
         point = await find_point(repository, at_ms, topics)
         if skip_damage:
             repository.on_damage = lambda damage: damages.add(str(damage))
+        elif settings and any(copy.has_history for at, copy in point.copies() if at.topic in topics):
+            await require_mirror(settings, store_at(settings.url, settings.s3_options), repository.cluster_id)
         warn_about_point(point, keeps_expired=keeps_expired, option="--keep-expired")
         restores = []
         for topic in dict.fromkeys(topics):

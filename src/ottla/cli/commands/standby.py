@@ -127,7 +127,8 @@ def promote(
         else:
             cluster = _held_cluster(new, nodes, at_ms, keeps_expired=keeps_expired)
         require_exact_point(cluster, nodes, at_ms)
-        await check_history(cluster, nodes, only_warns=True)
+        old_id = (repository or StagedLogs(nodes[0]).checkpoint).cluster_id
+        await check_history(cluster, nodes, mirror_of=old_id, only_warns=True)
         await write_nodes(repository, cluster, nodes)
         return cluster
 
@@ -155,7 +156,8 @@ def drill(new: NewNodes, source: str, at_ms: int | None, keeps_expired: bool, as
         check_nodes(cluster, nodes)
         logs = [log for original in originals for log in StagedLogs(original).logs_of(cluster).values()]
         require_space(nodes, sum(sum(log.segments.values()) for log in logs))
-        await check_history(cluster, nodes, only_warns=False)
+        old_id = StagedLogs(originals[0]).checkpoint.cluster_id
+        await check_history(cluster, nodes, mirror_of=old_id, only_warns=False)
         with lock(nodes), progress_bar("Copying the standby") as progress:
             for original, node in zip(originals, nodes, strict=True):
                 await copy_standby(cluster, original, node, progress)

@@ -78,7 +78,8 @@ class ContainerRestore:
         cluster = NewCluster(
             manifest, self._brokers, self._label, history=history, keeps_expired=self._keeps_expired
         )
-        await check_history(cluster, [node], only_warns=bool(stage.held.times()))
+        old_id = (repository or stage.checkpoint).cluster_id
+        await check_history(cluster, [node], mirror_of=old_id, only_warns=bool(stage.held.times()))
         raise_open_files_limit()
         with lock([node]):
             await restore_nodes(repository, cluster, [node], _ProgressLog())

@@ -46,10 +46,12 @@ def require_exact_point(cluster: NewCluster, nodes: Sequence[NodeToRestore], at_
         )
 
 
-async def check_history(cluster: NewCluster, nodes: Sequence[NodeToRestore], *, only_warns: bool) -> None:
-    """Raise BackupError, or warn, if a broker will not be able to read the mirrored history."""
+async def check_history(
+    cluster: NewCluster, nodes: Sequence[NodeToRestore], *, mirror_of: str, only_warns: bool
+) -> None:
+    """Raise BackupError, or warn, if a broker will not be able to read the mirror of the old cluster."""
     for node in nodes:
-        if problem := await TierCheck(node).problem(cluster):
+        if problem := await TierCheck(node, mirror_of).problem(cluster):
             if not only_warns:
                 raise BackupError(f"{problem} Nothing was changed.")
             click.echo(printable(f"Warning: {problem}"), err=True)

@@ -32,6 +32,10 @@ class RemoteDamage(CorruptBatch):
     """An object or the record of a copy is missing or damaged. The message names it."""
 
 
+class UndecryptableCopy(RemoteDamage):
+    """The reader lacks the key pair of a copy, which may be intact."""
+
+
 class Indexes(NamedTuple):
     """The content of the files that belong to a segment. `transaction` is empty without aborts."""
 

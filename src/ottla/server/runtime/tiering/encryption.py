@@ -21,6 +21,10 @@ _KEY_BYTES: Final = 32
 _RSA_BITS_MIN: Final = 2048
 
 
+class MissingKeyPair(ValueError):
+    """No key pair of a key ring decrypts the key of a copy."""
+
+
 class Cipher:
     """The cipher of a copy without encryption. An empty part is stored as it is by all ciphers."""
 
@@ -71,16 +75,16 @@ class KeyRing:
         return _Gcm(key, WrappedKey(f"{self._current_id}:{wrapped}", os.urandom(_KEY_BYTES)))
 
     def cipher_of(self, wrapped_key: WrappedKey | None) -> Cipher:
-        """Return the cipher of an existing copy. Takes milliseconds. Raises ValueError."""
+        """Return the cipher of an existing copy. Takes milliseconds. Raises MissingKeyPair."""
         if wrapped_key is None:
             return Cipher()
         key_id, _, wrapped = wrapped_key.data_key.rpartition(":")
         if key_id not in self._pairs:
-            raise ValueError(f"rsm.config.encryption.key.pairs lacks its key pair {key_id!r}")
+            raise MissingKeyPair(f"rsm.config.encryption.key.pairs lacks its key pair {key_id!r}")
         try:
             return _Gcm(self._pairs[key_id].decrypt(b64decode(wrapped)), wrapped_key)
         except ValueError:
-            raise ValueError(f"the key pair {key_id!r} does not decrypt it") from None
+            raise MissingKeyPair(f"the key pair {key_id!r} does not decrypt it") from None
 
 
 def _read_pair(files: KeyFiles) -> Any:

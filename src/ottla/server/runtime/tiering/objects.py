@@ -20,11 +20,19 @@ from ottla.server.core.log.leader_epochs import decode_epochs
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.replication.throttle import UNLIMITED, Throttle
 from ottla.server.core.tiering import layout
-from ottla.server.core.tiering.layout import INDEXES, LOG, MANIFEST, Indexes, Manifest, RemoteDamage
+from ottla.server.core.tiering.layout import (
+    INDEXES,
+    LOG,
+    MANIFEST,
+    Indexes,
+    Manifest,
+    RemoteDamage,
+    UndecryptableCopy,
+)
 from ottla.server.core.tiering.records import SegmentCopy
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.tiering.counts import TierCounts
-from ottla.server.runtime.tiering.encryption import Cipher, KeyRing
+from ottla.server.runtime.tiering.encryption import Cipher, KeyRing, MissingKeyPair
 
 Result = TypeVar("Result")
 _UPLOADS_MAX: Final = 4
@@ -204,6 +212,8 @@ class Objects:
             counts.fetch_bytes += len(content)
             try:
                 return await asyncio.to_thread(decode, content)
+            except MissingKeyPair as error:
+                raise UndecryptableCopy(f"The object {key} is unreadable: {error}.") from None
             except ValueError as error:
                 raise RemoteDamage(f"The object {key} is damaged or unreadable: {error}.") from None
 

@@ -1,0 +1,132 @@
+"""Checks that a backup is what was written, and that its mirror has the segments of all restore points."""
+
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from ottla.backup.errors import DamagedObject
+from ottla.backup.mirror.claims import is_mirror_of
+from ottla.backup.mirror.stores import keys_of, mirror_owner, segment_keys
+from ottla.backup.progress import ProgressCallback, no_progress
+from ottla.backup.repository.manifest import Manifest, MirroredHistory
+from ottla.backup.repository.repository import Repository
+from ottla.host.ports import ObjectStore
+from ottla.server.core.tiering.history import spans_between
+from ottla.server.core.tiering.records import PartitionId, SegmentCopy
+
+
+@dataclass(slots=True)
+class VerifiedSeries:
+    """The intact beginning of a series."""
+
+    series: int
+    restore_points: int = 0
+    last_point_ms: int = 0
+    bytes: int = 0
+    gaps: list[str] = field(default_factory=list)
+    needs_mirror: bool = False
+    """Whether the series leaves history to a mirror."""
+    mirror_problem: str | None = None
+    """Why the mirror can't be relied on for the history of the series."""
+    damage: str | None = None
+    """Describes the first damaged object. Later restore points of the series may need that object."""
+
+
+class _MirrorListing(NamedTuple):
+    """The keys of the segments in a mirror, or else why they are unknown."""
+
+    keys: set[str]
+    failure: str | None = None
+
+    def problem(self, history: MirroredHistory) -> str | None:
+        if self.failure:
+            return self.failure
+        missing = [key for copy in history.copies for key in keys_of(copy) if key not in self.keys]
+        return f"The mirror lacks {len(missing)} of its objects, such as {missing[0]}." if missing else None
+
+
+async def verify(
+    repository: Repository, progress: ProgressCallback = no_progress, mirror: ObjectStore | None = None
+) -> list[VerifiedSeries]:
+    """Check all series, newest first. The batches in an object were checked before it was sealed.
+
+    The `mirror` is only listed, because it can have years of history. Raises StoreUnavailable.
+    """
+    lengths = {series: await repository.length(series) for series in await repository.series()}
+    listing = await _list(mirror, repository.cluster_id)  # second, because a running backup fills it first
+    results = []
+    completed = 0
+
+    def on_manifest() -> None:
+        nonlocal completed
+        completed += 1
+        progress(completed, sum(lengths.values()))
+
+    for series, length in lengths.items():
+        results.append(
+            await _verify_series(repository, series, length=length, listing=listing, on_manifest=on_manifest)
+        )
+    return results
+
+
+def is_restorable(results: Sequence[VerifiedSeries]) -> bool:
+    """Return whether there are restore points, and every object that they need exists."""
+    has_problem = any(result.damage or result.mirror_problem for result in results)
+    return any(result.restore_points for result in results) and not has_problem
+
+
+async def _list(mirror: ObjectStore | None, cluster_id: str) -> _MirrorListing:
+    if mirror is None:
+        return _MirrorListing(set(), "Its history is in a mirror, which was not checked. Add --mirror URL.")
+    if not await is_mirror_of(mirror, cluster_id):
+        owner = mirror_owner(cluster_id)
+        return _MirrorListing(set(), f"The mirror is empty, or its object `owner` does not say `{owner}`.")
+    return _MirrorListing(await segment_keys(mirror))
+
+
+async def _verify_series(
+    repository: Repository,
+    series: int,
+    *,
+    length: int,
+    listing: _MirrorListing,
+    on_manifest: Callable[[], None],
+) -> VerifiedSeries:
+    result = VerifiedSeries(series)
+    history_object = ""
+    last_point = None
+    try:
+        async for manifest, data in repository.read(series, range(length)):
+            if manifest.history_object != history_object:
+                history_object = manifest.history_object
+                result.needs_mirror = True
+                result.mirror_problem = listing.problem(await repository.history(manifest))  # it only grows
+            if manifest.point and (listing.failure or not result.mirror_problem):
+                last_point = manifest
+                result.restore_points = manifest.point_count
+                result.last_point_ms = manifest.point_ms
+            result.bytes += len(data)
+            result.gaps = list(map(str, manifest.gaps))
+            on_manifest()
+        if last_point and not result.mirror_problem:
+            result.mirror_problem = _unmirrored(last_point, await repository.history(last_point))
+    except DamagedObject as damage:
+        result.damage = str(damage)
+    return result
+
+
+def _unmirrored(point: Manifest, history: MirroredHistory) -> str | None:
+    """Describe the first offsets that a restore point leaves to the mirror without listing their segment."""
+    listed = defaultdict[PartitionId, list[SegmentCopy]](list)
+    for remote in history.copies:
+        listed[remote.partition].append(remote)
+    for partition, copy in point.copies():
+        if not copy.has_history:
+            continue
+        remotes = listed[point.id_of(partition)]
+        epochs = history.prefixes[copy.id].epochs
+        for span in spans_between(remotes, epochs, copy.log_start_offset, copy.start_offset):
+            if span.copy is None:
+                return f"The offsets {span.start} to {span.end - 1} of {partition} were not mirrored."
+    return None
