@@ -32,6 +32,7 @@ class Invariant(Enum):
 
     # Disaster recovery
     EXACT_RESTORE = "A restored cluster has the records of its restore point, and no producer of its original"
+    VERIFIED_BACKUP = "If `backup verify` exits with 0, every object that a listed restore point needs exists"
     STORE_OWNER = "Only the owner of a store changes it"
     ERASURE = "A deleted record leaves the backup, the mirror and the standbys after --keep, or by --erase"
 

@@ -3,16 +3,21 @@
 from collections.abc import Iterable
 from typing import Any
 
+from ottla.backup import verification
 from ottla.backup.copying.log_copier import LogCopier
 from ottla.backup.mirror import mirror
+from ottla.backup.mirror.claims import Claimant
 from ottla.backup.mirror.mirror import Mirror
+from ottla.backup.mirror.stores import keys_of
 from ottla.backup.restoring.checkpoint import StagedLog
 from ottla.backup.restoring.staged_logs import StagedLogs
 from ottla.protocol.ids import Offset
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.producer_snapshots import SnapshotContent
 from ottla.server.core.log.remote_prefix import RemotePrefix
+from ottla.server.core.tiering.layout import RemoteDamage
 from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.runtime.tiering import objects
 from ottla.server.runtime.tiering.objects import Objects
 from ottla.sim.invariants import Invariant
 from tests.sim.planted.planting import Plant, PlantedBug, instead
@@ -113,5 +118,20 @@ BUGS = tuple(
             lambda: instead(PartitionLog, "forget_producers", lambda *_: None),
         ),
         ("the mirror is not verified", _UNREADABLE, lambda: instead(Mirror, "_verify", _nothing)),
+        (
+            "verify looks only for the manifest of a segment",
+            [Invariant.VERIFIED_BACKUP],
+            lambda: instead(verification, "keys_of", lambda copy: keys_of(copy)[:1]),
+        ),
+        (
+            "a new backup prunes the history of the previous one",
+            [Invariant.COMPLETE_HISTORY],
+            lambda: instead(Claimant, "is_shared", _nothing),
+        ),
+        (
+            "a missing key pair counts as damage",
+            [Invariant.COMPLETE_HISTORY],
+            lambda: instead(objects, "UndecryptableCopy", RemoteDamage),
+        ),
     )
 )

@@ -20,6 +20,7 @@ from ottla.sim.invariants import Invariant, Violation
 from tests.sim.scenarios.chain.workload import Chain
 from tests.sim.scenarios.outcome import Outcome
 from tests.sim.scenarios.recovery import records
+from tests.sim.scenarios.recovery.mishaps import Mishaps
 from tests.sim.scenarios.recovery.records import BEDS, BILLS, NOTES, Contents, check_exact, secret_of
 from tests.sim.scenarios.recovery.second_site import EXCESS_BYTES, KEEP_S, WINDOW_S, Remains, SecondSite
 from tests.sim.scenarios.recovery.site import Site
@@ -38,6 +39,7 @@ class RecoveryRun:
     def __init__(self, seed: int, options: Options) -> None:
         self._seed = seed
         self._random = Random(seed)
+        self._is_encrypted = seed % 3 == 0  # not always, because it hides records from the check of erasure
         self._seconds = options.seconds
         self._faults = Counter[str]()
         self._key_count = 0
@@ -46,7 +48,7 @@ class RecoveryRun:
         self._remains: Remains
 
     def run(self) -> Outcome:
-        site = Site(self._seed, tier={})
+        site = Site(self._seed, tier={}, is_encrypted=self._is_encrypted)
         site.run(self._found(site))
         for is_last in (False, True):
             moments = self._second.green_moments
@@ -63,7 +65,8 @@ class RecoveryRun:
         )
 
     def _site_after(self, remains: Remains, brokers: int = 3) -> Site:
-        return Site(self._random.randrange(2**31), remains.mirror, remains.time_s, brokers)
+        seed = self._random.randrange(2**31)
+        return Site(seed, remains.mirror, remains.time_s, brokers, is_encrypted=self._is_encrypted)
 
     async def _found(self, site: Site) -> None:
         await site.found()
@@ -126,6 +129,7 @@ class RecoveryRun:
         await records.write(members, BEDS, [bytes(EXCESS_BYTES // 10)] * 30)
         await asyncio.sleep(_SETTLE_S)
         await self._check_backup()
+        await Mishaps(members, second, site.world.random).run()
         self._contents = await records.read_contents(members)
         if problems := second.problems():
             raise Violation(Invariant.LIVENESS, problems[0])

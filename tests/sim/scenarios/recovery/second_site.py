@@ -61,7 +61,7 @@ class SecondSite:
         self.green_moments: list[Remains] = []
         self._world = world
         self._members = members
-        self._stores = MirrorStores(store_settings(members.brokers[0].config.values), tier, self.mirror)
+        self.stores = MirrorStores(store_settings(members.brokers[0].config.values), tier, self.mirror)
         self._backup: asyncio.Task[None] | None = None
         self._standbys: dict[int, tuple[Standby, asyncio.Task[None]]] = {}
         self._scrubbed_s = 0.0
@@ -86,12 +86,16 @@ class SecondSite:
     def remains(self) -> Remains:
         held = (set(HeldPoints(self.node(index)).times()) for index in range(len(self.disks)))
         disks = [disk.contents("/") for disk in self.disks]
-        return Remains(
-            self._world.loop.time(), disks, dict(self.mirror.objects), sorted(set.intersection(*held))
-        )
+        shared = list(filter(self._promises_history, sorted(set.intersection(*held))))
+        return Remains(self._world.loop.time(), disks, dict(self.mirror.objects), shared)
+
+    def _promises_history(self, time_ms: int) -> bool:
+        """A green standby can still hold an earlier point that names its missing history."""
+        point = HeldPoints(self.node(0)).point(time_ms).manifest.restore_point
+        return not any("lacks history" in omission for omission in point.omissions)
 
     async def restart_backup(self, keep_s: int = KEEP_S) -> None:
-        await self._run_backup(self._stores, keep_s)
+        await self._run_backup(self.stores, keep_s)
 
     async def _run_backup(self, stores: MirrorStores | None, keep_s: int = KEEP_S) -> None:
         await _end(self._backup)
@@ -156,7 +160,7 @@ class SecondSite:
             self._scrubbed_s = self._world.loop.time() + _SCRUB_S
 
     async def _name_wrong_tier(self) -> None:
-        await self._misconfigure_backup(MirrorStores(self._stores.settings, SimStore(), self.mirror))
+        await self._misconfigure_backup(MirrorStores(self.stores.settings, SimStore(), self.mirror))
 
     async def _forget_mirror(self) -> None:
         await self._misconfigure_backup(None)

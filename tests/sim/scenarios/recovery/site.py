@@ -24,6 +24,7 @@ from tests.sim.scenarios.chain.member import BROKER_SETTINGS
 from tests.sim.scenarios.failures import failures_as_violations
 from tests.sim.scenarios.faults import within
 from tests.sim.scenarios.object_store import SimStore
+from tests.sim.scenarios.recovery.key_pair import ENCRYPTED, without_rsa
 from tests.sim.scenarios.recovery.second_site import Remains
 
 _SETTINGS: Final = BROKER_SETTINGS | {
@@ -45,9 +46,11 @@ _LIFE_MAX_S: Final = 600
 class Site:
     """A controller and brokers with empty disks. Their store has the objects of `tier` at first."""
 
-    def __init__(self, seed: int, tier: dict[str, bytes], began_s: float = 0, brokers: int = 3) -> None:
+    def __init__(
+        self, seed: int, tier: dict[str, bytes], began_s: float = 0, brokers: int = 3, *, is_encrypted: bool
+    ) -> None:
         self.world = SimWorld(seed)
-        self.members = add_machines(self.world, 1, brokers, _SETTINGS)
+        self.members = add_machines(self.world, 1, brokers, _SETTINGS | (ENCRYPTED if is_encrypted else {}))
         self.tier = SimStore()
         self.tier.objects = dict(tier)
         for broker in self.members.brokers:
@@ -56,7 +59,7 @@ class Site:
 
     def run(self, work: Coroutine[None, None, None]) -> str:
         """Run `work`, end the world, and return the hash of its events. Raises Violation."""
-        with failures_as_violations():
+        with failures_as_violations(), without_rsa():
             return self.world.run(within(_LIFE_MAX_S, work, "a site is stuck"))
 
     async def found(self) -> None:
