@@ -50,7 +50,7 @@ def _has_ended(pid: int) -> bool:
 
 
 if __name__ == "__main__":
-    if sys.argv[2] in ("stop", "restart"):
+    if sys.argv[2] in ("disable", "stop", "restart"):
         stop(Path(sys.argv[1]), sys.argv[-1])
     if sys.argv[2] in ("enable", "start", "restart"):
         start(Path(sys.argv[1]), sys.argv[-1])

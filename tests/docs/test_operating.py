@@ -25,10 +25,12 @@ from tests.support.nodes.traffic import Traffic
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
+from tests.system.backup.commands import committed
 
 CONTROLLERS = ["controller-1", "controller-2", "controller-3"]
 BROKERS = ["broker-1", "broker-2", "broker-3"]
 NODES = CONTROLLERS + BROKERS
+RUNBOOK = ROOT / "docs/operations/disaster-recovery.md"
 
 
 class Machine:
@@ -52,8 +54,12 @@ class Machine:
     def _adapt(self, text: str) -> str:
         text = re.sub(r"(\w+-\d):909\d", lambda found: self.addresses[found[1]], text)
         text = text.replace("systemctl", f"{sys.executable} -m tests.docs.systemctl {self.root}")
-        text = text.replace(" --standalone", " --standalone --release-version 4.3")
+        text = re.sub(r"storage format .* --standalone", r"\g<0> --release-version 4.3", text)
         return systemctl.below(self.root, text.replace("chown -R ottla:", "ls -d"))
+
+    def run(self, commands: str) -> str:
+        self.runner.run_block(Block(0, "sh", f"set -e\n{commands}", ""))
+        return self.runner.output()
 
     def wait_until_whole(self) -> None:
         self.page.run("Wait until the cluster is healthy")
@@ -111,6 +117,51 @@ def test_no_record_is_lost_in_any_procedure(machine: Machine) -> None:
     assert not machine.page.not_run
 
 
+@pytest.mark.slow
+def test_after_the_failover_runbook_the_cluster_survives_the_loss_of_each_node(machine: Machine) -> None:
+    start(machine)
+    machine.tool("kafka-topics", "--create", "--topic", "numbers", "--partitions", "1")
+    machine.run("echo 0 | ottla produce numbers $brokers --no-schema")
+    machine.page.run("Back up")
+    systemctl.stop(machine.root, "ottla-backup")
+    for node in NODES:
+        machine.destroy(node)
+    fail_over(machine)
+    wait_until(lambda: machine.quorum().keys() == {1, 2, 3}, "three voters", timeout_s=60, interval_s=3)
+    for number, node in enumerate(NODES, 1):
+        machine.wait_until_whole()
+        systemctl.stop(machine.root, f"ottla@{node}", signal.SIGKILL)
+        change = f"--add-config=retention.bytes={number * 10**9}"  # it needs the quorum
+        machine.tool("kafka-configs", "--alter", "--topic=numbers", change)
+        machine.run(f"echo {number} | ottla produce numbers $brokers --no-schema")
+        machine.run(f"systemctl start ottla@{node}")
+        machine.run(f"until ottla health /etc/ottla/{node}.properties; do sleep 2; done")
+    assert committed(machine.brokers, "numbers") == [b"%d" % number for number in range(len(NODES) + 1)]
+
+
+def fail_over(machine: Machine) -> None:
+    """Start the standbys, and run the commands that the runbook has for systemd."""
+    page = RUNBOOK.read_text()
+    (listing,), promotion = (
+        re.findall(r"`(?:sudo -u ottla )?((?:ottla|systemctl) .*?)`", row)
+        for row in re.findall(r"\| systemd \|.*", page)
+    )
+    ((first, others),) = re.findall(r"QUORUM is `(\S+)` on one controller, `(\S+)` on the others", page)
+    (hand_over,) = re.findall(r"(ottla backup hand-over) \S+ \S+ --key-file", page)
+    machine.run('echo "ARGUMENTS=$backup --brokers 4,5,6" > /etc/ottla/standby.env')
+    for node in NODES:
+        machine.run(f"systemctl start ottla-standby@{node}")
+    held = []
+    for node in NODES:
+        output = machine.run(f"until {listing.replace('NODE', node)}; do sleep 2; done")
+        held.append(set(re.findall(r"\d{4}-\S+Z", output)))
+    commands = "\n".join(promotion).replace("TIME", max(set.intersection(*held)))
+    for node, quorum in zip(NODES, [first, others, others, "", "", ""], strict=True):
+        machine.run(commands.replace("NODE", node).replace("QUORUM", quorum))
+    machine.run("until ottla cluster $brokers; do sleep 2; done")
+    machine.run(f"{hand_over} $backup $brokers --yes")
+
+
 def start(machine: Machine) -> None:
     machine.page.run("Start", node="controller-1")
     for node in NODES[1:]:
@@ -156,7 +207,6 @@ def back_up_and_restore(machine: Machine) -> None:
     restore(1, node=CONTROLLERS[0], quorum="--standalone")
     for node in CONTROLLERS[1:]:
         restore(1, node=node, quorum="--no-initial-controllers")
-        restore(2)
     for node in BROKERS:
         restore(1, node=node, quorum="")
     machine.wait_until_whole()
