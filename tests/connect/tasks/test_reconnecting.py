@@ -185,3 +185,24 @@ async def test_a_source_that_cannot_get_its_records_again_keeps_them_in_an_outag
 
     async with running(runner(kafka.bootstrap, Receiving())):
         assert await values(kafka, kafka_topic, 1) == ["a"]
+
+
+@in_loop
+async def test_no_acknowledgement_of_a_source_reaches_its_next_connection(
+    kafka: Kafka, kafka_topic: str
+) -> None:
+    calls: list[str] = []
+
+    class Subscriber(Source):
+        async def open(self) -> None:
+            calls.append("open")
+
+        async def run(self) -> None:
+            if calls == ["open"]:
+                await self.task.enqueue(line(kafka_topic, "a", 1), lambda: calls.append("acknowledge"))
+                raise Retry("The connection is lost.")
+
+    keys = {"errors.retry.delay.max.ms": "1", "producer.override.linger.ms": "100"}
+    async with running(runner(kafka.bootstrap, Subscriber(), keys)):
+        await until(lambda: len(calls) == 3)
+    assert calls == ["open", "acknowledge", "open"]

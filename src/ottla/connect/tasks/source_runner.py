@@ -197,6 +197,8 @@ class SourceRunner(BaseRunner, ReplayTarget):
         return await self._calls.attempt("poll", poll)
 
     async def _reopen(self) -> None:
+        """Let all `on_durable` run first. On a new connection, they could acknowledge other messages."""
+        await self._writer.finish()
         self._check_running()
         await self._calls.reopen(self._source)
         self._source_calls.needs_reopening = False

@@ -153,6 +153,8 @@ class SourceDriver(Driver):
         """Close and open the source as a task does. Raises Retry after any error of `open`."""
         if not self._calls.needs_reopening:
             return
+        if any(buffered.on_durable for buffered in self._buffer):
+            raise Retry("The records of the last connection are not durable yet.")
         if self._is_connected:
             self._is_connected = False
             with suppress(Exception):  # a broken connection may refuse to close
