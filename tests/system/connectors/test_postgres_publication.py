@@ -7,7 +7,14 @@ import pytest
 
 from ottla.connect.connectors.postgres import source as capturing
 from tests.support.postgres import Database
-from tests.system.connectors.test_postgres import BEDS, drop_slots, streaming, summary, wait_for_warning
+from tests.system.connectors.test_postgres import (
+    BEDS,
+    capture,
+    drop_slots,
+    streaming,
+    summary,
+    wait_for_warning,
+)
 
 pytestmark = pytest.mark.needs("postgres")
 LISTS = [
@@ -86,6 +93,34 @@ def test_rows_that_were_deleted_before_their_table_was_published_cause_a_warning
         database.execute(BEDS)
         database.execute("insert into beds values (1, 0); delete from beds")
         wait_for_warning(source, "earlier events may be missing")
+
+
+def test_without_snapshots_a_new_table_still_delivers_its_first_rows(database: Database) -> None:
+    with streaming(database, snapshot_mode="no_data", **LISTS[0]) as source:
+        database.execute(f"{BEDS}; insert into beds values (1, 0)")
+        assert summary(source.read(1)) == [("r", 1, 0)]
+
+
+def test_without_snapshots_an_old_table_that_joins_delivers_only_changes(database: Database) -> None:
+    database.execute(f"{BEDS}; insert into beds values (1, 0); create publication dbz_publication")
+    with streaming(database, snapshot_mode="no_data", **LISTS[0]) as source:
+        database.execute("alter publication dbz_publication add table beds; insert into beds values (2, 0)")
+        assert summary(source.read(1)) == [("c", 2, 0)]
+
+
+def test_the_status_says_how_a_future_outbox_loses_no_event(database: Database) -> None:
+    with streaming(database, **LISTS[0]) as source:
+        [statement] = re.findall(r"ALTER PUBLICATION.*;", source.warning or "")
+        database.execute(f"{BEDS}; {statement.replace('NAME', 'beds')}")
+        database.execute("insert into beds values (1, 0); delete from beds")
+        assert summary(source.read(1)) == [("c", 1, 0)]
+
+
+def test_a_connector_of_all_tables_completes_the_publication_of_one_with_a_list(database: Database) -> None:
+    database.execute(f"{BEDS}; insert into app.notes values ('a')")
+    keys = {"slot.name": f"{database.name}_2", "publication.autocreate.mode": "all_tables"}
+    with streaming(database, **LISTS[0]), capture(database, **keys) as second:
+        assert summary(second.read(1)) == [("r", "a")]
 
 
 def test_a_user_who_does_not_own_a_table_gets_the_statement_that_adds_it(database: Database) -> None:

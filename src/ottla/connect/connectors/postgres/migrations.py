@@ -18,6 +18,9 @@ _CREATION: Final = """
     FROM pg_attribute WHERE attrelid = %s AND attnum = -1
 """
 """The transaction that has created a table, and whether the table has ever had a row."""
+_IS_CREATED_SINCE: Final = """
+    SELECT 1 FROM pg_attribute WHERE attrelid = %s AND attnum = -1 AND age(xmin) BETWEEN 0 AND age(%s::xid)
+"""
 _XIDS: Final = 2**32
 
 
@@ -68,6 +71,10 @@ class Migrations:
             if await self._has_earlier_rows(oid, part, [*table.entries, *filter(None, [part.attached])]):
                 return True
         return False
+
+    async def is_new(self, oid: int) -> bool:
+        """Return whether a table was created since the last check."""
+        return bool(await self._session.query(_IS_CREATED_SINCE, oid, str(self._checked_xid % _XIDS)))
 
     async def was_migrated(self, table: TableState) -> bool:
         """Return whether the rows of a new table may have changed without events since it was created."""

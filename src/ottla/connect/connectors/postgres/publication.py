@@ -134,7 +134,13 @@ async def complete_publication(session: Session, config: CaptureConfig) -> list[
                 problems.append(f"{lacks}. {error} As an administrator, run: {add};")
         elif is_named and (is_plain or oid in unpublished):
             problems.append(f"{lacks}, because the publication lacks it. Run: {add};")
-    problems += _unmatched("include", config.schema_include_list, config.table_include_list, wanted)
+    unmatched = list(_unmatched("include", config.schema_include_list, config.table_include_list, wanted))
+    problems += unmatched
+    if unmatched and may_add:
+        problems.append(
+            "A new table loses the events of rows that are deleted before capture finds it. In the "
+            f"transaction that creates an outbox, run: ALTER PUBLICATION {identifier(name)} ADD TABLE NAME;"
+        )
     return problems + await _lost_partitions(session, config)
 
 
@@ -150,7 +156,7 @@ async def _may_add_tables(session: Session, config: CaptureConfig) -> bool:
     mode = config.publication_autocreate_mode
     for has_all_tables, comment in await session.query(_PUBLICATION, config.publication_name):
         if not has_all_tables:
-            return mode == "filtered" or (mode is None and comment == _OWN_COMMENT)
+            return mode == "filtered" or (mode != "disabled" and comment == _OWN_COMMENT)
     return False
 
 

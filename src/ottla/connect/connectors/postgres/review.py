@@ -88,7 +88,8 @@ async def _compare(
         elif table.name in copied:  # a snapshot would repeat the rows that a migration has moved to it
             yield table.name, "it has replaced a table of this name, so rows may be missing"
         elif await migrations.has_joined_late(table):
-            table.is_unread = config.takes_snapshots
+            # The rows of a new table are changes, which capture owes in each snapshot.mode.
+            table.is_unread = config.takes_snapshots or await migrations.is_new(oid)
             yield table.name, "it has joined the publication late, so earlier events may be missing"
         elif oid in earlier:
             table.is_unread = config.takes_snapshots
