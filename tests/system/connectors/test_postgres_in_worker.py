@@ -67,7 +67,7 @@ def test_the_examples_of_the_page_work(deployment: Deployment, database: Databas
         deployment.worker.request("DELETE", f"/connectors/example_{number}")
 
 
-def test_the_outbox_recipe_publishes_only_the_events_of_committed_transactions(
+def test_the_outbox_recipe_publishes_only_committed_events_and_in_order(
     deployment: Deployment, database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     url = f"postgresql+psycopg://{USER}:{PASSWORD}@127.0.0.1:{database.port}/{database.name}"
@@ -75,15 +75,17 @@ def test_the_outbox_recipe_publishes_only_the_events_of_committed_transactions(
     recipe: dict[str, Any] = {}
     *_, outbox = blocks(ROOT / "docs/clients/recipes.md")
     exec(outbox.text, recipe)
+    for bed in range(7):  # for the snapshot
+        recipe["admit"]("ana", bed)
     keys = EXAMPLE | ADDITIONS[-1] | database.capture_keys() | JSON
     deployment.worker.put(keys.pop("name"), keys.pop("connector.class"), **keys)
     recipe["admit"]("ana", 7)
     assert deployment.kafka.read("outbox.event.admission", 1, timeout_ms=120_000)[0].header("id")
     with pytest.raises(IntegrityError):
         recipe["admit"]("luis", 7)
-    recipe["admit"]("luis", 8)
+    recipe["admit"]("ana", 8)
     recipe["engine"].dispose()
-    assert sorted(values(deployment, "outbox.event.admission", 2), key=str) == [{"bed": 7}, {"bed": 8}]
+    assert values(deployment, "outbox.event.admission", 9) == [{"bed": bed} for bed in range(9)]
     deployment.worker.request("DELETE", "/connectors/hospital")
 
 
