@@ -54,12 +54,26 @@ def test_apply_shows_the_difference_and_makes_the_connectors_equal_to_the_files(
     connect("apply", tmp_path, "--yes")
     save(tmp_path, "changed", topic="u")
     (tmp_path / "deleted.json").unlink()
-    shown = "~ changed\n    - topic=t\n    + topic=u\n- deleted\n"
-    assert connect("apply", tmp_path, "--dry-run") == (0, shown)
-    planned = json.loads(connect("apply", tmp_path, "--dry-run", "--json")[1])
+    shown = "- deleted\n~ changed\n    - topic=t\n    + topic=u\n"
+    assert connect("apply", tmp_path, "--prune", "--dry-run") == (0, shown)
+    planned = json.loads(connect("apply", tmp_path, "--prune", "--dry-run", "--json")[1])
     assert [change["action"] for change in planned["changes"]] == ["delete", "change"]
-    assert connect("apply", tmp_path, "--yes") == (0, f"{shown}Deleted deleted.\nChanged changed.\n")
-    assert connect("apply", tmp_path) == (0, "The connectors are equal to the files.\n")
+    assert connect("apply", tmp_path, "--prune", "--yes") == (
+        0,
+        f"{shown}Deleted deleted.\nChanged changed.\n",
+    )
+    assert connect("apply", tmp_path) == (0, "The cluster has all that the files declare.\n")
+
+
+def test_apply_deletes_no_connector_without_prune(
+    connect: Command, worker: WorkerProcess, tmp_path: Path
+) -> None:
+    save(tmp_path, "other")
+    connect("apply", tmp_path, "--yes")
+    (tmp_path / "other.json").unlink()
+    save(tmp_path, "new")
+    assert "deleted only with --prune: other." in connect("apply", tmp_path, "--yes")[1]
+    assert sorted(worker.request("GET", "/connectors")[1]) == ["new", "other"]
 
 
 def test_apply_changes_nothing_if_one_file_is_wrong(
@@ -152,7 +166,7 @@ def test_apply_compares_the_settings_of_a_connector_that_only_the_worker_has(
     text = f"\ufeffname=ill\nconnector.class=ill.Ill\nillness=raises\nsymptom={files}/none\n"
     (tmp_path / "ill.properties").write_text(text)
     assert "+ illness=raises" in connect("apply", tmp_path, "--yes")[1]
-    assert connect("apply", tmp_path) == (0, "The connectors are equal to the files.\n")
+    assert connect("apply", tmp_path) == (0, "The cluster has all that the files declare.\n")
 
 
 def test_apply_prints_no_control_characters(connect: Command, tmp_path: Path) -> None:

@@ -149,5 +149,5 @@ def test_a_dry_run_of_connect_apply_finds_a_missing_permission(
     )
     monkeypatch.setenv("OTTLA_PASSWORD", "secret")
     login = ["--connect", follower.url, "--user", "ben", "--command-config", str(trust)]
-    assert run(["connect", "apply", str(files), *login, "--dry-run"]) == 1
+    assert run(["connect", "apply", str(files), *login, "--prune", "--dry-run"]) == 1
     assert "dropped: This request needs the Kafka permission WRITE" in capsys.readouterr().err

@@ -1,7 +1,6 @@
 """`ottla apply`: configure topics, users, ACLs and more from files (GitOps)."""
 
 import asyncio
-import json
 import signal
 from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack
@@ -13,15 +12,15 @@ import click
 
 from ottla.cli.commands.connect.rest_client import worker_client
 from ottla.cli.toolkit.addresses import CONNECT, REGISTRY
-from ottla.cli.toolkit.changes import changes_json, make_changes, show_changes
+from ottla.cli.toolkit.changes import apply_plan
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.http_access import HttpEndpoint, service_url_options
 from ottla.cli.toolkit.move_command import DEFAULT_BYTES_PER_S, reach_goal
-from ottla.cli.toolkit.options import check_json_needs_no_prompt, confirm, json_option, yes_option
+from ottla.cli.toolkit.options import check_json_needs_no_prompt, json_option, yes_option
 from ottla.cli.toolkit.output import printable, progress
 from ottla.client.connecting.cluster import Cluster
 from ottla.operations.apply.acls import plan_acls
-from ottla.operations.apply.change import ApplyRefused, PlannedChange, check_plan, naming
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, naming
 from ottla.operations.apply.configs import plan_groups
 from ottla.operations.apply.connectors import plan_connectors
 from ottla.operations.apply.files import Files
@@ -31,7 +30,6 @@ from ottla.operations.apply.users import plan_users
 from ottla.operations.mover.fetching import fetch_layout
 from ottla.operations.planner.layout import Goal, Impossible
 from ottla.operations.planner.plan import plan_moves
-from ottla.overview.phrases import listed
 from ottla.web.http_client import PeerUnreachable
 
 
@@ -63,17 +61,7 @@ def command(
         async with AsyncExitStack() as clients:
             with progress("Comparing"):
                 planned = await _plan(cluster, files, clients, target=target, user=user)
-            changes = [change for change in planned if prune or change.action != "delete"]
-            undeclared = [change.resource for change in planned if not prune and change.action == "delete"]
-            check_plan(changes)
-            if not as_json:
-                _show(changes, undeclared)
-            if changes and not dry_run:
-                if not yes:
-                    confirm("Apply these changes?")
-                await make_changes(changes, is_quiet=as_json)
-        if as_json:
-            print(json.dumps(changes_json(changes, dry_run=dry_run) | {"undeclared": undeclared}, indent=2))
+            await apply_plan(planned, prune=prune, dry_run=dry_run, yes=yes, as_json=as_json)
 
     try:
         files = Files(Path(directory))
@@ -126,11 +114,3 @@ async def _plan(
     deletions = [change for change in changes if change.action == "delete"]
     ordered = [*(change for change in changes if change.action != "delete"), *of_connectors, *deletions]
     return [change for change in ordered if change.action != "delete" or not declared.keeps(change.resource)]
-
-
-def _show(changes: list[PlannedChange], undeclared: list[str]) -> None:
-    show_changes(changes)
-    if not changes:
-        print("The cluster has all that the files declare.")
-    if undeclared:
-        print(printable(f"Not in the files, and deleted only with --prune: {listed(undeclared)}."))

@@ -1,12 +1,15 @@
 """Shows planned changes, asks, and makes them."""
 
+import json
 from collections.abc import Sequence
 from typing import Final
 
 import click
 
+from ottla.cli.toolkit.options import confirm
 from ottla.cli.toolkit.output import printable
-from ottla.operations.apply.change import ApplyRefused, PlannedChange
+from ottla.operations.apply.change import ApplyRefused, PlannedChange, check_plan
+from ottla.overview.phrases import listed
 from ottla.protocol.errors import KafkaError
 from ottla.web.http_client import PeerUnreachable
 
@@ -14,14 +17,35 @@ _SIGNS: Final = {"create": "+", "change": "~", "delete": "-"}
 _COLOURS: Final = {"+": "green", "-": "red", "~": "yellow", "!": "bright_red"}
 
 
-def show_changes(changes: Sequence[PlannedChange]) -> None:
+async def apply_plan(
+    planned: Sequence[PlannedChange], *, prune: bool, dry_run: bool, yes: bool, as_json: bool
+) -> None:
+    """Show the changes, ask, and make them. Deletions need `prune`. Raises ApplyRefused before any change."""
+    changes = [change for change in planned if prune or change.action != "delete"]
+    undeclared = [change.resource for change in planned if not prune and change.action == "delete"]
+    check_plan(changes)
+    if not as_json:
+        _show(changes, undeclared)
+    if changes and not dry_run:
+        if not yes:
+            confirm("Apply these changes?")
+        await _make(changes, is_quiet=as_json)
+    if as_json:
+        print(json.dumps(_as_json(changes, dry_run=dry_run) | {"undeclared": undeclared}, indent=2))
+
+
+def _show(changes: Sequence[PlannedChange], undeclared: Sequence[str]) -> None:
     for change in changes:
         details = [*change.details, *(f"! {warning}" for warning in change.warnings)]
         for line in (f"{_SIGNS[change.action]} {change.resource}", *(f"    {line}" for line in details)):
             click.secho(printable(line), fg=_COLOURS.get(line.lstrip()[0]))
+    if not changes:
+        print("The cluster has all that the files declare.")
+    if undeclared:
+        print(printable(f"Not in the files, and deleted only with --prune: {listed(undeclared)}."))
 
 
-def changes_json(changes: Sequence[PlannedChange], *, dry_run: bool) -> dict[str, object]:
+def _as_json(changes: Sequence[PlannedChange], *, dry_run: bool) -> dict[str, object]:
     fields = ("action", "resource", "details", "warnings")
     return {
         "status": "planned" if dry_run else "done",
@@ -29,7 +53,7 @@ def changes_json(changes: Sequence[PlannedChange], *, dry_run: bool) -> dict[str
     }
 
 
-async def make_changes(changes: Sequence[PlannedChange], *, is_quiet: bool = False) -> None:
+async def _make(changes: Sequence[PlannedChange], *, is_quiet: bool) -> None:
     """Make the changes in order, and stop at the first failure."""
     for count, change in enumerate(changes):
         try:

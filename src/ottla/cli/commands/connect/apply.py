@@ -1,6 +1,5 @@
 """`ottla connect apply`: make the connectors equal to a directory of Kafka Connect's own files."""
 
-import json
 from dataclasses import replace
 from pathlib import Path
 
@@ -8,11 +7,11 @@ import click
 
 from ottla.cli.commands.connect.rest_client import WorkerClient, run_with_client, worker_options
 from ottla.cli.shared.connect.files import read_connector
-from ottla.cli.toolkit.changes import changes_json, make_changes, show_changes
+from ottla.cli.toolkit.changes import apply_plan
 from ottla.cli.toolkit.http_access import HttpEndpoint
-from ottla.cli.toolkit.options import check_json_needs_no_prompt, confirm, json_option, yes_option
+from ottla.cli.toolkit.options import check_json_needs_no_prompt, json_option, yes_option
 from ottla.connect.core.config_state import TargetState
-from ottla.operations.apply.change import ApplyRefused, check_plan
+from ottla.operations.apply.change import ApplyRefused
 from ottla.operations.apply.connectors import plan_connectors
 from ottla.operations.apply.declarations import ConnectorDeclaration
 
@@ -20,33 +19,26 @@ from ottla.operations.apply.declarations import ConnectorDeclaration
 @click.command("apply")
 @click.argument("directory", type=click.Path(path_type=Path))
 @worker_options
+@click.option("--prune", is_flag=True, help="Delete the connectors that have no file.")
 @yes_option
 @click.option("--dry-run", is_flag=True, help="Only show the difference.")
 @json_option
-def command(endpoint: HttpEndpoint, directory: Path, *, yes: bool, dry_run: bool, as_json: bool) -> int:
+def command(
+    endpoint: HttpEndpoint, directory: Path, *, prune: bool, yes: bool, dry_run: bool, as_json: bool
+) -> int:
     """Make the connectors equal to the files in a directory.
 
-    Connectors are created, changed and deleted to match the .json and .properties files. The difference is
-    shown first. Nothing changes if a file is invalid.
+    Connectors are created and changed to match the .json and .properties files. The difference is shown
+    first. Nothing changes if a file is invalid, and nothing is deleted without --prune.
     """
     check_json_needs_no_prompt(as_json=as_json, yes=yes, dry_run=dry_run)
 
     async def apply(worker: WorkerClient) -> int:
-        changes = [
+        planned = [
             replace(change, resource=change.resource.removeprefix("connector "))
             async for change in plan_connectors(worker, _read_directory(directory))
         ]
-        check_plan(changes)
-        if not as_json:
-            show_changes(sorted(changes, key=lambda change: change.resource))
-        if changes and not dry_run:
-            if not yes:
-                confirm("Apply these changes?")
-            await make_changes(changes, is_quiet=as_json)
-        if as_json:
-            print(json.dumps(changes_json(changes, dry_run=dry_run), indent=2))
-        elif not changes:
-            print("The connectors are equal to the files.")
+        await apply_plan(planned, prune=prune, dry_run=dry_run, yes=yes, as_json=as_json)
         return 0
 
     return run_with_client(endpoint, apply)
@@ -67,6 +59,6 @@ def _read_directory(directory: Path) -> dict[str, ConnectorDeclaration]:
             if target is TargetState.STOPPED
             else "RUNNING",
         )
-    if not wanted:  # a mistyped path would delete all connectors
+    if not wanted:  # with --prune, a mistyped path would delete all connectors
         raise ApplyRefused(f"There is no .json or .properties file in {directory}.")
     return dict(sorted(wanted.items()))
