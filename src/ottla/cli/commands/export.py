@@ -86,6 +86,6 @@ def _optional(section: str, service: Service, target: TargetCluster) -> Iterator
         ValueError,
         ModuleNotFoundError,
     ) as error:
-        if target.find(service) and not target.is_local_default:
+        if target.names(service):
             raise click.ClickException(str(error)) from None
         click.echo(f"The {section} are left out. To export them, add {service.flag} URL.", err=True)

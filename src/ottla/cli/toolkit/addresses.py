@@ -1,7 +1,7 @@
 """Resolves the addresses of the brokers, the schema registry and Connect, for all of Ottla's commands.
 
 Each address comes from its option, or else from the file of `--command-config`, or else from its variable.
-The local defaults apply only if no address is named at all, so that a command never mixes two installations.
+The local defaults apply only if no other address is named, so that a command never mixes two installations.
 """
 
 import os
@@ -41,9 +41,16 @@ class Service(NamedTuple):
         """Add the service's option to a command."""
         text = (
             f"{self.title}. Default: {self.key} in --command-config, or {self.variable}. "
-            f"If no address is named at all: {self.local}."
+            f"If no other address is named: {self.local}."
         )
-        return click.option(self.flag, metavar="LIST" if self is BROKERS else "URL", help=text)(callback)
+        if self is BROKERS:
+            return click.option("-b", self.flag, metavar="LIST", help=text)(callback)
+        return click.option(self.flag, metavar="URL", help=text)(callback)
+
+    def is_elsewhere(self, address: str) -> bool:
+        """Return whether an address names another installation than the local default."""
+        plain = address.removeprefix("http://").removesuffix("/").replace("127.0.0.1:", "localhost:")
+        return plain not in (self.local, NONE)
 
 
 BROKERS: Final = Service(
@@ -80,7 +87,11 @@ class TargetCluster:
 
     @property
     def is_local_default(self) -> bool:
-        return set(self._named.values()) <= {NONE}
+        return not any(service.is_elsewhere(address) for service, address in self._named.items())
+
+    def names(self, service: Service) -> bool:
+        """Return whether the user has named an address for a service."""
+        return self._named.get(service, NONE) != NONE
 
     @property
     def bootstrap(self) -> str:

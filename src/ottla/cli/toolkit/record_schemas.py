@@ -17,7 +17,7 @@ def record_schemas(target: TargetCluster) -> Schemas:
 
         return Schemas(SchemaRegistry.from_properties(settings | {"schema.registry.url": url}))
     except ModuleNotFoundError:
-        if not target.is_local_default:
+        if target.names(REGISTRY):
             raise
         return Schemas(None)
     except ValueError as error:
