@@ -44,9 +44,10 @@ class Move(NamedTuple):
 
 
 class Plan(NamedTuple):
-    """The new offsets of a group, and the end offsets of their partitions."""
+    """The new offsets of a group, and the start and end offsets of their partitions."""
 
     moves: list[Move]
+    starts: dict[TopicPartition, int]
     ends: dict[TopicPartition, int]
     left_out: list[TopicPartition]
     """Partitions without a leader that responds, or without an offset to shift."""
@@ -60,7 +61,8 @@ class Plan(NamedTuple):
 
     @property
     def skipped(self) -> int:
-        return sum(max(0, move.after - move.before) for move in self.moves if move.before is not None)
+        """The stored records that the group will not read. Without a commit, they count from the start."""
+        return sum(max(0, after - max(before or 0, self.starts[name])) for name, before, after in self.moves)
 
 
 async def input_topics(cluster: Cluster, group: GroupProgress) -> list[str]:
@@ -129,7 +131,8 @@ async def plan_reset(
                 partitions=listed(left_out),
             )
         )
-    return Plan(moves, ends, left_out, times_ms=await _first_times(cluster, moves, ends), warnings=warnings)
+    times_ms = await _first_times(cluster, moves, ends)
+    return Plan(moves, starts, ends, left_out=left_out, times_ms=times_ms, warnings=warnings)
 
 
 async def _first_times(
