@@ -12,6 +12,7 @@ from ottla.client import TopicPartition
 from ottla.client.blocking import Admin, Producer
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema
+from ottla.protocol.murmur2 import partition_for_key
 from ottla.testing import Kafka, broker
 
 pytestmark = pytest.mark.integration
@@ -121,6 +122,18 @@ def test_a_tombstone_has_a_key_and_a_null_value(ottla: Ottla, kafka: Kafka) -> N
     assert [(record.key, record.value) for record in kafka.read(topic)] == [(b"a", None), (b"b", None)]
 
 
+def test_a_tombstone_also_goes_to_each_other_partition_that_holds_its_key(ottla: Ottla, kafka: Kafka) -> None:
+    topic = kafka.topic(6)
+    held = {(b"patient-%d" % number, number // step % 6) for number in range(12) for step in (1, 2)}
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        for key, partition in (*held, (b"kept", 0)):
+            producer.enqueue(topic, b"admitted", key=key, partition=partition)
+    keys = {key for key, _ in held}
+    assert ottla(f"produce {topic} --tombstone", b"\n".join(keys))[0] == 0
+    tombstones = [(record.key, record.partition) for record in kafka.read(topic) if record.value is None]
+    assert sorted(tombstones) == sorted(held | {(key, partition_for_key(key, 6)) for key in keys})
+
+
 def test_produce_writes_the_records_that_tail_prints(ottla: Ottla, kafka: Kafka) -> None:
     source, copy = kafka.topic(), kafka.topic()
     hl7 = "MSH|^~\\&|||||||ADT^A01|1|P|2.5||||||8859/1\rPID|1||||Muñoz\r".encode("latin-1")
@@ -208,6 +221,11 @@ def test_a_reset_creates_a_group_only_if_it_names_a_topic(ottla: Ottla, aged: st
     assert "has no offsets in" in ottla(f"{reset} --topic {aged}")[1]
     [group] = json.loads(ottla(f"groups describe new-{aged} --json")[1]).values()
     assert group["partitions"][0]["committed"] == 7
+
+
+def test_a_reset_counts_the_skipped_records_of_partitions_without_a_commit(ottla: Ottla, aged: str) -> None:
+    _, output = ottla(f"groups reset-offsets new-{aged} --topic {aged} --to-offset 7 --dry-run --json")
+    assert json.loads(output)["skipped"] == 7
 
 
 def test_a_reset_can_add_a_topic_to_a_group(ottla: Ottla, kafka: Kafka, aged: str) -> None:

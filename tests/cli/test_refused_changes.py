@@ -8,7 +8,7 @@ import pytest
 from ottla.cli.main import run
 from ottla.client import TopicPartition
 from ottla.client.admin import Acl, AclFilter, Operation, PatternType, PermissionType, ResourceType
-from ottla.client.blocking import Admin
+from ottla.client.blocking import Admin, Producer
 from ottla.server.config.authorizer_keys import STANDARD_AUTHORIZER
 from ottla.testing import Kafka, broker
 from tests.support.waiting import wait_until
@@ -16,8 +16,9 @@ from tests.support.waiting import wait_until
 
 @pytest.fixture(scope="module")
 def kafka() -> Iterator[Kafka]:
-    """A broker with a topic and a group `ward`, which the user may only describe."""
+    """A broker with a topic and a group `ward`, which the user may only describe, and a write-only topic."""
     allowed = [
+        (ResourceType.TOPIC, "inbox", Operation.WRITE),
         (ResourceType.TOPIC, "ward", Operation.DESCRIBE),
         (ResourceType.TOPIC, "ward", Operation.DESCRIBE_CONFIGS),
         (ResourceType.GROUP, "ward", Operation.DESCRIBE),
@@ -31,6 +32,7 @@ def kafka() -> Iterator[Kafka]:
     with broker(authorizer_class_name=STANDARD_AUTHORIZER, allow_everyone_if_no_acl_found="true") as running:
         with Admin(bootstrap_servers=running.bootstrap) as admin:
             admin.create_topic("ward")
+            admin.create_topic("inbox", partitions=2)
             admin.alter_group_offsets("ward", {TopicPartition("ward", 0): 0})
             admin.create_acls(acls)
             wait_until(lambda: len(admin.describe_acls(AclFilter())), equals=len(acls))
@@ -54,3 +56,13 @@ def test_a_change_without_permission_fails(
 ) -> None:
     assert run([*line.split(), kafka.bootstrap]) == 1
     assert re.search("(?i)authorization failed|not authorized", capsys.readouterr().err)
+
+
+def test_a_tombstone_without_the_permission_to_find_its_key_is_reported_as_incomplete(
+    kafka: Kafka, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        producer.send("inbox", b"72", key=b"bed-1")
+    assert run(["produce", "inbox", "--key=bed-1", "--tombstone", "--no-schema", "-b", kafka.bootstrap]) == 3
+    output = capsys.readouterr()
+    assert ("Wrote 1 tombstone" in output.out, "may remain" in output.err) == (True, True)

@@ -14,7 +14,7 @@ from ottla.cli.toolkit.addresses import REGISTRY
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.options import pairs_option
-from ottla.cli.toolkit.output import progress
+from ottla.cli.toolkit.output import EXIT_PROBLEMS, progress, progress_bar
 from ottla.cli.toolkit.record_schemas import record_schemas
 from ottla.client.blocking import Producer
 from ottla.client.configuring.properties import client_properties
@@ -24,6 +24,7 @@ from ottla.overview.records.drafts import Draft, encode
 from ottla.overview.records.export import ExportedPart, ExportedRecord, parse_json_line
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.schema_use import parts_with_schema
+from ottla.overview.records.tombstones import plan_tombstones
 from ottla.overview.topics import fetch_topics
 from ottla.protocol.errors import AuthorizationFailed, RecordTooLarge
 from ottla.schemas.errors import Code
@@ -52,12 +53,15 @@ def command(
     subject: str | None,
     no_schema: bool,
     **layout: Any,
-) -> None:
+) -> int:
     """Write each non-empty line of standard input to a topic, as one record.
 
     If the registry has the subject TOPIC-value or TOPIC-key, write that part as JSON: it is checked and
     encoded with the newest schema. The command stops at the first invalid line. A topic whose newest record
     has a schema id needs such a subject, or --no-schema.
+
+    A tombstone goes to its key's default partition, and to each other one that holds the key. The exit code
+    is 3 if the command can't read the whole topic to find them.
     """
     source = _Input(**layout)
     if no_schema and subject:
@@ -72,12 +76,14 @@ def command(
         written = ({} if source.tombstone else {"value": values}) | ({"key": keys} if source.has_keys else {})
         _check_schemas(target, topic, written)
     encoded_headers = [(name, os.fsencode(value)) for name, value in headers]
+    if source.tombstone:
+        return _write_tombstones(target, topic, _read_keys(source.key, keys), headers=encoded_headers)
     count = 0
-    if is_typed := source.needs_lines and sys.stdin.isatty():
+    if is_typed := sys.stdin.isatty():
         click.echo(f"Type one record per line, {values}. Ctrl+D ends the input.", err=True)
     with nullcontext() if is_typed else progress(f"Writing to {topic}"), _producer(target) as producer:
         write = producer.send if is_typed else producer.enqueue
-        for number, line in _numbered_lines() if source.needs_lines else [(1, b"")]:
+        for number, line in _numbered_lines():
             try:
                 record = source.parse(line)
                 write(
@@ -94,10 +100,9 @@ def command(
             count += 1
     if source.as_json:
         print(json.dumps({"status": "done", "cluster": target.bootstrap, "topic": topic, "records": count}))
-    elif source.tombstone:
-        print(f"Wrote {count} tombstone{'s' * (count != 1)} to {topic}.")
     else:
         print(f"Wrote {count} record{'s' * (count != 1)} to {topic}, {values}.")
+    return 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,17 +122,11 @@ class _Input:
     def has_keys(self) -> bool:
         return self.key is not None or bool(self.key_separator) or self.tombstone or self.as_json
 
-    @property
-    def needs_lines(self) -> bool:
-        return not self.tombstone or self.key is None
-
     def parse(self, line: bytes) -> ExportedRecord:
         """Return the record of a line. Raises ValueError."""
         if self.as_json:
             return parse_json_line(line)
         key = None if self.key is None else os.fsencode(self.key)
-        if self.tombstone:
-            return ExportedRecord(ExportedPart(line if key is None else key), ExportedPart(None))
         if self.key_separator:
             key, found, line = line.partition(os.fsencode(self.key_separator))
             if not found:
@@ -175,6 +174,37 @@ def _check_schemas(target: TargetCluster, topic: str, written: dict[str, _Serial
         raise click.ClickException(f"Can't check whether {topic} uses schemas: {error}\n{_REMEDY}") from None
     if parts := sorted(plain & registered):
         raise click.ClickException(f"The newest {parts[-1]} in {topic} has a schema id.\n{_REMEDY}")
+
+
+def _read_keys(key: str | None, serialize: _Serializer) -> list[bytes]:
+    """Return the encoded key of `--key`, or else those of all lines."""
+    if key is None and sys.stdin.isatty():
+        click.echo(f"Type one key per line, {serialize}. Ctrl+D ends the input.", err=True)
+    keys = []
+    for number, line in _numbered_lines() if key is None else [(1, os.fsencode(key))]:
+        try:
+            keys.append(serialize(ExportedPart(line)) or b"")
+        except (ReadRefused, ValueError) as error:
+            raise click.ClickException(f"Line {number}: {error}\nNothing is written.") from None
+    return keys
+
+
+def _write_tombstones(
+    target: TargetCluster, topic: str, keys: list[bytes], *, headers: list[tuple[str, bytes]]
+) -> int:
+    """Delete keys from all partitions, and return the exit code."""
+    with progress_bar(f"Finding the keys in {topic}") as on_progress:
+        plan = run_connected(target, lambda cluster: plan_tombstones(cluster, topic, keys, on_progress))
+    with progress(f"Writing to {topic}"), _producer(target) as producer:
+        for key, partitions in plan.partitions.items():
+            for partition in partitions:
+                producer.enqueue(topic, None, key=key, headers=headers, partition=partition)
+    count = sum(map(len, plan.partitions.values()))
+    print(f"Wrote {count} tombstone{'s' * (count != 1)} to {topic}.")
+    if plan.gaps:
+        advice = "Keys may remain in some partitions. Repeat the command when you can read the whole topic."
+        click.echo("\n".join([*plan.gaps, advice]), err=True)
+    return EXIT_PROBLEMS if plan.gaps else 0
 
 
 def _producer(target: TargetCluster) -> Producer:

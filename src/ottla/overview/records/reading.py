@@ -53,15 +53,23 @@ async def read_step(
 
     Raises ReadRefused, ApiError, NotFound, CallTimedOut.
     """
-    _check_same_topic(leaders, cursor)
     matcher = Matcher(search, decoder)
-    merge = _Merge(leaders, cursor, Sieve(matcher.matching, limit, cursor.is_committed_only))
-    found = await merge.run()
-    _check_same_topic(leaders, cursor)  # a failed fetch refreshes the leaders
+    found, notices = await read_raw_step(
+        leaders, cursor, Sieve(matcher.matching, limit, cursor.is_committed_only)
+    )
     for unread in cursor.ranges.values() if decoder.mask else ():
         unread.span = FIRST_SPAN  # the adapted span would reveal the sizes of records
     shown = await in_thread(lambda: [decoder.show(record) for record in found]) if found else []
-    return Step(shown, [*unavailable_notices(merge.unavailable), *merge.notices, *matcher.notices])
+    return Step(shown, [*notices, *matcher.notices])
+
+
+async def read_raw_step(leaders: Leaders, cursor: Cursor, sieve: Sieve) -> tuple[list[RawRecord], list[Text]]:
+    """Like `read_step`, but return the undecoded records, and why records may be missing."""
+    _check_same_topic(leaders, cursor)
+    merge = _Merge(leaders, cursor, sieve)
+    found = await merge.run()
+    _check_same_topic(leaders, cursor)  # a failed fetch refreshes the leaders
+    return found, [*unavailable_notices(merge.unavailable), *merge.notices]
 
 
 def _check_same_topic(leaders: Leaders, cursor: Cursor) -> None:

@@ -1,0 +1,66 @@
+"""Finds the partitions in which a key needs a tombstone.
+
+A key can be in any partition: librdkafka hashes keys differently, and added partitions change the choice.
+"""
+
+from collections.abc import Callable, Iterable
+from typing import NamedTuple
+
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.cluster_view import NO_LEADER
+from ottla.client.core.consumer.record import RawRecord
+from ottla.overview.records.chunks import Sieve
+from ottla.overview.records.cursor import ReadRefused
+from ottla.overview.records.leaders import Leaders, unavailable_notices
+from ottla.overview.records.opening import Selection, open_cursor
+from ottla.overview.records.reading import read_raw_step
+from ottla.protocol.errors import KafkaError
+from ottla.protocol.murmur2 import partition_for_key
+
+
+class TombstonePlan(NamedTuple):
+    """The tombstones that delete some keys from a topic."""
+
+    partitions: dict[bytes, set[int]]
+    """By key, its default partition and those that hold a value for it. Unavailable ones are left out."""
+    gaps: list[str]
+    """Why a key may remain in other partitions."""
+
+
+async def plan_tombstones(
+    cluster: Cluster, topic: str, keys: Iterable[bytes], on_progress: Callable[[int, int], None]
+) -> TombstonePlan:
+    """Scan a topic once for all keys. `on_progress` gets the numbers of read and of all offsets.
+
+    Raises NotFound or KafkaError if the topic can't be described.
+    """
+    leaders = await Leaders.of(cluster, topic)
+    count = len(leaders.topic.partitions)
+    plan = TombstonePlan({key: {partition_for_key(key, count)} for key in keys}, [])
+    if count > 1 and plan.partitions:
+        try:
+            await _scan(leaders, plan, on_progress)
+        except (KafkaError, ReadRefused) as error:
+            plan.gaps.append(f"The topic can't be read: {error}")
+    offline = {partition for partition in range(count) if leaders.leader(partition) == NO_LEADER}
+    return TombstonePlan(
+        {key: partitions - offline for key, partitions in plan.partitions.items()},
+        list(dict.fromkeys([*plan.gaps, *unavailable_notices(offline)])),
+    )
+
+
+async def _scan(leaders: Leaders, plan: TombstonePlan, on_progress: Callable[[int, int], None]) -> None:
+    """Add the partitions that hold the keys, also in open transactions."""
+
+    def note(records: list[RawRecord]) -> list[RawRecord]:
+        for record in records:
+            if record.key in plan.partitions and record.value is not None:
+                plan.partitions[record.key].add(record.partition)
+        return []
+
+    cursor, notices = await open_cursor(leaders, Selection(is_backwards=False, is_committed_only=False))
+    plan.gaps.extend(notices)
+    while cursor.remaining:
+        _, notices = await read_raw_step(leaders, cursor, Sieve(note, limit=1, is_committed_only=False))
+        plan.gaps.extend(notices)
+        on_progress(cursor.total - cursor.remaining, cursor.total)
