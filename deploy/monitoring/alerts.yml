@@ -22,7 +22,7 @@ groups:
           summary: "One more failure stops writes to {{ $labels.topic }}."
           description: >-
             Partitions have only as many replicas in sync as min.insync.replicas demands. Do not stop or restart
-            any broker now. Start the broker that is down, or find out why it is behind, with `ottla cluster`.
+            any broker now. Start the broker that is down, or find out why it is behind, with `ottla status`.
             If all brokers are in sync, the topic needs more replicas than its min.insync.replicas.
 
       - alert: OttlaWritesStopped
@@ -33,7 +33,7 @@ groups:
           summary: "Partitions of {{ $labels.topic }} refuse writes."
           description: >-
             Fewer replicas are in sync than min.insync.replicas. Producers with acks=all get NOT_ENOUGH_REPLICAS,
-            and consumers get no new records. Start the brokers that are down; `ottla cluster` names them.
+            and consumers get no new records. Start the brokers that are down; `ottla status` names them.
             Lowering min.insync.replicas also resumes writes, but one more failure can then lose them.
 
       - alert: OttlaPartitionsOffline
@@ -46,7 +46,7 @@ groups:
           summary: "{{ $value }} partitions have no leader."
           description: >-
             No client can read or write them, because all replicas with the newest records are down. Start these
-            brokers with their data; `ottla cluster` names them. Use an unclean election only if their disks are
+            brokers with their data; `ottla status` names them. Use an unclean election only if their disks are
             lost for good, because it loses records.
 
       - alert: OttlaUnderReplicatedPartitions
@@ -56,7 +56,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have a replica that is not in sync."
           description: >-
-            A broker is down or too slow. `ottla cluster` names it. If it runs, look at its disk, its network and
+            A broker is down or too slow. `ottla status` names it. If it runs, look at its disk, its network and
             its event-loop lag. After a restart the number must fall; wait for 0 before you stop the next broker.
 
       - alert: OttlaUncleanLeaderElection
@@ -93,7 +93,7 @@ groups:
           summary: "One more failure of a controller stops the quorum."
           description: >-
             Only a bare majority of the controllers takes part in the quorum. Do not stop or restart any
-            controller now. Start the missing one; `ottla cluster` names it. A quorum of two needs a third voter.
+            controller now. Start the missing one; `ottla status` names it. A quorum of two needs a third voter.
 
       - alert: OttlaReplicaShortened
         expr: ottla_log_shortened_replicas > 0 unless ottla_log_shortened_replicas offset 1h > 0
@@ -101,7 +101,7 @@ groups:
         annotations:
           summary: "A log of {{ $labels.instance }} has lost records that were on disk."
           description: >-
-            The log of the broker names the partition. If it has no leader, `ottla cluster` says how to elect an
+            The log of the broker names the partition. If it has no leader, `ottla status` says how to elect an
             intact replica. Check the disk. This alert ends after an hour.
 
       - alert: OttlaLogDirectoryOffline
@@ -227,7 +227,7 @@ groups:
           summary: "A transaction hangs in {{ $labels.topic }}-{{ $labels.partition }} at offset {{ $value | printf \"%.0f\" }}."
           description: >-
             No running coordinator knows it, so no timeout ends it. Consumers with read_committed can't read beyond
-            it, and compaction stops there. If a broker is down, start it first. Otherwise `ottla explain` prints
+            it, and compaction stops there. If a broker is down, start it first. Otherwise `ottla status` prints
             the command that aborts the transaction.
 
       # The next two rules need the metrics of the console, or those of a lag exporter.
@@ -253,7 +253,7 @@ groups:
           summary: "The group {{ $labels.consumergroup }} does not advance in {{ $labels.topic }}."
           description: >-
             Records wait, but the group commits nothing, and does not report why. Its consumers are down, keep
-            rebalancing, or are blocked at a record. Run `ottla explain`, and read the log of the consumer that
+            rebalancing, or are blocked at a record. Run `ottla status`, and read the log of the consumer that
             owns the partition. Only a reader with a dead-letter topic reports such a record, and can skip it.
 
       - alert: OttlaConnectTaskFailed

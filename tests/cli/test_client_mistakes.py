@@ -1,8 +1,8 @@
-"""Mistakes in a client's configuration that `ottla doctor` explains."""
+"""Mistakes in a client's configuration that `ottla status` explains."""
 
 import pytest
 
-from ottla.cli.commands.doctor import check_client_properties
+from ottla.cli.commands.status.connection import check_client_properties
 from ottla.cli.main import run
 from ottla.client.configuring.security_properties import security_arguments
 from ottla.config.config_exception import ConfigException
@@ -39,6 +39,6 @@ def test_a_missing_mechanism_is_named() -> None:
         security_arguments({"security.protocol": "SASL_PLAINTEXT"})
 
 
-def test_the_doctor_names_an_unknown_option(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(["doctor", "--comand-config", "client.properties"]) == 2
+def test_status_names_an_unknown_option(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["status", "--comand-config", "client.properties"]) == 2
     assert "--comand-config" in capsys.readouterr().err

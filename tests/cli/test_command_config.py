@@ -11,7 +11,7 @@ RECORDS = "--topic t --num-records 1 --record-size 1"
 TOOLS = [
     f"acls {SERVER} --list --command-config FILE",
     f"broker-api-versions {SERVER} --command-config FILE",
-    f"cluster {SERVER} --command-config FILE",
+    f"status {SERVER} --command-config FILE",
     f"cluster-tool cluster-id {SERVER} --command-config FILE",
     f"cluster-tool cluster-id {SERVER} --config FILE",
     f"configs {SERVER} --describe --entity-type topics --command-config FILE",

@@ -28,6 +28,18 @@ def test_the_right_command_is_suggested_for_a_misspelt_one(
     assert f"{meant}?" in capsys.readouterr().err
 
 
+@pytest.mark.parametrize("word", ["cluster", "doctor", "explain"])
+def test_other_words_for_diagnosis_lead_to_status(word: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert run([word, "localhost:9092"]) == 2
+    assert "ottla status?" in capsys.readouterr().err
+
+
+def test_the_help_leaves_out_the_commands_of_the_image(capsys: pytest.CaptureFixture[str]) -> None:
+    run(["--help"])
+    listed = {line.split()[0] for line in capsys.readouterr().out.splitlines() if line}
+    assert listed & {"status", "container", "health"} == {"status"}
+
+
 def test_the_help_fits_on_one_screen(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["--help"]) == 0
     assert len(capsys.readouterr().out.splitlines()) <= 45
@@ -55,11 +67,10 @@ def test_each_command_has_a_help_text(name: str, capsys: pytest.CaptureFixture[s
         "start --temporary --dir x",
         "start --override nonsense",
         "start --metrics-port=0",
-        "cluster here",
-        "explain group --json",
+        "status here",
+        "status group --json",
         "tail t --offset=0 --from-beginning",
         "container nonsense",
-        "doctor nowhere",
     ],
 )
 def test_a_usage_error_exits_with_2(line: str) -> None:
@@ -67,7 +78,7 @@ def test_a_usage_error_exits_with_2(line: str) -> None:
 
 
 def test_a_value_may_follow_an_equals_sign(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(["doctor", "127.0.0.1:1", "--topic=x"]) == 1
+    assert run(["status", "--bootstrap-server=127.0.0.1:1"]) == 1
     assert "no  " in capsys.readouterr().out
 
 

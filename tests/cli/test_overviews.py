@@ -2,7 +2,7 @@
 
 import pytest
 
-from ottla.cli.commands.cluster import as_json, screen
+from ottla.cli.commands.status.cluster import as_json, screen
 from ottla.cli.toolkit.output import render, size_text, styled, table
 from ottla.ottla_command import ottla_command
 from tests.overview.states import cluster

@@ -37,4 +37,4 @@ def test_an_unknown_class_has_javas_error_message(capsys: pytest.CaptureFixture[
 
 def test_jmx_is_refused_with_alternatives(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["run-class", "org.apache.kafka.tools.JmxTool", "--jmx-url", "x"]) == 1
-    assert "ottla cluster" in capsys.readouterr().err
+    assert "ottla status" in capsys.readouterr().err

@@ -9,7 +9,7 @@ from ottla.cli.main import run
 from ottla.cli.shared import cluster_connection
 
 
-def test_a_silent_cluster_leads_to_the_doctor(
+def test_a_silent_cluster_leads_to_status(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(cluster_connection, "_SILENCE_S", 0.05)
@@ -18,4 +18,4 @@ def test_a_silent_cluster_leads_to_the_doctor(
     with socket.create_server(("127.0.0.1", 0)) as silent:
         address = f"127.0.0.1:{silent.getsockname()[1]}"
         assert run(["topics", "--bootstrap-server", address, "--command-config", str(path), "--list"]) == 1
-    assert f"doctor {address} --command-config FILE" in capsys.readouterr().err
+    assert f"status {address} --command-config FILE" in capsys.readouterr().err

@@ -67,7 +67,7 @@ def test_pages_and_commands_name_the_offset_and_the_class_of_the_error(
 ) -> None:
     paths = ("/", f"/groups/{blocked.topic}", f"/readers/{blocked.reader}")
     texts = [visitor.get(path).text for path in paths]
-    for words in (["readers"], ["groups"], ["explain", "group", blocked.topic]):
+    for words in (["readers"], ["groups"], ["status", "group", blocked.topic]):
         run([*words, kafka.bootstrap])
         texts.append(capsys.readouterr().out)
     for text in texts:

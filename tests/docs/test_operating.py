@@ -158,7 +158,7 @@ def fail_over(machine: Machine) -> None:
     commands = "\n".join(promotion).replace("TIME", max(set.intersection(*held)))
     for node, quorum in zip(NODES, [first, others, others, "", "", ""], strict=True):
         machine.run(commands.replace("NODE", node).replace("QUORUM", quorum))
-    machine.run("until ottla cluster $brokers; do sleep 2; done")
+    machine.run("until ottla status $brokers; do sleep 2; done")
     machine.run(f"{hand_over} $backup $brokers --yes")
 
 

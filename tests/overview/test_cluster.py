@@ -126,7 +126,7 @@ def test_a_broker_that_runs_with_a_failed_disk_is_neither_to_be_started_nor_catc
     [finding] = findings(ClusterState("id", "a:9092", cluster().nodes, partitions))
     assert finding.suggestion is not None
     assert "disk may have failed" in finding.suggestion.text
-    assert finding.suggestion.command[:3] == ("explain", "partition", "orders-0")
+    assert finding.suggestion.command[:3] == ("status", "topic", "orders")
 
 
 def test_a_replicated_topic_that_needs_all_its_replicas_is_at_risk() -> None:

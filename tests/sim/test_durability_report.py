@@ -1,4 +1,4 @@
-"""`ottla cluster` knows whether a power cut can lose records."""
+"""`ottla status` knows whether a power cut can lose records."""
 
 import asyncio
 

@@ -5,9 +5,9 @@ from importlib import import_module
 from typing import Final
 
 COMMANDS_BY_TASK: Final = {
-    "Run": ("start", "console", "registry", "container"),
+    "Run": ("start", "console", "registry"),
     "Work with data": ("topics", "produce", "tail", "schemas", "connect", "dead-letters", "readers"),
-    "Inspect and diagnose": ("cluster", "groups", "transactions", "explain", "doctor", "health"),
+    "Inspect and diagnose": ("status", "groups", "transactions"),
     "Operate": ("may-stop", "rebalance", "decommission", "backup", "restore", "standby"),
     "Set up": ("apply", "export", "certificates", "completion", "help"),
 }
@@ -15,18 +15,15 @@ COMMANDS_BY_TASK: Final = {
 
 Each name has a module in `commands/`, whose `command` is a click command.
 """
+HIDDEN_COMMANDS: Final = ("container", "health")
+"""Commands that the image runs. The help does not list them."""
+STATUS_SYNONYMS: Final = ("cluster", "doctor", "explain")
+"""Words that are no commands, and whose error points to `status`."""
 OWN_MODULES: Final = {
     name: f"ottla.cli.commands.{name.replace('-', '_')}"
-    for names in COMMANDS_BY_TASK.values()
+    for names in (*COMMANDS_BY_TASK.values(), HIDDEN_COMMANDS)
     for name in names
 }
-TOOL_MODULES: Final = {
-    f"{name}-tool" if name in OWN_MODULES else name.replace("_", "-"): f"ottla.cli.kafka.{name}.main"
-    for name in sorted(os.listdir(f"{os.path.dirname(__file__)}/kafka"))
-    if name.isidentifier() and not name.startswith("_")
-}
-COMPLETION_VARIABLE: Final = "_OTTLA_COMPLETE"
-"""A shell sets this environment variable to ask for completions."""
 _TOOL_ACTIONS: Final = {
     "cluster": {"api-versions", "cluster-id", "list-endpoints", "unregister", "unregister-controller"},
     "groups": {"--list"},
@@ -40,6 +37,13 @@ _TOOL_ACTIONS: Final = {
         "list",
     },
 }
+TOOL_MODULES: Final = {
+    f"{name}-tool" if name in _TOOL_ACTIONS else name.replace("_", "-"): f"ottla.cli.kafka.{name}.main"
+    for name in sorted(os.listdir(f"{os.path.dirname(__file__)}/kafka"))
+    if name.isidentifier() and not name.startswith("_")
+}
+COMPLETION_VARIABLE: Final = "_OTTLA_COMPLETE"
+"""A shell sets this environment variable to ask for completions."""
 
 
 def resolve_alias(arguments: list[str]) -> list[str]:

@@ -5,7 +5,14 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ottla.cli.catalogue import COMMANDS_BY_TASK, OWN_MODULES, TOOL_MODULES, summary
+from ottla.cli.catalogue import (
+    COMMANDS_BY_TASK,
+    HIDDEN_COMMANDS,
+    OWN_MODULES,
+    STATUS_SYNONYMS,
+    TOOL_MODULES,
+    summary,
+)
 from ottla.ottla_command import ottla_command
 
 if TYPE_CHECKING:
@@ -20,6 +27,8 @@ class _Root(click.Group):
         from difflib import get_close_matches
 
         similar = get_close_matches(cmd_name, OWN_MODULES | TOOL_MODULES, n=1)
+        if cmd_name in STATUS_SYNONYMS:
+            similar = ["status"]
         if similar and not ctx.resilient_parsing:
             ctx.fail(f"No such command {cmd_name!r}. Did you mean {ctx.command_path} {similar[0]}?")
         return None
@@ -35,7 +44,7 @@ class _Root(click.Group):
         from click.shell_completion import CompletionItem
 
         names = [name for name in OWN_MODULES | TOOL_MODULES if name.startswith(incomplete)]
-        return [CompletionItem(name, help=summary(name)) for name in names]
+        return [CompletionItem(name, help=summary(name)) for name in names if name not in HIDDEN_COMMANDS]
 
 
 ROOT = _Root(

@@ -198,7 +198,7 @@ def _not_found(name: str, gap: Text | None, bootstrap: str) -> NotFound:
     if gap is not None:
         return NotFound(
             Text("The group {name} was not found. {gap}", name=name, gap=gap),
-            Suggestion(Text("To see what is wrong:"), ("cluster", bootstrap)),
+            Suggestion(Text("To see what is wrong:"), ("status", bootstrap)),
         )
     return NotFound(
         Text("There is no group {name}, or you may not see it.", name=name),

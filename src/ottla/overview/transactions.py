@@ -96,7 +96,7 @@ def findings(state: TransactionsState) -> list[Finding]:
         gap = Text(
             "A coordinator of transactions does not respond. Its transactions have no id or are missing."
         )
-        look = Suggestion(Text("To see what is wrong:"), ("cluster", "--bootstrap-server", state.address))
+        look = Suggestion(Text("To see what is wrong:"), ("status", "--bootstrap-server", state.address))
         return [Finding(Severity.RISKY, gap, look)]
     blocked = [
         held

@@ -47,8 +47,7 @@ WITHOUT_CLUSTER = re.compile(
     "|backup (key|list|ends|verify)|restore cluster|standby .*"
 )
 ONLY_READS = re.compile(
-    "tail|cluster|transactions|doctor|may-stop|export|backup run|explain .*"
-    "|.* (show|list|describe|diff|check)"
+    "tail|transactions|may-stop|export|backup run|status .*|.* (show|list|describe|diff|check)"
 )
 SERVICES = ("console", "registry", "connect start")
 FILES = {

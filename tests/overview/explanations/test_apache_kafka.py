@@ -22,8 +22,8 @@ def test_groups_transactions_and_replicas_of_apache_kafka_are_explained(
         bootstrap = nodes[1].bootstrap
 
         def causes(*words: str) -> set[str]:
-            assert run(["explain", *words, bootstrap, "--json"]) in (0, 3)
-            return {each["cause"] for each in json.loads(capsys.readouterr().out)}
+            assert run(["status", *words, bootstrap, "--json"]) in (0, 1, 3)
+            return {each["cause"] for each in json.loads(capsys.readouterr().out)["explanations"]}
 
         with Admin(bootstrap_servers=bootstrap) as admin:
             admin.create_topic("orders", partitions=1, replication_factor=2)
@@ -48,4 +48,4 @@ def test_groups_transactions_and_replicas_of_apache_kafka_are_explained(
             assert "transaction-open" in causes("topic", "orders")
             producer.abort_transaction()
         nodes[2].kill()
-        wait_until(lambda: "at-min-isr+broker-down" in causes("partition", "orders-0"), timeout_s=60)
+        wait_until(lambda: "at-min-isr+broker-down" in causes("topic", "orders"), timeout_s=60)

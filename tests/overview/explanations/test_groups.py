@@ -167,9 +167,9 @@ def test_a_group_cannot_read_an_offline_partition(commands_work: Verify) -> None
         return await explain_group(cluster.client, "ward")
 
     assert explained(situation, "partition-offline").suggestions[0].command[:3] == (
-        "explain",
-        "partition",
-        "single-0",
+        "status",
+        "topic",
+        "single",
     )
 
 

@@ -18,8 +18,10 @@ pytestmark = pytest.mark.slow
 
 def answers(kafka: Kafka, group: str, capsys: pytest.CaptureFixture[str]) -> dict[str, Any]:
     capsys.readouterr()
-    run(["explain", "group", group, kafka.bootstrap, "--json"])
-    return {each["cause"]: each for each in json.loads(capsys.readouterr().out or "[]")}
+    run(["status", "group", group, kafka.bootstrap, "--json"])
+    return {
+        each["cause"]: each for each in json.loads(capsys.readouterr().out or "{}").get("explanations", [])
+    }
 
 
 def run_suggested(answer: Any, tool: str, capsys: pytest.CaptureFixture[str]) -> str:

@@ -14,7 +14,7 @@ from ottla.cli.main import run
 from ottla.client import TopicPartition
 from ottla.client.blocking import Admin, Producer
 from ottla.protocol.errors import ErrorCode
-from tests.cli.test_explain import hang_a_transaction
+from tests.cli.test_status import hang_a_transaction
 from tests.overview.letters import write_letters
 from tests.support.console import console
 from tests.support.nodes.ottla_node import OttlaNode, ottla_node
@@ -184,7 +184,7 @@ def test_an_old_restore_point_raises_an_alert_until_the_next_backup(tmp_path: Pa
             assert "The backup has made no restore point" in visitor.get("/").html
             ottla("backup", "run", tmp_path / "backup", bootstrap)
             prometheus.expect_none_of("OttlaBackupFailing")
-        assert "The latest restore point is" in ottla("cluster", bootstrap)
+        assert "The latest restore point is" in ottla("status", bootstrap)
 
 
 class _NodeOnSmallDisk(OttlaNode):
@@ -210,6 +210,6 @@ def test_a_disk_that_fills_raises_an_alert(tmp_path: Path) -> None:
                 assert served.produce("vitals", 1_020_000) == ErrorCode.NONE
             prometheus.expect("OttlaDiskAlmostFull", "OttlaDiskFull")
             assert served.produce("vitals") == ErrorCode.KAFKA_STORAGE_ERROR
-            assert run(["cluster", f"127.0.0.1:{node.port}"]) == 3
+            assert run(["status", f"127.0.0.1:{node.port}"]) == 3
     finally:
         node.kill()

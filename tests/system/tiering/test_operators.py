@@ -79,7 +79,7 @@ def test_tail_reads_the_whole_history(tiered: TieredCluster) -> None:
 
 
 def test_a_cluster_that_keeps_up_has_no_finding_about_uploads(tiered: TieredCluster) -> None:
-    assert "Uploads" not in run(tiered, "cluster")
+    assert "Uploads" not in run(tiered, "status")
 
 
 def test_a_list_of_copies_that_is_not_read_is_a_finding(tiered: TieredCluster) -> None:

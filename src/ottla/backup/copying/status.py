@@ -1,4 +1,4 @@
-"""Reports restore points to the cluster, for `ottla cluster`, the console and its alert."""
+"""Reports restore points to the cluster, for `ottla status`, the console and its alert."""
 
 import asyncio
 import json

@@ -61,7 +61,7 @@ def advice_if_silent(cluster: Cluster) -> Iterator[None]:
         if not cluster.view.nodes:
             from ottla.ottla_command import ottla_command
 
-            command = ottla_command("doctor", cluster.address.partition(",")[0], "--command-config", "FILE")
+            command = ottla_command("status", cluster.address.partition(",")[0], "--command-config", "FILE")
             text = f"No metadata from {cluster.address} for {_SILENCE_S} s. To find out why: {command}"
             log("WARN", text, _CLIENT_LOGGER)
 

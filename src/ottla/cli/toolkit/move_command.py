@@ -147,5 +147,5 @@ async def _fetch_layout(cluster: Cluster) -> Layout:
     try:
         return await fetch_layout(cluster)
     except CallTimedOut:
-        overview = ottla_command("cluster", cluster.address)
+        overview = ottla_command("status", cluster.address)
         raise Impossible(f"The brokers or the controllers do not respond. To see which: {overview}") from None

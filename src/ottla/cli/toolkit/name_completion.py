@@ -30,11 +30,5 @@ async def complete_topics(cluster: Cluster) -> list[str]:
 
 
 @_completer
-async def complete_partitions(cluster: Cluster) -> list[str]:
-    view = await cluster.refresh(None)
-    return [f"{topic}-{number}" for topic in view.topics for number in view.partitions_of(topic)]
-
-
-@_completer
 async def complete_groups(cluster: Cluster) -> list[str]:
     return [group.id for group in await all_groups(cluster)]

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 EXIT_PROBLEMS: Final = 3
 """The exit code of a command that worked and found problems."""
+EXIT_UNKNOWN: Final = 1
+"""The exit code of a command that could not find out whether there are problems."""
 SEVERITY_STYLES: Final = {
     None: "green",
     Severity.BAD: "red",

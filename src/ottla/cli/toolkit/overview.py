@@ -10,7 +10,7 @@ import click
 
 from ottla.cli.toolkit.cluster_access import TargetCluster, run_connected
 from ottla.cli.toolkit.options import combined, json_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, render
+from ottla.cli.toolkit.output import EXIT_PROBLEMS, EXIT_UNKNOWN, Screen, render
 from ottla.client.connecting.cluster import Cluster
 
 State = TypeVar("State")
@@ -33,6 +33,7 @@ class Overview(Generic[State]):
     screen: Callable[[State], Screen]
     as_json: Callable[[State], Any]
     has_problems: Callable[[State], bool] = lambda state: False
+    is_unknown: Callable[[State], bool] = lambda state: False
 
     def show_cluster(
         self, target: TargetCluster, fetch: Callable[[Cluster], Awaitable[State]], **view: Any
@@ -47,7 +48,9 @@ class Overview(Generic[State]):
         if not watch and interval is None:
             state = await fetch()
             print(json.dumps(self.as_json(state), indent=2) if as_json else render(self.screen(state)))
-            return EXIT_PROBLEMS if self.has_problems(state) else 0
+            if self.has_problems(state):
+                return EXIT_PROBLEMS
+            return EXIT_UNKNOWN if self.is_unknown(state) else 0
         try:
             while True:
                 state = await fetch()

@@ -1,7 +1,7 @@
 """Checks each step of a client's connection to a cluster."""
 
 import asyncio
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -20,7 +20,6 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _WITHIN_MS = 5_000
-_DEFAULTS = ClientSettings()
 _FAILURES: Final = (ApiError, CallTimedOut, UnsupportedVersion)
 _ADVERTISED = (
     "Clients connect to the advertised address, whichever address they start with. Set advertised.listeners "
@@ -38,23 +37,42 @@ class StepResult(NamedTuple):
     advice: str = ""
 
 
-async def examine(host: str, port: int, settings: ClientSettings = _DEFAULTS) -> AsyncIterator[StepResult]:
-    """Check the connection of a client to `host:port`, and then to each broker of its cluster."""
+class ConnectionCheck(NamedTuple):
+    """The steps of a connection check, and whether the client can go on to query the cluster."""
+
+    steps: list[StepResult]
+    is_reachable: bool
+
+    @property
+    def succeeded(self) -> bool:
+        return all(step.succeeded for step in self.steps)
+
+
+async def check_connection(addresses: Sequence[tuple[str, int]], settings: ClientSettings) -> ConnectionCheck:
+    """Check the connection to the first bootstrap address that works, and then to each broker.
+
+    A client needs only one bootstrap address, so their failures are reported only if none works.
+    """
+    settings = _impatient(settings)
+    failed: list[StepResult] = []
+    for host, port in addresses:
+        steps = await _check_address(host, port, settings)
+        if not steps[-1].succeeded:
+            failed += steps
+        elif (view := await _fetch_metadata(host, port, settings)) is None:
+            failed += [*steps, StepResult(False, "it does not respond to metadata requests", _NO_METADATA)]
+        else:
+            found = f"it belongs to cluster {view.cluster_id} with {len(view.nodes)} broker(s)"
+            brokers = await _check_brokers(view, settings)
+            is_reachable = not brokers or any(broker.succeeded for broker in brokers)
+            return ConnectionCheck([*steps, StepResult(True, found), *brokers], is_reachable)
+    return ConnectionCheck(failed, is_reachable=False)
+
+
+def _impatient(settings: ClientSettings) -> ClientSettings:
+    """Return the client's settings with the short timeout of a step."""
     within_ms = min(_WITHIN_MS, settings.socket_connection_setup_timeout_ms)
-    settings = replace(settings, client_id="doctor", default_api_timeout_ms=within_ms)
-    results = await _check_address(host, port, settings)
-    for result in results:
-        yield result
-    if not results[-1].succeeded:
-        return
-    view = await _fetch_metadata(host, port, settings)
-    if view is None:
-        yield StepResult(False, "it does not respond to metadata requests", _NO_METADATA)
-        return
-    yield StepResult(True, f"it belongs to cluster {view.cluster_id} with {len(view.nodes)} broker(s)")
-    for result in await _check_brokers(view, settings):
-        yield result
-    yield await _check_controller(host, port, settings)
+    return replace(settings, client_id="connection-check", default_api_timeout_ms=within_ms)
 
 
 def _within_s(settings: ClientSettings) -> float:
@@ -62,51 +80,43 @@ def _within_s(settings: ClientSettings) -> float:
     return settings.default_api_timeout_ms / 1000
 
 
-async def check_topic(host: str, port: int, settings: ClientSettings, topic: str) -> StepResult:
+async def check_topic(cluster: Cluster, topic: str) -> StepResult:
     """Check that the client may read or write a topic.
 
     Most clients do only one of the two, so either permission is enough.
     """
-    cluster = Cluster([(host, port)], settings)
     try:
         permitted = await cluster.call(topic_permissions(topic))
     except _FAILURES as error:
         return StepResult(False, f"topic {topic} can't be used: {error}")
-    finally:
-        await cluster.close()
     missing = [operation for operation in (Operation.READ, Operation.WRITE) if operation not in permitted]
     if not missing:
         return StepResult(True, f"this client may read and write topic {topic}")
-    advice = _permission_advice(host, port, settings, missing, f"--topic {topic}")
+    advice = _permission_advice(cluster, missing, f"--topic {topic}")
     if len(missing) == 1:
         may, may_not = ("write", "read") if missing == [Operation.READ] else ("read", "write")
         return StepResult(True, f"this client may {may} topic {topic}, but not {may_not} it", advice)
     return StepResult(False, f"this client may not read or write topic {topic}", advice)
 
 
-async def check_group(host: str, port: int, settings: ClientSettings, group: str) -> StepResult:
+async def check_group(cluster: Cluster, group: str) -> StepResult:
     """Check that the client may consume with a group."""
-    cluster = Cluster([(host, port)], settings)
     try:
         await cluster.call(check_group_permission(group))
     except _FAILURES as error:
         if isinstance(error, ApiError) and error.code is ErrorCode.GROUP_AUTHORIZATION_FAILED:
-            advice = _permission_advice(host, port, settings, [Operation.READ], f"--group {group}")
-            return StepResult(False, f"this client may not use group {group}", advice)
+            advice = _permission_advice(cluster, [Operation.READ], f"--group {group}")
+            return StepResult(False, f"this client may not consume with group {group}", advice)
         return StepResult(False, f"group {group} can't be used: {error}")
-    finally:
-        await cluster.close()
-    return StepResult(True, f"this client may use group {group}")
+    return StepResult(True, f"this client may consume with group {group}")
 
 
-def _permission_advice(
-    host: str, port: int, settings: ClientSettings, missing: Sequence[Operation], resource: str
-) -> str:
+def _permission_advice(cluster: Cluster, missing: Sequence[Operation], resource: str) -> str:
     """Return the command that grants the client the missing permissions."""
     operations = " ".join(f"--operation {operation.name.title()}" for operation in missing)
     return (
-        f"A super user can allow it: ottla acls --bootstrap-server {host}:{port} --command-config FILE --add "
-        f"--allow-principal User:{user_of(settings) or 'NAME'} {operations} {resource}"
+        f"A super user can allow it: ottla acls --bootstrap-server {cluster.address} --command-config FILE "
+        f"--add --allow-principal User:{user_of(cluster.settings) or 'NAME'} {operations} {resource}"
     )
 
 
@@ -114,7 +124,11 @@ async def explain(settings: ClientSettings) -> str:
     """Return why a client with these settings can't use its cluster, and what to do."""
     found = []
     for host, port in settings.addresses:
-        failures = [result async for result in examine(host, port, settings) if not result.succeeded]
+        check = await check_connection([(host, port)], settings)
+        steps = (
+            [await _check_controller(host, port, _impatient(settings))] if check.succeeded else check.steps
+        )
+        failures = [step for step in steps if not step.succeeded]
         if not failures:
             return f"{host}:{port} can be reached now. Try again."
         found.append(f"{host}:{port}: {failures[0].what}. {with_runnable_commands(failures[0].advice)}")
@@ -155,7 +169,7 @@ async def _check_controller(host: str, port: int, settings: ClientSettings) -> S
             False,
             f"no active controller responds within {_within_s(settings):g} s: no topic can be created, and a "
             "partition whose leader fails gets no new leader",
-            f"More than half of the controllers must run. To see which do: ottla cluster {host}:{port}",
+            f"More than half of the controllers must run. To see which do: ottla status {host}:{port}",
         )
     finally:
         await cluster.close()

@@ -41,7 +41,7 @@ class Finding(NamedTuple):
 async def find_problem(host: str, port: int, settings: ClientSettings, timeout_s: float) -> Finding | None:
     """Return why the client can't connect to a port that accepts connections, or None if it can."""
     security = security_of(settings, current_ports().entropy)
-    channel = Channel(host, port, "doctor", security=security)
+    channel = Channel(host, port, "connection-check", security=security)
     try:
         await channel.open(timeout_s)
         mechanisms = (

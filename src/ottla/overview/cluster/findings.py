@@ -227,7 +227,7 @@ def _more_in_sync(state: ClusterState, partition: TopicPartition) -> Suggestion:
     if all(node.alive for node in state.brokers):
         return Suggestion(
             Text("No broker is down. To find the cause:"),
-            explain_command(state.bootstrap, "partition", partition),
+            explain_command(state.bootstrap, "topic", partition.topic),
         )
     return Suggestion(Text("Start the brokers that are down."))
 
@@ -241,7 +241,7 @@ def _recovery(state: ClusterState, offline: Iterable[TopicPartition]) -> Suggest
             partition=str(partition),
             id=broker,
         )
-        return Suggestion(text, explain_command(state.bootstrap, "partition", partition))
+        return Suggestion(text, explain_command(state.bootstrap, "topic", partition.topic))
     running = {node.id for node in state.nodes if node.alive}
     lost = [name for name in offline if running.isdisjoint(state.partitions[name].isr)]
     if not lost:
@@ -252,7 +252,7 @@ def _recovery(state: ClusterState, offline: Iterable[TopicPartition]) -> Suggest
     if holders and running.issuperset(holders):
         return Suggestion(
             Text("A broker with all records runs, but its disk may have failed. To find out:"),
-            explain_command(state.bootstrap, "partition", lost[0]),
+            explain_command(state.bootstrap, "topic", lost[0].topic),
         )
     advice = Text(
         "Start the brokers that are down, but stop any with a new disk. None is known to have all records."

@@ -64,7 +64,7 @@ def _replica_obstacles(state: ClusterState, node: NodeState) -> Iterator[StopObs
         yield StopObstacle(
             "replicas",
             Text("Too few other replicas of {topics} are in sync.", topics=listed(topics)),
-            Suggestion(Text("To see what is wrong:"), ("cluster", state.bootstrap)),
+            Suggestion(Text("To see what is wrong:"), ("status", state.bootstrap)),
             topics,
         )
     if topics := tuple(sorted(without_spare)):

@@ -18,6 +18,7 @@ class Explanation(NamedTuple):
     answer: Text
     evidence: tuple[Text, ...]
     suggestions: tuple[Suggestion, ...]
+    is_about_groups: bool = False
 
 
 def worst_first(explanations: Iterable[Explanation]) -> list[Explanation]:
@@ -33,10 +34,10 @@ def command(tool: str, bootstrap: str, *arguments: object) -> tuple[str, ...]:
 
 
 def explain_command(bootstrap: str, kind: str, name: object) -> tuple[str, ...]:
-    """Return the arguments of `ottla explain` for a group, a topic or a partition."""
+    """Return the arguments of `ottla status` for a group or a topic."""
     if str(name).startswith("-"):
-        return "explain", kind, "--bootstrap-server", bootstrap, "--", str(name)
-    return "explain", kind, str(name), "--bootstrap-server", bootstrap
+        return "status", kind, "--bootstrap-server", bootstrap, "--", str(name)
+    return "status", kind, str(name), "--bootstrap-server", bootstrap
 
 
 def option(name: str, value: str) -> tuple[str, ...]:

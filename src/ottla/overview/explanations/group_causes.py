@@ -26,7 +26,7 @@ def explain_undescribed(facts: GroupFacts) -> Explanation:
         Severity.UNTIDY,
         Text("That is unknown, because its coordinator did not describe the group."),
         [],
-        Suggestion(Text("To see what is wrong:"), command("cluster", facts.bootstrap)),
+        Suggestion(Text("To see what is wrong:"), command("status", facts.bootstrap)),
     )
     return explanation._replace(evidence=(error,))
 

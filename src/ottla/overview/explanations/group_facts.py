@@ -84,4 +84,4 @@ def watch_lag(facts: GroupFacts) -> Suggestion:
 
 
 def see_partition(facts: GroupFacts, name: TopicPartition) -> Suggestion:
-    return Suggestion(Text("To find out why:"), explain_command(facts.bootstrap, "partition", name))
+    return Suggestion(Text("To find out why:"), explain_command(facts.bootstrap, "topic", name.topic))

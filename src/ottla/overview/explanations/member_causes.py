@@ -2,7 +2,7 @@
 
 from ottla.client.core.admin.groups import GroupType
 from ottla.client.dead_letters.reader_entries import WaitReport
-from ottla.overview.explanations.explanation import Explanation, command
+from ottla.overview.explanations.explanation import Explanation, command, explain_command
 from ottla.overview.explanations.group_facts import (
     LATE_MS,
     GroupFacts,
@@ -40,14 +40,7 @@ def explain_no_members(facts: GroupFacts, names: Partitions) -> Explanation:
     )
     check = Suggestion(
         Text("Start its consumers. If they run, check that they can connect with their configuration:"),
-        (
-            "doctor",
-            facts.bootstrap.partition(",")[0],
-            "--group",
-            facts.group.listing.id,
-            "--topic",
-            names[0].topic,
-        ),
+        explain_command(facts.bootstrap, "topic", names[0].topic),
     )
     kind, _, connector = reader_of(facts.group.listing).partition(":")
     if kind == "sink":

@@ -148,7 +148,7 @@ async def explain_missing_group(cluster: Cluster, name: str) -> Explanation | No
             partition=str(shard),
         ),
         (_replicas_of(view, shard),),
-        (Suggestion(Text("To find out why:"), explain_command(cluster.address, "partition", shard)),),
+        (Suggestion(Text("To find out why:"), explain_command(cluster.address, "topic", shard.topic)),),
     )
 
 
@@ -194,7 +194,8 @@ async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Bloc
                 explain_rebalances(group, histories.get(id_, ()), state.now_ms, cluster.address)
             )
     gaps = [] if state.is_one or state.gap is None else [explain_gap(state.gap, cluster.address)]
-    return summarised(found, cluster.address) + gaps
+    explanations = summarised(found, cluster.address) + gaps
+    return [explanation._replace(is_about_groups=True) for explanation in explanations]
 
 
 async def _with_delays(cluster: Cluster, state: GroupsState) -> list[GroupProgress]:

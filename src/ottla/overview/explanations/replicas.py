@@ -93,7 +93,7 @@ def _explain(
     if not facts.has_controller:
         causes.append(Text("No controller is active, so leaders and in-sync replicas can't change."))
         start = Text("Start controllers until more than half of them run. To see which are down:")
-        suggestions.insert(0, Suggestion(start, command("cluster", bootstrap)))
+        suggestions.insert(0, Suggestion(start, command("status", bootstrap)))
     if diagnosis.state == "offline":
         causes.append(_holders(diagnosis.complete))
         if diagnosis.has_survivor:
@@ -171,7 +171,7 @@ def _advice(
             address = facts.addresses.get(broker)
             return Suggestion(
                 Text("Start broker {id}, or read its log. To check whether it is back:", id=broker),
-                command("cluster", bootstrap) if address is None else ("doctor", address),
+                command("status", bootstrap) if address is None else ("status", address),
             )
         case "disk-failed":
             return Suggestion(
@@ -199,7 +199,7 @@ def _advice(
             "If its lag does not shrink, check the log, disk and network of broker {id}. To watch the lag:",
             id=broker,
         ),
-        command("cluster", bootstrap, "--watch"),
+        command("status", bootstrap, "--watch"),
     )
 
 

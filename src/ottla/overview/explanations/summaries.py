@@ -56,5 +56,5 @@ def explain_gap(gap: Text, bootstrap: str) -> Explanation:
         Text("Are all groups included?"),
         Text("No. A group can't commit offsets or rebalance until its coordinator answers."),
         (gap,),
-        (Suggestion(Text("To see what is wrong:"), command("cluster", bootstrap)),),
+        (Suggestion(Text("To see what is wrong:"), command("status", bootstrap)),),
     )

@@ -192,7 +192,7 @@ def _known(transaction: DescribedTransaction, age_ms: int, bootstrap: str) -> _A
         return (
             "transaction-ending",
             answer,
-            (Suggestion(Text("To find such partitions:"), command("cluster", bootstrap)),),
+            (Suggestion(Text("To find such partitions:"), command("status", bootstrap)),),
         )
     answer = Text(
         "The producer {id} has had a transaction open for {age}. Consumers wait until it commits or aborts, "
@@ -236,5 +236,5 @@ def _unidentified(bootstrap: str) -> _Answer:
     return (
         "transaction-unknown",
         answer,
-        (Suggestion(Text("To see what is wrong:"), command("cluster", bootstrap)),),
+        (Suggestion(Text("To see what is wrong:"), command("status", bootstrap)),),
     )

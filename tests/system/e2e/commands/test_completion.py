@@ -62,8 +62,8 @@ def bash_completions(*words: str) -> list[str]:
 @pytest.mark.parametrize(
     ("typed", "offered"),
     [
-        ("ottla clu", "cluster"),
-        ("bin/ottla doctor --j", "--json"),
+        ("ottla stat", "status"),
+        ("bin/ottla status --j", "--json"),
         ("bin/kafka-topics.sh --partit", "--partitions"),
     ],
 )

@@ -1,4 +1,4 @@
-"""`ottla cluster`, `ottla topics` and `ottla groups` show the state of running nodes."""
+"""`ottla status`, `ottla topics` and `ottla groups` show the state of running nodes."""
 
 import json
 import time
@@ -16,7 +16,7 @@ def test_a_healthy_node_is_shown_with_its_roles_and_without_findings(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with ottla_node(tmp_path) as node:
-        assert run(["cluster", node.bootstrap, "--json"]) == 0
+        assert run(["status", node.bootstrap, "--json"]) == 0
     shown = json.loads(capsys.readouterr().out)
     assert [each["roles"] for each in shown["nodes"]] == [["broker", "controller"]]
     assert shown["nodes"][0]["activeController"]
@@ -28,7 +28,7 @@ def test_the_lag_of_each_broker_is_shown(tmp_path: Path, capsys: pytest.CaptureF
         orders = Replicated(cluster.bootstrap)
         orders.create(replicas=[1, 2])
         orders.produce([1, 2, 3])
-        assert run(["cluster", cluster.bootstrap, "--json"]) == 0
+        assert run(["status", cluster.bootstrap, "--json"]) == 0
     shown = json.loads(capsys.readouterr().out)
     assert {each["id"]: each["lag"] for each in shown["nodes"] if "lag" in each} == {1: 0, 2: 0}
 
@@ -37,7 +37,7 @@ def test_controllers_that_were_killed_are_shown_as_down_with_the_consequences(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def shown() -> tuple[set[int], str]:
-        assert run(["cluster", cluster.bootstrap, "--json"]) == 3
+        assert run(["status", cluster.bootstrap, "--json"]) == 3
         shown = json.loads(capsys.readouterr().out)
         return {each["id"] for each in shown["nodes"] if not each["alive"]}, shown["findings"][0]["what"]
 
@@ -53,8 +53,6 @@ def test_controllers_that_were_killed_are_shown_as_down_with_the_consequences(
         down, what = shown()
         assert down == {first, second}
         assert what.startswith("No controller is active.")
-        assert run(["doctor", cluster.bootstrap]) == 1
-        assert "no active controller responds" in capsys.readouterr().out
 
 
 def test_the_commands_of_kafka_cluster_are_supported(
@@ -71,7 +69,7 @@ def test_a_refused_connection_is_reported_without_retries(
     began = time.monotonic()
     assert run(["topics", "127.0.0.1:1"]) == 1
     assert time.monotonic() - began < 5, "a call would go on for 10 s"
-    assert "doctor 127.0.0.1:1" in capsys.readouterr().err
+    assert "status 127.0.0.1:1" in capsys.readouterr().err
 
 
 def test_topics_are_shown_with_their_number_of_records(

@@ -1,6 +1,5 @@
 """`ottla start --secure` encrypts all connections and requires a login."""
 
-import json
 import stat
 from collections.abc import Iterator
 from pathlib import Path
@@ -64,7 +63,7 @@ def test_the_password_is_the_same_after_a_restart(node: SecureNode) -> None:
     assert not node.run("kafka-topics", "--list").code
 
 
-def test_the_doctor_names_the_command_that_grants_a_missing_permission(
+def test_status_names_the_command_that_grants_a_missing_permission(
     node: SecureNode, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     node.run("kafka-topics", "--create", "--topic", "closed")
@@ -77,15 +76,14 @@ def test_the_doctor_names_the_command_that_grants_a_missing_permission(
         f'sasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config={module} username="alice" password="secret";\n'
     )
     address = f"localhost:{node.port}"
-    run(["doctor", address, "--command-config", str(client_file), "--topic", "closed", "--json"])
-    last = json.loads(capsys.readouterr().out.splitlines()[-1])
-    assert last["what"] == "this client may not read or write topic closed"
-    granted = "--allow-principal User:alice --operation Read --operation Write --topic closed"
-    assert granted in last["advice"]
-    run(["doctor", address, "--command-config", str(client_file), "--group", "reports", "--json"])
-    last = json.loads(capsys.readouterr().out.splitlines()[-1])
-    assert last["what"] == "this client may not use group reports"
+    status = ["status", address, "--command-config", str(client_file)]
+    assert run([*status, "topic", "closed"]) == 1
+    error = capsys.readouterr().err
+    assert "this client may not read or write topic closed" in error
+    assert "--allow-principal User:alice --operation Read --operation Write --topic closed" in error
+    assert run([*status, "group", "reports"]) == 1
+    assert "this client may not consume with group reports" in capsys.readouterr().err
     write = ("--add", "--allow-principal", "User:alice", "--producer", "--topic", "closed")
     assert not node.run("kafka-acls", *write).code
-    assert run(["doctor", address, "--command-config", str(client_file), "--topic", "closed"]) == 0
+    assert run([*status, "topic", "closed"]) == 0
     assert "this client may write topic closed, but not read it" in capsys.readouterr().out

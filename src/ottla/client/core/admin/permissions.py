@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from ottla.client.core.call import ANYONE, COORDINATOR_RETRIABLE, Call, Coordinator, raise_error
+from ottla.client.core.call import ANYONE, Call, raise_error
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages.describe_cluster_request import DescribeClusterRequest
@@ -81,12 +81,13 @@ def _operations(bits: int) -> frozenset[Operation]:
 def check_group_permission(group: str) -> Call[None]:
     """Raise GROUP_AUTHORIZATION_FAILED if this client may not consume with a group.
 
-    The request is a heartbeat without a member, which has no effect.
+    The request is a heartbeat without a member, which has no effect. Any broker authorizes it. Looking up
+    the coordinator would create `__consumer_offsets`.
     """
     request = HeartbeatRequest(group_id=group, generation_id=-1)
-    return Call("heartbeat", Coordinator(group), request, _check_heartbeat)
+    return Call("heartbeat", ANYONE, request, _check_heartbeat)
 
 
 def _check_heartbeat(response: HeartbeatResponse) -> None:
-    if response.error_code in (ErrorCode.GROUP_AUTHORIZATION_FAILED, *COORDINATOR_RETRIABLE):
-        raise_error(response.error_code, retriable=COORDINATOR_RETRIABLE)
+    if response.error_code == ErrorCode.GROUP_AUTHORIZATION_FAILED:
+        raise_error(response.error_code)

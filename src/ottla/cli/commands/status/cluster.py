@@ -1,14 +1,17 @@
-"""`ottla cluster`: show the state of a cluster and its problems."""
+"""The nodes and partitions of a cluster and their problems, for `ottla status`."""
 
 from dataclasses import replace
-from functools import partial
 from typing import Any, Final
 
-import click
-
-from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
-from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, number_text, styled, suggestion_text, table
-from ottla.cli.toolkit.overview import Overview, view_options
+from ottla.cli.toolkit.output import (
+    EXIT_PROBLEMS,
+    SEVERITY_STYLES,
+    Screen,
+    number_text,
+    styled,
+    suggestion_text,
+    table,
+)
 from ottla.client.connecting.cluster import Cluster
 from ottla.overview import disks
 from ottla.overview.cluster.durability import BROKER_SETTING, TOPIC_SETTING, fetch_durability
@@ -25,24 +28,7 @@ _COUNTING_S: Final = 4
 _TITLES: Final = ("NODE", "ROLES", "ADDRESS", "STATE", "LEADS", "REPLICAS", "LAG", "METADATA LAG")
 
 
-@click.command()
-@cluster_options()
-@view_options
-def command(target: TargetCluster, **view: Any) -> int:
-    """Show the nodes of a cluster with their roles, leaders and lag, and the problems of the cluster.
-
-    The exit code is 3 if clients are refused or one more failure could stop them, and 1 if no broker is up.
-    The actions of kafka-cluster.sh, such as cluster-id, work too: see cluster-tool --help.
-    """
-
-    async def work(cluster: Cluster) -> int:
-        fetch = partial(_fetch, cluster, RemoteCopies(), DeadLetterTopics(cluster))
-        return await Overview(screen, as_json, _has_problems).show(fetch, **view)
-
-    return run_connected(target, work)
-
-
-async def _fetch(cluster: Cluster, copies: RemoteCopies, letters: DeadLetterTopics) -> ClusterState:
+async def fetch(cluster: Cluster, copies: RemoteCopies, letters: DeadLetterTopics) -> ClusterState:
     state = await fetch_cluster(cluster)
     responding = [node.id for node in state.brokers if node.alive and node.id not in state.silent_brokers]
     short = [disk for disk in await disks.fetch_disks(cluster, responding) if disk.is_short]
@@ -55,11 +41,11 @@ async def _fetch(cluster: Cluster, copies: RemoteCopies, letters: DeadLetterTopi
     )
 
 
-def _has_problems(state: ClusterState) -> bool:
-    return any(finding.severity is not Severity.UNTIDY for finding in findings(state))
+def exit_code(state: ClusterState) -> int:
+    return EXIT_PROBLEMS if any(finding.severity is not Severity.UNTIDY for finding in findings(state)) else 0
 
 
-def screen(state: ClusterState) -> Screen:
+def screen(state: ClusterState, *, has_other_problems: bool = False) -> Screen:
     """Return the lines of the overview."""
     topics = len({topic_partition.topic for topic_partition in state.partitions})
     lines: Screen = [
@@ -71,7 +57,7 @@ def screen(state: ClusterState) -> Screen:
     for finding in found:
         lines.append(styled("! ", SEVERITY_STYLES[finding.severity], finding.what))
         lines += [f"  {suggestion_text(finding.suggestion)}"] if finding.suggestion else []
-    if not found:
+    if not found and not has_other_problems:
         lines.append(styled("No problems found.", "green"))
     return lines
 

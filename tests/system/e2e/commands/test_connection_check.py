@@ -1,4 +1,4 @@
-"""`ottla doctor` reports why clients can't connect."""
+"""`ottla status` reports why clients can't connect."""
 
 import json
 import socket
@@ -16,8 +16,8 @@ from tests.support.waiting import wait_until
 
 
 def findings(capsys: pytest.CaptureFixture[str], address: str) -> tuple[int, list[dict[str, object]]]:
-    code = run(["doctor", address, "--json"])
-    return code, [json.loads(line) for line in capsys.readouterr().out.splitlines()]
+    code = run(["status", address, "--json"])
+    return code, json.loads(capsys.readouterr().out)["connection"]
 
 
 def serve_http(server: socket.socket) -> None:
@@ -32,10 +32,7 @@ def test_all_steps_succeed_for_a_reachable_node(capsys: pytest.CaptureFixture[st
     with broker() as kafka:
         code, found = findings(capsys, kafka.bootstrap)
     assert code == 0
-    assert [each["what"] for each in found[-2:]] == [
-        f"broker 1 is at {kafka.bootstrap}",
-        "controller 1 is active",
-    ]
+    assert found[-1]["what"] == f"broker 1 is at {kafka.bootstrap}"
 
 
 def test_the_port_of_a_controller_is_recognized(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -50,10 +47,10 @@ def test_an_unresolvable_advertised_address_is_reported(capsys: pytest.CaptureFi
     with broker(advertised_listeners="PLAINTEXT://no.such.host.invalid:9092") as kafka:
         code, found = findings(capsys, kafka.bootstrap)
     assert code == 1
-    assert found[-2]["what"] == (
+    assert found[-1]["what"] == (
         "broker 1 is at no.such.host.invalid:9092, but no.such.host.invalid can't be resolved"
     )
-    assert "advertised.listeners of broker 1" in str(found[-2]["advice"])
+    assert "advertised.listeners of broker 1" in str(found[-1]["advice"])
 
 
 def test_a_closed_port_is_reported(capsys: pytest.CaptureFixture[str]) -> None:
@@ -81,6 +78,6 @@ def test_a_dead_broker_is_not_taken_for_a_wrong_address(
         wait_until(lambda: "2 broker(s)" in str(findings(capsys, first)))
         cluster.nodes[2].kill()
         _, found = findings(capsys, first)
-    assert [each["advice"] for each in found if not each["well"]] == [
+    assert [each["advice"] for each in found if not each["ok"]] == [
         "Other brokers can be reached. Is broker 2 running, and is this its address?"
     ]

@@ -1,4 +1,4 @@
-"""`ottla explain` prints answers with commands that work."""
+"""`ottla status` prints answers with commands that work."""
 
 import asyncio
 import json
@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from ottla.cli.commands.explain import screen
+from ottla.cli.commands.status.explanations import screen
 from ottla.cli.main import run
 from ottla.cli.toolkit.output import render
 from ottla.client.blocking import Admin
@@ -54,13 +54,15 @@ def test_the_suggested_command_ends_a_hanging_transaction(
     topic, config = node.topic(), tmp_path / "my client.properties"
     config.write_text("client.id=operator")
     asyncio.run(hang_a_transaction(node.bootstrap, topic))
-    assert run(["explain", node.bootstrap, "--json", "--command-config", str(config)]) == 3
-    (found,) = (each for each in json.loads(capsys.readouterr().out) if each["severity"] == "bad")
+    assert run(["status", node.bootstrap, "--json", "--command-config", str(config)]) == 3
+    (found,) = (
+        each for each in json.loads(capsys.readouterr().out)["explanations"] if each["severity"] == "bad"
+    )
     assert found["cause"] == "transaction-hanging"
     words = shlex.split(found["next"][0]["command"])
     assert str(config) in words
     assert run(words[words.index("transactions") :]) == 0
-    assert run(["explain", "partition", f"{topic}-0", node.bootstrap]) == 0
+    assert run(["status", "topic", topic, node.bootstrap]) == 0
     assert "No open transaction holds them back." in capsys.readouterr().out
 
 
@@ -69,11 +71,12 @@ def test_a_group_may_be_called_like_an_address(node: Kafka, capsys: pytest.Captu
     node.produce(topic, b"waits")
     with Admin(bootstrap_servers=node.bootstrap) as admin:
         admin.alter_group_offsets("ward:7", {TopicPartition(topic, 0): 0})
-    assert run(["explain", "group", "ward:7", node.bootstrap]) == 0
+    assert run(["status", "group", "ward:7", node.bootstrap]) == 0
     assert run(["groups", "--bootstrap-server", node.bootstrap, "ward:7"]) == 0
     printed = capsys.readouterr().out
-    assert printed.startswith(
+    assert (
         "Why does the group ward:7 not advance?\n  It has no members, and 1 record waits.\n  Evidence:"
+        in printed
     )
 
 
@@ -81,7 +84,6 @@ def test_a_group_may_be_called_like_an_address(node: Kafka, capsys: pytest.Captu
     ("words", "code", "message"),
     [
         ("ward", 2, "Unexpected argument 'ward'."),
-        ("partition orders", 2, "such as orders-0."),
         ("group nobody", 1, "There is no group nobody, or you may not see it."),
         ("topic nothing", 1, "There is no topic nothing."),
     ],
@@ -89,17 +91,14 @@ def test_a_group_may_be_called_like_an_address(node: Kafka, capsys: pytest.Captu
 def test_a_mistake_gets_advice(
     node: Kafka, capsys: pytest.CaptureFixture[str], words: str, code: int, message: str
 ) -> None:
-    assert run(["explain", node.bootstrap, *words.split()]) == code
+    assert run(["status", node.bootstrap, *words.split()]) == code
     assert message in capsys.readouterr().err
 
 
-def test_subjects_and_partitions_are_completed(node: Kafka) -> None:
+def test_subjects_and_topics_are_completed(node: Kafka) -> None:
     topic = node.topic(2)
-    assert candidates(["ottla", "explain", ""]) == ["cluster", "group", "partition", "topic"]
-    assert candidates(["ottla", "explain", node.bootstrap, "partition", f"{topic}-"]) == [
-        f"{topic}-0",
-        f"{topic}-1",
-    ]
+    assert candidates(["ottla", "status", ""]) == ["group", "topic"]
+    assert candidates(["ottla", "status", node.bootstrap, "topic", topic]) == [topic]
 
 
 def test_a_client_id_cannot_control_the_terminal() -> None:
@@ -123,7 +122,6 @@ def test_a_name_that_looks_like_an_option_reaches_the_suggested_commands(
             "describe",
             *option("--transactional-id", name),
         ),
-        ("doctor", node.bootstrap, "--group", name),
     ):
         run(list(words))
         printed = "".join(capsys.readouterr())

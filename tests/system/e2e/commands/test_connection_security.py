@@ -1,4 +1,4 @@
-"""`ottla doctor` explains why a client can't log in, or may not use a topic."""
+"""`ottla status` explains why a client can't log in."""
 
 import json
 import time
@@ -22,25 +22,25 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Secured]:
         yield running
 
 
-class Doctor:
+class Status:
     """Runs the command with a client's configuration."""
 
     def __init__(self, node: Secured, directory: Path, capsys: pytest.CaptureFixture[str]) -> None:
         self._node, self._file, self._capsys = node, directory / "client.properties", capsys
 
-    def findings(self, address: str, *options: str, **properties: str) -> list[tuple[str, str]]:
+    def findings(self, address: str, **properties: str) -> list[tuple[str, str]]:
         """Return what is wrong, with the advice."""
-        found = self._run(address, *options, **properties)
-        return [(each["what"], each["advice"]) for each in found if not each["well"]]
+        found = self._run(address, **properties)
+        return [(each["what"], each["advice"]) for each in found if not each["ok"]]
 
-    def successes(self, address: str, *options: str, **properties: str) -> list[str]:
-        return [each["what"] for each in self._run(address, *options, **properties) if each["well"]]
+    def successes(self, address: str, **properties: str) -> list[str]:
+        return [each["what"] for each in self._run(address, **properties) if each["ok"]]
 
-    def _run(self, address: str, *options: str, **properties: str) -> list[dict[str, str]]:
+    def _run(self, address: str, **properties: str) -> list[dict[str, str]]:
         lines = [f"{name.replace('_', '.')}={value}\n" for name, value in properties.items()]
         self._file.write_text("".join(lines))
-        run(["doctor", address, "--command-config", str(self._file), "--json", *options])
-        return [json.loads(line) for line in self._capsys.readouterr().out.splitlines()]
+        run(["status", address, "--command-config", str(self._file), "--json"])
+        return list(json.loads(self._capsys.readouterr().out)["connection"])
 
     def with_user(self, password: str = "secret", mechanism: str = "SCRAM-SHA-256") -> dict[str, str]:
         module = "org.apache.kafka.common.security.scram.ScramLoginModule required"
@@ -53,35 +53,35 @@ class Doctor:
 
 
 @pytest.fixture
-def doctor(node: Secured, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Doctor:
-    return Doctor(node, tmp_path, capsys)
+def status(node: Secured, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Status:
+    return Status(node, tmp_path, capsys)
 
 
-def test_a_client_with_the_right_password_has_no_problem(node: Secured, doctor: Doctor) -> None:
-    assert doctor.findings(node.sasl, **doctor.with_user()) == []
+def test_a_client_with_the_right_password_has_no_problem(node: Secured, status: Status) -> None:
+    assert status.findings(node.sasl, **status.with_user()) == []
 
 
-def test_a_wrong_password_is_explained(node: Secured, doctor: Doctor) -> None:
-    [(_, advice)] = doctor.findings(node.sasl, **doctor.with_user(password="wrong"))
+def test_a_wrong_password_is_explained(node: Secured, status: Status) -> None:
+    [(_, advice)] = status.findings(node.sasl, **status.with_user(password="wrong"))
     assert advice.startswith("The user name or the password is wrong, or the user has no password for")
 
 
-def test_a_missing_login_is_explained(node: Secured, doctor: Doctor) -> None:
+def test_a_missing_login_is_explained(node: Secured, status: Status) -> None:
     trust = str(node.certificates.authority)
-    [(what, advice)] = doctor.findings(node.sasl, security_protocol="SSL", ssl_truststore_location=trust)
+    [(what, advice)] = status.findings(node.sasl, security_protocol="SSL", ssl_truststore_location=trust)
     assert what == "it requires a login"
     assert advice.startswith(
         "Set security.protocol=SASL_SSL, and sasl.mechanism to one of: PLAIN, SCRAM-SHA-256"
     )
 
 
-def test_an_unknown_authority_is_explained(node: Secured, doctor: Doctor) -> None:
-    [(what, advice)] = doctor.findings(node.sasl, security_protocol="SSL")
+def test_an_unknown_authority_is_explained(node: Secured, status: Status) -> None:
+    [(what, advice)] = status.findings(node.sasl, security_protocol="SSL")
     assert "is not trusted" in what
     assert advice == "Set ssl.truststore.location to the certificate of the authority that signed it."
 
 
-def test_an_expired_certificate_is_explained(doctor: Doctor, tmp_path: Path) -> None:
+def test_an_expired_certificate_is_explained(status: Status, tmp_path: Path) -> None:
     authority = Authority.create(int(time.time() * 1000))
     trust, expired = tmp_path / "authority.pem", tmp_path / "node.pem"
     trust.write_bytes(authority.certificate)
@@ -94,34 +94,29 @@ def test_an_expired_certificate_is_explained(doctor: Doctor, tmp_path: Path) -> 
         f"ssl.keystore.location={expired}",
     ]
     with ottla_node(tmp_path, port=plain, overrides=overrides):
-        [(what, advice)] = doctor.findings(
+        [(what, advice)] = status.findings(
             f"127.0.0.1:{tls}", security_protocol="SSL", ssl_truststore_location=str(trust)
         )
     assert "certificate has expired" in what
     assert advice.startswith("Create a new certificate for the node")
 
 
-def test_a_missing_client_certificate_is_explained(node: Secured, doctor: Doctor) -> None:
+def test_a_missing_client_certificate_is_explained(node: Secured, status: Status) -> None:
     trust = str(node.certificates.authority)
-    [(what, advice)] = doctor.findings(node.tls, security_protocol="SSL", ssl_truststore_location=trust)
+    [(what, advice)] = status.findings(node.tls, security_protocol="SSL", ssl_truststore_location=trust)
     assert what == "it uses TLS, but refuses this client without a certificate"
     assert "ssl.keystore.location" in advice
 
 
-def test_a_missing_encryption_is_explained(node: Secured, doctor: Doctor) -> None:
-    assert doctor.findings(node.sasl)[0][0] == "it uses TLS"
+def test_a_missing_encryption_is_explained(node: Secured, status: Status) -> None:
+    assert status.findings(node.sasl)[0][0] == "it uses TLS"
 
 
-def test_the_doctor_says_who_the_client_is(node: Secured, doctor: Doctor) -> None:
-    assert "it accepts the client as User:ana" in doctor.successes(node.sasl, **doctor.with_user())
+def test_the_check_says_who_the_client_is(node: Secured, status: Status) -> None:
+    assert "it accepts the client as User:ana" in status.successes(node.sasl, **status.with_user())
     certificate = {
         "security_protocol": "SSL",
         "ssl_truststore_location": str(node.certificates.authority),
         "ssl_keystore_location": str(node.certificates.client),
     }
-    assert "it accepts the client as User:CN=client" in doctor.successes(node.tls, **certificate)
-
-
-def test_a_client_may_use_any_group_without_permissions(node: Secured, doctor: Doctor) -> None:
-    found = doctor.successes(node.sasl, "--group", "reports", **doctor.with_user())
-    assert found[-1] == "this client may use group reports"
+    assert "it accepts the client as User:CN=client" in status.successes(node.tls, **certificate)

@@ -1,0 +1,74 @@
+"""The first step of `ottla status`: finds out why a client can't connect."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+import click
+
+from ottla.cli.shared.client_properties import ClientProperties
+from ottla.cli.toolkit.addresses import TargetCluster
+from ottla.cli.toolkit.output import Screen, styled
+from ottla.client.diagnostics.diagnosis import ConnectionCheck, StepResult, check_connection
+from ottla.config.config_exception import ConfigException
+from ottla.net.sasl.jaas import parse_jaas
+from ottla.ottla_command import with_runnable_commands
+from ottla.server.config.definitions import BROKER
+from ottla.server.config.misspelt import similar
+
+_OWN_KEYS: Final = ("bootstrap.servers", "sasl.jaas.config", "sasl.mechanism", "security.protocol")
+"""Settings that only clients have. Clients share all other TLS and SASL settings with nodes."""
+_SECURITY: Final = "org.apache.kafka.common.security"
+_MODULES: Final = {
+    "PLAIN": f"{_SECURITY}.plain.PlainLoginModule",
+    "SCRAM-SHA-256": f"{_SECURITY}.scram.ScramLoginModule",
+    "SCRAM-SHA-512": f"{_SECURITY}.scram.ScramLoginModule",
+    "OAUTHBEARER": f"{_SECURITY}.oauthbearer.OAuthBearerLoginModule",
+}
+"""The login module that Java clients need for a mechanism."""
+
+
+async def check(target: TargetCluster) -> ConnectionCheck:
+    """Check the client's settings and its connections. Raises ClickException if a setting is invalid."""
+    properties = target.properties()
+    try:
+        check_client_properties(properties)
+        settings = ClientProperties(properties).settings("ottla-cli")
+    except ConfigException as error:
+        raise click.ClickException(f"{target.command_config or 'KAFKA_*'}: {error.sentence}") from None
+    try:
+        addresses = replace(settings, bootstrap_servers=target.bootstrap.strip(",")).addresses
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
+    return await check_connection(addresses, settings)
+
+
+def screen(steps: Iterable[StepResult]) -> Screen:
+    lines: Screen = []
+    for step in steps:
+        mark, style = ("ok", "green") if step.succeeded else ("no", "red")
+        lines.append(styled(mark, style, f"  {step.what}"))
+        if step.advice:
+            lines.append(f"    {with_runnable_commands(step.advice)}")
+    return lines
+
+
+def step_json(step: StepResult) -> dict[str, Any]:
+    return {"ok": step.succeeded, "what": step.what, "advice": with_runnable_commands(step.advice)}
+
+
+def check_client_properties(given: Mapping[str, str]) -> None:
+    """Raise ConfigException if a setting is misspelt, or if Java clients can't use the login module."""
+    known = {*_OWN_KEYS, *[name for name in BROKER.names() if name.startswith(("sasl.", "ssl."))]}
+    for name in given:
+        meant = None if name in known else similar(name, known)
+        if meant is not None:
+            raise ConfigException(f"Did you mean {meant} by {name}?")
+    needed = _MODULES.get(given.get("sasl.mechanism", ""))
+    if needed is None or "sasl.jaas.config" not in given:
+        return
+    module = parse_jaas(given["sasl.jaas.config"]).name
+    if module != needed:
+        raise ConfigException(
+            f"sasl.jaas.config has the login module {module}, but {given['sasl.mechanism']} needs {needed}."
+        )

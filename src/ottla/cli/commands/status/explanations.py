@@ -1,0 +1,59 @@
+"""Explanations as text and as JSON, for `ottla status`."""
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+from ottla.cli.toolkit.output import SEVERITY_STYLES, Screen, styled, wrapped
+from ottla.ottla_command import ottla_command
+from ottla.overview.explanations.explanation import Explanation
+
+_SHOWN_MAX: Final = 20
+
+
+def screen(explanations: Sequence[Explanation], config: str | None = None) -> Screen:
+    """Return the lines of the first explanations. Suggested commands get `config` as `--command-config`."""
+    lines: Screen = []
+    for explanation in explanations[:_SHOWN_MAX]:
+        lines += ["", *_lines(explanation, config)]
+    if len(explanations) > _SHOWN_MAX:
+        lines += ["", f"{len(explanations) - _SHOWN_MAX} more explanations are left out. --json prints all."]
+    return lines
+
+
+def _lines(explanation: Explanation, config: str | None) -> Screen:
+    style = f"bold {SEVERITY_STYLES[explanation.severity]}"
+    lines: Screen = [styled(line, style) for line in wrapped(explanation.question, "")]
+    lines += [*wrapped(explanation.answer, "  "), styled("  Evidence:", "dim")]
+    for fact in explanation.evidence:
+        lines += wrapped(fact, "    - ")
+    lines.append(styled("  Next:", "dim"))
+    for text, command in explanation.suggestions:
+        lines += wrapped(text, "    - ")
+        if command:
+            lines.append(styled(f"        {_command_text(command, config)}", "bold"))
+    return lines
+
+
+def as_json(explanations: Sequence[Explanation], config: str | None) -> Any:
+    return [
+        {
+            "cause": explanation.cause,
+            "severity": "ok" if explanation.severity is None else explanation.severity.name.lower(),
+            "question": explanation.question,
+            "answer": explanation.answer,
+            "evidence": explanation.evidence,
+            "next": [
+                {"text": text, "command": _command_text(command, config) if command else None}
+                for text, command in explanation.suggestions
+            ],
+        }
+        for explanation in explanations
+    ]
+
+
+def _command_text(words: tuple[str, ...], config: str | None) -> str:
+    """Return a suggested command, with `--command-config` before any subcommand of a Kafka tool."""
+    if config is None:
+        return ottla_command(*words)
+    at = words.index("--bootstrap-server") if "--bootstrap-server" in words else len(words)
+    return ottla_command(*words[:at], "--command-config", config, *words[at:])

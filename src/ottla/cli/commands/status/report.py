@@ -1,0 +1,56 @@
+"""Prints the report of `ottla status`: a failed connection check, the state, and the explanations."""
+
+import asyncio
+import json
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from ottla.cli.commands.status import connection, explanations
+from ottla.cli.toolkit.cluster_access import TargetCluster, run_connected
+from ottla.cli.toolkit.output import EXIT_PROBLEMS, EXIT_UNKNOWN, Screen, render
+from ottla.cli.toolkit.overview import Overview
+from ottla.client.connecting.cluster import Cluster
+from ottla.overview.explanations.explanation import Explanation
+
+
+class Report(NamedTuple):
+    """The status of a cluster, a group or a topic. `lines` has its state as text, `fields` as JSON."""
+
+    lines: Screen
+    fields: Mapping[str, Any]
+    explanations: Sequence[Explanation]
+    exit_code: int
+
+
+def show_report(
+    target: TargetCluster, reports_of: Callable[[Cluster], AsyncIterator[Report]], view: dict[str, Any]
+) -> int:
+    """Check the connection, print one report or watch them, and return the exit code."""
+    check = asyncio.run(connection.check(target))
+    steps = {"connection": [connection.step_json(step) for step in check.steps]}
+    if not check.succeeded and not view["as_json"]:
+        print(render([*connection.screen(check.steps), ""]), flush=True)
+    if not check.is_reachable:
+        if view["as_json"]:
+            print(json.dumps(steps, indent=2))
+        return EXIT_UNKNOWN
+
+    def screen(report: Report) -> Screen:
+        return [*report.lines, *explanations.screen(report.explanations, target.command_config)]
+
+    def as_json(report: Report) -> dict[str, Any]:
+        explained = explanations.as_json(report.explanations, target.command_config)
+        return {**steps, **report.fields, "explanations": explained}
+
+    overview = Overview(
+        screen,
+        as_json,
+        has_problems=lambda report: report.exit_code == EXIT_PROBLEMS,
+        is_unknown=lambda report: report.exit_code == EXIT_UNKNOWN or not check.succeeded,
+    )
+
+    async def work(cluster: Cluster) -> int:
+        reports = reports_of(cluster)
+        return await overview.show(lambda: anext(reports), **view)
+
+    return run_connected(target, work)

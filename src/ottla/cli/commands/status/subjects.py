@@ -1,0 +1,89 @@
+"""The reports about a cluster, a group and a topic. Each generator yields a current report on demand."""
+
+from collections.abc import AsyncIterator, Iterable, Iterator
+from contextlib import contextmanager
+
+from ottla.cli.commands.status import cluster as nodes
+from ottla.cli.commands.status import connection
+from ottla.cli.commands.status.report import Report
+from ottla.cli.commands.topics import show as topics
+from ottla.cli.toolkit.output import EXIT_PROBLEMS
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.diagnostics.diagnosis import StepResult, check_group, check_topic
+from ottla.ottla_command import with_runnable_commands
+from ottla.overview.brokers import FAILURES
+from ottla.overview.dead_letters import DeadLetterTopics
+from ottla.overview.explanations.explanation import Explanation
+from ottla.overview.explanations.questions import explain_cluster, explain_group, explain_topic
+from ottla.overview.findings import NotFound, Severity, Suggestion
+from ottla.overview.tiering.copies import RemoteCopies
+from ottla.overview.topics import fetch_topics
+from ottla.protocol.errors import AuthorizationFailed
+
+
+async def cluster_reports(cluster: Cluster) -> AsyncIterator[Report]:
+    """Report on the cluster. Applications don't change the exit code, because rolling restarts wait for 0."""
+    copies = RemoteCopies()
+    letters = DeadLetterTopics(cluster)
+    while True:
+        state = await nodes.fetch(cluster, copies, letters)
+        explanations: list[Explanation] = []
+        failure = None
+        try:
+            explanations = await explain_cluster(cluster)
+        except FAILURES as error:
+            failure = f"Groups and transactions could not be checked: {error}"
+        lines = nodes.screen(state, has_other_problems=bool(explanations or failure))
+        hanging = (explanation for explanation in explanations if explanation.cause == "transaction-hanging")
+        yield Report(
+            lines=[*lines, failure] if failure else lines,
+            fields=nodes.as_json(state) | {"explanationsError": failure},
+            explanations=explanations,
+            exit_code=_exit_code(hanging) or nodes.exit_code(state),
+        )
+
+
+async def group_reports(cluster: Cluster, name: str) -> AsyncIterator[Report]:
+    """Report on a group. It needs only `Describe` on the group."""
+    access = await check_group(cluster, name)
+    while True:
+        with _naming_missing_permission(access):
+            explanations = await explain_group(cluster, name)
+        yield Report(
+            lines=connection.screen([access]),
+            fields={"access": connection.step_json(access)},
+            explanations=explanations,
+            exit_code=_exit_code(explanations),
+        )
+
+
+async def topic_reports(cluster: Cluster, name: str) -> AsyncIterator[Report]:
+    """Report on a topic. It needs only `Describe` on the topic. Its groups don't change the exit code."""
+    access = await check_topic(cluster, name)
+    while True:
+        with _naming_missing_permission(access):
+            explanations = await explain_topic(cluster, name)
+        state = await fetch_topics(cluster, name)
+        yield Report(
+            lines=[*connection.screen([access]), "", *topics.screen(state)],
+            fields={"access": connection.step_json(access), "partitions": topics.as_json(state)[name]},
+            explanations=explanations,
+            exit_code=_exit_code(found for found in explanations if not found.is_about_groups),
+        )
+
+
+@contextmanager
+def _naming_missing_permission(access: StepResult) -> Iterator[None]:
+    """Add the command that grants access to the error about a group or topic that the user can't see."""
+    try:
+        yield
+    except (NotFound, AuthorizationFailed) as error:
+        if not access.advice:
+            raise
+        grant = Suggestion(with_runnable_commands(access.advice))
+        raise NotFound(f"{error} Note that {access.what}.", grant) from None
+
+
+def _exit_code(explanations: Iterable[Explanation]) -> int:
+    severities = {explanation.severity for explanation in explanations}
+    return EXIT_PROBLEMS if severities & {Severity.BAD, Severity.RISKY} else 0
