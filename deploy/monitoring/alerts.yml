@@ -321,7 +321,7 @@ groups:
             {{ if $labels.offset -}}
             Later records of its key or its partition wait too. Correct the cause, and the reader goes on. If the
             reader has a dead-letter topic, you can skip the record instead. Use the console, or run
-            `ottla readers skip '{{ reReplaceAll "'" "'\\''" $labels.reader }}'
+            `ottla groups skip '{{ reReplaceAll "'" "'\\''" $labels.reader }}'
             --at={{ $labels.topic }}-{{ $labels.partition }}{{ if ne $labels.offset "-1" }}@{{ $labels.offset }}{{ end }}`.
             {{- else -}}
             It has work, and makes no progress. For a connector, `ottla connect` says what it waits for. For a

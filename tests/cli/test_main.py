@@ -34,6 +34,11 @@ def test_other_words_for_diagnosis_lead_to_status(word: str, capsys: pytest.Capt
     assert "ottla status?" in capsys.readouterr().err
 
 
+def test_the_word_consume_leads_to_tail(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["consume", "vitals"]) == 2
+    assert "ottla tail?" in capsys.readouterr().err
+
+
 def test_the_help_leaves_out_the_commands_of_the_image(capsys: pytest.CaptureFixture[str]) -> None:
     run(["--help"])
     listed = {line.split()[0] for line in capsys.readouterr().out.splitlines() if line}

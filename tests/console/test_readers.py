@@ -67,7 +67,7 @@ def test_pages_and_commands_name_the_offset_and_the_class_of_the_error(
 ) -> None:
     paths = ("/", f"/groups/{blocked.topic}", f"/readers/{blocked.reader}")
     texts = [visitor.get(path).text for path in paths]
-    for words in (["readers"], ["groups"], ["status", "group", blocked.topic]):
+    for words in (["groups"], ["status", "group", blocked.topic]):
         run([*words, kafka.bootstrap])
         texts.append(capsys.readouterr().out)
     for text in texts:
@@ -81,8 +81,8 @@ def test_pages_and_commands_name_the_offset_and_the_class_of_the_error(
 def test_the_suggested_command_skips_the_record(
     blocked: Blocked, kafka: Kafka, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert run(["readers", blocked.reader, kafka.bootstrap]) == 3
-    [command] = re.findall(r"ottla (readers skip .*)", capsys.readouterr().out)
+    assert run(["groups", blocked.topic, kafka.bootstrap]) == 0
+    [command] = re.findall(r"ottla (groups skip .*)", capsys.readouterr().out)
     assert run([*shlex.split(command), "--yes", "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["id"] == "0@0"
     wait_until(lambda: blocked.handled, equals=[0, 2])
@@ -91,11 +91,39 @@ def test_the_suggested_command_skips_the_record(
 def test_the_command_says_whether_the_reader_has_finished_the_records_that_it_sends_again(
     blocked: Blocked, kafka: Kafka, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    send = ["readers", "send-again", blocked.reader, kafka.bootstrap, "--topic", blocked.topic, "--yes"]
+    send = ["groups", "reprocess", blocked.topic, kafka.bootstrap, "--topic", blocked.topic, "--yes"]
     assert run([*send, "--partition=0", "--offsets=1", "--timeout=0.5"]) == 3
     assert "has finished no message yet" in capsys.readouterr().out
-    assert run(["readers", "cancel", blocked.reader, kafka.bootstrap]) == 0
+    run(["groups", kafka.bootstrap])
+    assert re.search(f"reprocess +{blocked.topic}-0@1 +requested", capsys.readouterr().out)
+    assert run(["groups", "cancel", blocked.topic, kafka.bootstrap]) == 0
     assert capsys.readouterr().out == "Requests cancelled: 1.\n"
+
+
+def test_a_group_that_does_not_exist_now_takes_requests_and_shows_them(
+    kafka: Kafka, capsys: pytest.CaptureFixture[str]
+) -> None:
+    topic = kafka.topic(1)
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        producer.send(topic, b"72")
+    with (
+        Consumer(topic, bootstrap_servers=kafka.bootstrap, group_id=topic) as consumer,
+        ThreadPoolExecutor() as pool,
+    ):
+        pool.submit(consumer.process, lambda _: None, dead_letter_topic=f"{topic}.failed")
+        try:
+            wait_until(lambda: run(["groups", "cancel", topic, kafka.bootstrap]) == 0)
+        finally:
+            consumer.stop()
+    run(["groups", "delete", topic, kafka.bootstrap, "--yes"])
+    target = [topic, kafka.bootstrap, "--yes", "--timeout=0"]
+    assert run(["groups", "skip", *target, f"--at={topic}-0@0"]) == 3
+    assert run(["groups", "reprocess", *target, f"--topic={topic}", "--since=1h"]) == 3
+    for name in ([], [topic]):
+        capsys.readouterr()
+        run(["groups", *name, kafka.bootstrap, "--json"])
+        group = json.loads(capsys.readouterr().out)[topic]
+        assert (group["state"], len(group["skips"]), len(group["reprocessing"])) == ("Dead", 1, 1)
 
 
 def audited(kafka: Kafka, topic: str) -> list[dict[str, Any]]:
@@ -114,10 +142,10 @@ def audited(kafka: Kafka, topic: str) -> list[dict[str, Any]]:
 def test_each_command_leaves_an_audit_entry(blocked: Blocked, kafka: Kafka, has_audit_topic: bool) -> None:
     topic = kafka.topic(1) if has_audit_topic else f"{blocked.topic}.failed.replay-state"
     target = [blocked.reader, kafka.bootstrap, *([f"--audit-topic={topic}"] if has_audit_topic else [])]
-    run(["readers", "skip", *target, f"--at={blocked.topic}-0@1", "--yes", "--timeout=0"])
+    run(["groups", "skip", *target, f"--at={blocked.topic}-0@1", "--yes", "--timeout=0"])
     offsets = [f"--topic={blocked.topic}", "--partition=0", "--offsets=0"]
-    run(["readers", "send-again", *target, *offsets, "--yes", "--timeout=0"])
-    run(["readers", "cancel", *target])
+    run(["groups", "reprocess", *target, *offsets, "--yes", "--timeout=0"])
+    run(["groups", "cancel", *target])
     skip, send, cancel = audited(kafka, topic)
     assert (skip["action"], skip["origin"]) == ("reader.skip", f"{blocked.topic}-0@1")
     assert (send["action"], send["topic"], send["ranges"]) == ("reader.send-again", blocked.topic, ["0@0"])
@@ -125,7 +153,7 @@ def test_each_command_leaves_an_audit_entry(blocked: Blocked, kafka: Kafka, has_
 
 
 def test_a_command_that_cannot_store_its_audit_entry_requests_nothing(blocked: Blocked, kafka: Kafka) -> None:
-    skip = ["readers", "skip", blocked.reader, kafka.bootstrap, f"--at={blocked.topic}-0@1", "--yes"]
+    skip = ["groups", "skip", blocked.reader, kafka.bootstrap, f"--at={blocked.topic}-0@1", "--yes"]
     assert run([*skip, "--audit-topic=missing"]) == 1
     assert blocked.handled == [0]
 

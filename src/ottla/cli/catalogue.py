@@ -6,7 +6,7 @@ from typing import Final
 
 COMMANDS_BY_TASK: Final = {
     "Run": ("start", "console", "registry"),
-    "Work with data": ("topics", "produce", "tail", "schemas", "connect", "dead-letters", "readers"),
+    "Work with data": ("topics", "produce", "tail", "schemas", "connect", "dead-letters"),
     "Inspect and diagnose": ("status", "groups", "transactions"),
     "Operate": ("may-stop", "rebalance", "decommission", "backup", "restore", "standby"),
     "Set up": ("apply", "export", "certificates", "completion", "help"),
@@ -17,8 +17,14 @@ Each name has a module in `commands/`, whose `command` is a click command.
 """
 HIDDEN_COMMANDS: Final = ("container", "health")
 """Commands that the image runs. The help does not list them."""
-STATUS_SYNONYMS: Final = ("cluster", "doctor", "explain")
-"""Words that are no commands, and whose error points to `status`."""
+SYNONYMS: Final = {
+    "cluster": "status",
+    "doctor": "status",
+    "explain": "status",
+    "readers": "groups",
+    "consume": "tail",
+}
+"""Words that are no commands, each with the command that its error points to."""
 OWN_MODULES: Final = {
     name: f"ottla.cli.commands.{name.replace('-', '_')}"
     for names in (*COMMANDS_BY_TASK.values(), HIDDEN_COMMANDS)

@@ -9,7 +9,7 @@ from ottla.cli.catalogue import (
     COMMANDS_BY_TASK,
     HIDDEN_COMMANDS,
     OWN_MODULES,
-    STATUS_SYNONYMS,
+    SYNONYMS,
     TOOL_MODULES,
     summary,
 )
@@ -27,8 +27,8 @@ class _Root(click.Group):
         from difflib import get_close_matches
 
         similar = get_close_matches(cmd_name, OWN_MODULES | TOOL_MODULES, n=1)
-        if cmd_name in STATUS_SYNONYMS:
-            similar = ["status"]
+        if cmd_name in SYNONYMS:
+            similar = [SYNONYMS[cmd_name]]
         if similar and not ctx.resilient_parsing:
             ctx.fail(f"No such command {cmd_name!r}. Did you mean {ctx.command_path} {similar[0]}?")
         return None

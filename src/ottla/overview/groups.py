@@ -136,13 +136,17 @@ async def fetch_groups(cluster: Cluster, name: str | None, *, missing_ok: bool =
     if name is not None and not found:
         if gap is not None or not missing_ok:
             raise _not_found(name, gap, cluster.address)
-        listing = GroupListing(name, "", GroupType.CLASSIC, GroupState.EMPTY)
-        return GroupsState([GroupProgress(listing, (), {})], is_one=True, now_ms=wall_ms(), brokers=brokers)
+        return GroupsState([missing_group(name)], is_one=True, now_ms=wall_ms(), brokers=brokers)
     groups = await _with_offsets(cluster, brokers, [_within_topics(view, group) for group in found])
     now_ms = wall_ms()
     if name is not None:
         groups = [await with_delays(cluster, brokers, group, now_ms) for group in groups]
     return GroupsState(groups, name is not None, now_ms, gap, brokers)
+
+
+def missing_group(name: str) -> GroupProgress:
+    """Describe a group that does not exist. Kafka calls its state Dead."""
+    return GroupProgress(GroupListing(name, "", GroupType.UNKNOWN, GroupState.DEAD), (), {})
 
 
 async def _groups_or_none(cluster: Cluster, node: int, name: str | None) -> list[CoordinatedGroup] | None:

@@ -169,13 +169,13 @@ async def plan_resend(
     cluster = readers.cluster
     await readers.refresh()
     readers.states_of(reader)
-    (group,) = (await fetch_groups(cluster, group_of(reader))).groups
-    if topic not in group.topics:
+    (group,) = (await fetch_groups(cluster, group_of(reader), missing_ok=True)).groups
+    if group.topics and topic not in group.topics:
         text = Text(
             "{reader} does not read {topic}. Its topics are: {topics}.",
             reader=reader,
             topic=topic,
-            topics=listed(group.topics) or Text("none"),
+            topics=listed(group.topics),
         )
         raise NotFound(text)
     view = await cluster.refresh([topic])

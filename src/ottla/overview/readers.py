@@ -95,6 +95,17 @@ class Readers:
         names = {name for states in self._topics.values() for name in states.entries.of(Registration)}
         return sorted(name for name in names if not name.startswith(reader_name("source", "")))
 
+    def resolve(self, name: str) -> str:
+        """Return the reader for a group id. Any other name, such as `sink:lab`, is returned unchanged.
+
+        If a group id has served several kinds of reader, the one that has started last counts.
+        """
+        names = self.names()
+        of_group = [reader for reader in names if group_of(reader) == name]
+        if name in names or not of_group:
+            return name
+        return max(of_group, key=lambda reader: self.states_of(reader).entries.of(Registration)[reader].at_ms)
+
     def states_of(self, reader: str) -> States:
         """Return the state topic that a reader has used last. Raises NotFound."""
         if reader not in self.names():
@@ -123,6 +134,9 @@ class Readers:
     def skips(self, reader: str) -> list[SkipRequest]:
         """Return the skips that a reader still follows."""
         return self.states_of(reader).entries.skips(reader)
+
+    def has_open_requests(self, reader: str) -> bool:
+        return bool(self.skips(reader)) or any(status.is_open for status in self.resends(reader))
 
     def resends(self, reader: str | None = None) -> list[ResendStatus]:
         """Return the open and the recent requests to one reader or to all, newest first."""
@@ -187,6 +201,6 @@ def wait_finding(report: WaitReport, bootstrap: str) -> Finding:
     position = position_text(record.partition, record.offset)
     skip = Suggestion(
         Text("Correct the cause, and the reader goes on. To make the message a dead letter instead:"),
-        ("readers", "skip", report.reader, f"--at={position}", "--bootstrap-server", bootstrap),
+        ("groups", "skip", report.reader, f"--at={position}", "--bootstrap-server", bootstrap),
     )
     return Finding(Severity.BAD if record.stalls_partition else Severity.RISKY, wait_text(report), skip)

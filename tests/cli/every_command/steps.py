@@ -147,12 +147,12 @@ TRANSACTIONS = [
 ]
 
 READERS = [
-    Step("readers show $B [--json]", "ConnectionError", code=3, waits=True),
-    Step("readers skip group:ward $B --at notes-0@0 --yes", "dead letter 0@0"),
-    Step("readers show $B", "notes-0@1", code=3, waits=True),
-    Step("readers skip group:ward $B --at notes-0@1 --yes --json", '"skipped": true'),
-    Step("readers send-again group:ward $B --topic notes --partition 0 --offsets 2 --yes [--json]", "notes"),
-    Step("readers cancel group:ward $B [--json]", "cancelled"),
+    Step("groups show $B [--json]", "ConnectionError", waits=True),
+    Step("groups skip ward $B --at notes-0@0 --yes", "dead letter 0@0"),
+    Step("groups show $B", "notes-0@1", waits=True),
+    Step("groups skip ward $B --at notes-0@1 --yes --json", '"skipped": true'),
+    Step("groups reprocess ward $B --topic notes --partition 0 --offsets 2 --yes [--json]", "notes"),
+    Step("groups cancel ward $B [--json]", "cancelled"),
     Step("dead-letters show $B [--json]", "group:ward", code=3),
     Step("dead-letters show failed $B [--json]", "0@1", code=3),
     Step("dead-letters discard failed $B --id 0@0 --yes", "Discarded: 1"),

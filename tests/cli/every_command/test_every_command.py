@@ -53,7 +53,7 @@ def test_each_command_and_subcommand_has_a_step(capsys: pytest.CaptureFixture[st
         form for name in OWN_MODULES for form in own_forms([name], import_module(OWN_MODULES[name]).command)
     ]
     forms += [form for name in TOOL_MODULES for form in tool_forms(name, capsys)]
-    assert ["readers", "skip", "--json"] in forms
+    assert ["groups", "skip", "--json"] in forms
     assert ["transactions-tool", "find-hanging"] in forms
     assert [" ".join(form) for form in forms if not any(has_form(words, form) for words in lines)] == []
 

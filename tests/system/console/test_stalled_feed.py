@@ -52,7 +52,7 @@ def test_an_operator_moves_a_blocked_feed_on_from_the_console(page: Page, tmp_pa
         )
         command = [sys.executable, "-m", "ottla", "connect", "--connect", deployment.worker.url]
         shown = subprocess.run(command, capture_output=True, text=True, check=False)
-        skip = f"readers skip sink:lab --at=adt-0@1 --bootstrap-server {deployment.node.bootstrap}"
+        skip = f"groups skip sink:lab --at=adt-0@1 --bootstrap-server {deployment.node.bootstrap}"
         assert (shown.returncode, skip in shown.stdout) == (3, True)
 
         page.goto(visitor.url)

@@ -92,7 +92,7 @@ def _task_notes(task: Json) -> Iterator[str]:
 def _skip_hint(connector: str, record: Json, brokers: str) -> str:
     position = f"{record['topic']}-{record['partition']}@{record['offset']}"
     reader = reader_name("sink", connector)
-    command = ottla_command("readers", "skip", reader, f"--at={position}", "--bootstrap-server", brokers)
+    command = ottla_command("groups", "skip", reader, f"--at={position}", "--bootstrap-server", brokers)
     return f"  If the sink has a dead-letter topic, you can skip that record: {command}"
 
 

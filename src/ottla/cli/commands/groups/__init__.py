@@ -1,11 +1,12 @@
-"""`ottla groups`: show consumer lag, reset offsets, or delete a group."""
+"""`ottla groups`: show consumer lag, reset offsets, and skip or reprocess records."""
 
 from ottla.cli.commands.groups.changes import delete, reset_offsets
+from ottla.cli.commands.groups.requests import cancel, reprocess, skip
 from ottla.cli.commands.groups.show import describe, list_groups, show_any
 from ottla.cli.toolkit.default_group import DefaultGroup
 
 command = DefaultGroup(
-    commands=[show_any, list_groups, describe, reset_offsets, delete],
+    commands=[show_any, list_groups, describe, reset_offsets, skip, reprocess, cancel, delete],
     help="Show and change groups. Without COMMAND, list all groups or describe GROUP.\n\n"
     "With --list, this is kafka-groups.sh: see groups-tool --help.",
 )

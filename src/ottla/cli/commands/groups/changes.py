@@ -19,11 +19,11 @@ from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_time
 from ottla.overview.topics import fetch_topics
 
-_group_options = cluster_options("GROUP", complete_groups, is_change=True)
+group_options = cluster_options("GROUP", complete_groups, is_change=True)
 
 
 @click.command("reset-offsets")
-@_group_options
+@group_options
 @click.option(
     "--to", metavar="start|end|TIME", help="A TIME is like 2h ago, or local like '2026-03-01 14:30'."
 )
@@ -71,7 +71,7 @@ def reset_offsets(
 
 
 @click.command()
-@_group_options
+@group_options
 @change_options
 def delete(target: TargetCluster, name: str, **options: bool) -> None:
     """Delete a stopped group with its offsets."""

@@ -1,10 +1,12 @@
 """The subcommands of `ottla groups` that show groups and their lag."""
 
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any
 
 import click
 
+from ottla.cli.commands.groups.requests import resend_json
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.name_completion import complete_groups
 from ottla.cli.toolkit.output import Screen, number_text, styled, table
@@ -12,9 +14,11 @@ from ottla.cli.toolkit.overview import Overview, view_options
 from ottla.cli.toolkit.waits import wait_json, wait_lines
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.groups import GroupState
-from ottla.overview.groups import GroupProgress, GroupsState, fetch_groups
+from ottla.client.core.dead_letter import group_of
+from ottla.client.core.health import position_text
+from ottla.overview.groups import GroupProgress, GroupsState, fetch_groups, missing_group
 from ottla.overview.phrases import duration_text
-from ottla.overview.readers import Readers
+from ottla.overview.readers import READING_S, Readers, unread_text
 
 
 @click.command("show", hidden=True)
@@ -29,7 +33,7 @@ def show_any(target: TargetCluster, group: str | None = None, **view: Any) -> in
 @cluster_options()
 @view_options
 def list_groups(target: TargetCluster, **view: Any) -> int:
-    """List all groups with their lag."""
+    """List all groups with their lag and their open requests."""
     return _show(target, None, view)
 
 
@@ -37,7 +41,7 @@ def list_groups(target: TargetCluster, **view: Any) -> int:
 @cluster_options("GROUP", complete_groups)
 @view_options
 def describe(target: TargetCluster, group: str, **view: Any) -> int:
-    """Show the members, offsets and last rebalance of a group."""
+    """Show the members, offsets, last rebalance and requests of a group or of sink:NAME."""
     return _show(target, group, view)
 
 
@@ -45,15 +49,63 @@ def _show(target: TargetCluster, group: str | None, view: dict[str, Any]) -> int
     async def work(cluster: Cluster) -> int:
         readers = Readers(cluster)
 
-        async def fetch() -> GroupsState:
-            return await readers.added_to(await fetch_groups(cluster, group))
+        def with_requests(state: GroupsState) -> Screen:
+            waits = (wait for found in state.groups for wait in found.waits)
+            return [*screen(state), *wait_lines(waits, target), *_requests(readers, state)]
 
-        return await Overview(with_waits, as_json).show(fetch, **view)
+        def as_json(state: GroupsState) -> Any:
+            return {
+                found.listing.id: _group_as_json(found) | _requests_as_json(readers, found.reader)
+                for found in state.groups
+            }
 
-    def with_waits(state: GroupsState) -> Screen:
-        return [*screen(state), *wait_lines((wait for found in state.groups for wait in found.waits), target)]
+        return await Overview(with_requests, as_json).show(partial(_fetch, readers, group), **view)
 
     return run_connected(target, work)
+
+
+async def _fetch(readers: Readers, name: str | None) -> GroupsState:
+    """Get all groups or one. A group that does not exist now can still have requests."""
+    await readers.refresh(READING_S)
+    if name is None:
+        state = await fetch_groups(readers.cluster, None)
+        requested = {group_of(reader) for reader in readers.names() if readers.has_open_requests(reader)}
+        unlisted = sorted(requested - {group.listing.id for group in state.groups})
+        if state.gap is None:
+            state = state._replace(groups=[*state.groups, *map(missing_group, unlisted)])
+    elif (reader := readers.resolve(name)) in readers.names():
+        state = await fetch_groups(readers.cluster, group_of(reader), missing_ok=True)
+    else:
+        state = await fetch_groups(readers.cluster, name)
+    return await readers.added_to(state)
+
+
+def _requests(readers: Readers, state: GroupsState) -> Screen:
+    """List the open requests. For one group, also list the recent ones."""
+    rows: list[tuple[str, ...]] = []
+    for group in state.groups:
+        if group.reader is None:
+            continue
+        for skip in readers.skips(group.reader):
+            records = position_text(skip.partition, skip.offset)
+            rows.append((group.listing.id, "skip", records, "requested"))
+        for status in readers.resends(group.reader):
+            if status.is_open or state.is_one:
+                records = f"{status.request.partition}@{status.request.offsets}"
+                progress = f"{status.state}: {status.obstacle or f'{status.finished} finished'}"
+                rows.append((group.listing.id, "reprocess", records, progress))
+    unread: Screen = [unread_text(topic, reason) for topic, reason in readers.unread.items()]
+    return ["", table(("GROUP", "REQUEST", "RECORDS", "STATE"), rows), *unread] if rows else unread
+
+
+def _requests_as_json(readers: Readers, reader: str | None) -> dict[str, Any]:
+    if reader is None:
+        return {"deadLetterTopic": None, "skips": [], "reprocessing": []}
+    return {
+        "deadLetterTopic": readers.states_of(reader).dead_letter_topic,
+        "skips": [{**skip.partition._asdict(), "offset": skip.offset} for skip in readers.skips(reader)],
+        "reprocessing": list(map(resend_json, readers.resends(reader))),
+    }
 
 
 def screen(state: GroupsState) -> Screen:
@@ -117,10 +169,6 @@ def _state(group: GroupProgress) -> tuple[str, str]:
         return f"{state.value}, {partitions} without an owner", "yellow"
     colour = {GroupState.STABLE: "green", GroupState.EMPTY: "dim"}.get(state, "yellow")
     return state.value, colour
-
-
-def as_json(state: GroupsState) -> Any:
-    return {group.listing.id: _group_as_json(group) for group in state.groups}
 
 
 def _group_as_json(group: GroupProgress) -> dict[str, Any]:
