@@ -254,7 +254,7 @@ groups:
           description: >-
             Records wait, but the group commits nothing, and does not report why. Its consumers are down, keep
             rebalancing, or are blocked at a record. Run `ottla status`, and read the log of the consumer that
-            owns the partition. Only a reader with a dead-letter topic reports such a record, and can skip it.
+            owns the partition. Only a consumer with a dead-letter topic reports such a record, and can skip it.
 
       - alert: OttlaConnectTaskFailed
         expr: max_over_time(kafka_connect_connector_task_status{status="failed"}[2m]) == 1
@@ -299,7 +299,7 @@ groups:
 
       - alert: OttlaReaderStalled
         # Connect reports the same waits, and also those of sinks without a dead-letter topic. The gauges
-        # of stalls name no record, so they count only for a reader that reports no wait.
+        # of stalls name no record, so they count only for a consumer that reports no wait.
         expr: >-
           max by (job, reader, consumergroup, topic, partition, offset, error_class) (
           ottla_reader_waiting_since_seconds or on (reader, topic, partition) label_replace(label_replace(
@@ -319,13 +319,13 @@ groups:
             {{ or $labels.error_class "a call that has not ended" }}{{ else }}is stalled{{ end }}.
           description: >-
             {{ if $labels.offset -}}
-            Later records of its key or its partition wait too. Correct the cause, and the reader goes on. If the
-            reader has a dead-letter topic, you can skip the record instead. Use the console, or run
+            Later records of its key or its partition wait too. Correct the cause, and the consumer goes on. If the
+            consumer has a dead-letter topic, you can skip the record instead. Use the console, or run
             `ottla groups skip '{{ reReplaceAll "'" "'\\''" $labels.reader }}'
             --at={{ $labels.topic }}-{{ $labels.partition }}{{ if ne $labels.offset "-1" }}@{{ $labels.offset }}{{ end }}`.
             {{- else -}}
             It has work, and makes no progress. For a connector, `ottla connect` says what it waits for. For a
-            Streams application, read its log or `app.health`. Correct the cause, and the reader goes on.
+            Streams application, read its log or `app.health`. Correct the cause, and the consumer goes on.
             {{- end }}
 
       - alert: OttlaLateRecordsLost

@@ -243,7 +243,7 @@ def test_an_impossible_request_is_refused_before_it_is_written() -> None:
         await scene.admin.create_topic("other")
         await scene.admin.delete_records({PARTITION: 1})
         for reader, topic, selection, reason in [
-            ("group:x", "t", (0, 1, 1), "has a dead-letter topic.*These readers do: group:t"),
+            ("group:x", "t", (0, 1, 1), "has a dead-letter topic.*These consumers do: group:t"),
             ("group:t", "other", (0, 1, 1), "does not read other. Its topics are: t"),
             ("group:t", "t", (1, 1, 1), "t has no partition 1"),
             ("group:t", "t", (0, 0, 1), "before offset 1 are deleted"),

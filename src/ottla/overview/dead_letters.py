@@ -24,18 +24,18 @@ from ottla.protocol.ids import TopicPartition
 
 ORDER_WARNING: Final = Text(
     "A replayed message arrives after newer messages with the same key, and can overwrite what they have "
-    "changed. Only the reader that failed gets it."
+    "changed. Only the consumer that failed gets it."
 )
 WAITING_HINT: Final = Text(
-    "A replay waits until its reader runs with Ottla, reads the original topic, and may use the dead-letter "
-    "topic and its state topic. If it keeps waiting, see the reader's log."
+    "A replay waits until its consumer runs with Ottla, reads the original topic, and may use the "
+    "dead-letter topic and its state topic. If it keeps waiting, see the consumer's log."
 )
 DISCARD_WARNING: Final = Text(
-    "A replay was requested. The reader makes no further attempt, but a call that has begun may succeed."
+    "A replay was requested. The consumer makes no further attempt, but a call that has begun may succeed."
 )
 OBSTACLES: Final = {
     ReplayObstacle.NO_READER: Text(
-        "It names no reader that takes replays. It is from a consumer without a group, a connector without "
+        "It names no consumer that takes replays. It is from a consumer without a group, a connector without "
         "context headers, or a program other than Ottla."
     ),
     ReplayObstacle.NO_CONTENT: Text(
@@ -46,7 +46,7 @@ OBSTACLES: Final = {
         "The source could not parse it. Correct it, and send it to the source again."
     ),
     ReplayObstacle.STORES_OFFSETS: Text(
-        "The reader stores its own offsets, and does not declare accepts_replays."
+        "The consumer stores its own offsets, and does not declare accepts_replays."
     ),
     ReplayObstacle.NO_INPUT: Text("A timer or a held-back result has failed, and not a message of a topic."),
     ReplayObstacle.PARTLY_PROCESSED: Text("Other steps may have processed it, and would count it twice."),
@@ -57,11 +57,12 @@ OBSTACLES: Final = {
         "A table must stay equal to its topic. Write the correct value to that topic."
     ),
     ReplayObstacle.UNREADABLE: Text(
-        "The reader can't read the original message. For a connector, its producer needs Read on that topic."
+        "The consumer can't read the original message. "
+        "For a connector, its producer needs Read on that topic."
     ),
 }
 _ALREADY_WAITING: Final = Text("Its replay is already requested.")
-_TOO_MANY: Final = Text("Too many replays are waiting. Try again when the reader has handled them.")
+_TOO_MANY: Final = Text("Too many replays are waiting. Try again when the consumer has handled them.")
 _WAITING_MAX: Final = 50_000
 """The maximum number of requested replays per topic. Each process of a reader keeps them in memory."""
 _USUAL_NAME: Final = re.compile(r"dead|dlq|dlt|fail|error", re.IGNORECASE)

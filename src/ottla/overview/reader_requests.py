@@ -32,8 +32,8 @@ SKIP_WARNING: Final = Text(
     "other system may still process it."
 )
 RESEND_WARNING: Final = Text(
-    "Only this reader gets the messages. It handles them once more, after newer messages with the same key, "
-    "so they can count twice or overwrite newer data."
+    "Only this consumer gets the messages. It handles them once more, after newer messages with the same "
+    "key, so they can count twice or overwrite newer data."
 )
 _POLL_S: Final = 0.2
 _KEPT_MS: Final = 7 * 86_400_000
@@ -156,7 +156,7 @@ async def skip(readers: Readers, request: SkipRequest, timeout_s: float) -> Skip
             return Skipped(topic.name, None, text)
     text = Text(
         "The skip is requested, but {reader} has written no dead letter yet. The request holds until the "
-        "message is finished, also after a restart. If the message keeps waiting, see the reader's log.",
+        "message is finished, also after a restart. If the message keeps waiting, see the consumer's log.",
         reader=reader,
     )
     return Skipped(topic.name, None, text)

@@ -20,11 +20,11 @@ from ottla.overview.text import Text
 from ottla.protocol.errors import KafkaError
 
 NEEDS_DEAD_LETTERS: Final = Text(
-    "Skip and send again need a reader that runs with Ottla and has a dead-letter topic: dead_letter_topic, "
-    "or errors.deadletterqueue.topic.name for a sink."
+    "Skipping and reprocessing need a consumer that runs with Ottla and has a dead-letter topic: "
+    "dead_letter_topic, or errors.deadletterqueue.topic.name for a sink."
 )
 _RESEND_OBSTACLES: Final = OBSTACLES | {
-    ReplayObstacle.ORIGINAL_GONE: Text("The remaining messages were deleted before the reader got them.")
+    ReplayObstacle.ORIGINAL_GONE: Text("The remaining messages were deleted before the consumer got them.")
 }
 READING_S: Final = 2
 """How long a status may wait for the state topics. The next call continues to read them."""
@@ -114,9 +114,9 @@ class Readers:
         return max(known, key=lambda states: states.entries.of(Registration)[reader].at_ms)
 
     def _not_found(self, reader: str) -> NotFound:
-        texts = [Text("No reader {reader} takes requests.", reader=reader), NEEDS_DEAD_LETTERS]
+        texts = [Text("No consumer {reader} takes requests.", reader=reader), NEEDS_DEAD_LETTERS]
         if names := self.names():
-            texts.append(Text("These readers do: {readers}.", readers=listed(names)))
+            texts.append(Text("These consumers do: {readers}.", readers=listed(names)))
         texts += [unread_text(topic, reason) for topic, reason in self.unread.items()]
         return NotFound(joined(*texts))
 
@@ -173,7 +173,7 @@ def reader_of(group: GroupListing) -> str:
 
 
 def unread_text(topic: str, reason: str) -> Text:
-    return Text("{topic} can't be read, so readers may be missing: {reason}", topic=topic, reason=reason)
+    return Text("{topic} can't be read, so consumers may be missing: {reason}", topic=topic, reason=reason)
 
 
 def wait_text(report: WaitReport) -> Text:
@@ -200,7 +200,7 @@ def wait_finding(report: WaitReport, bootstrap: str) -> Finding:
     record = report.record
     position = position_text(record.partition, record.offset)
     skip = Suggestion(
-        Text("Correct the cause, and the reader goes on. To make the message a dead letter instead:"),
+        Text("Correct the cause, and the consumer goes on. To make the message a dead letter instead:"),
         ("groups", "skip", report.reader, f"--at={position}", "--bootstrap-server", bootstrap),
     )
     return Finding(Severity.BAD if record.stalls_partition else Severity.RISKY, wait_text(report), skip)

@@ -30,7 +30,9 @@ from ottla.overview.dead_letters import (
 )
 
 _NONE_OPEN: Final = "No dead letter is open."
-_reader_option = click.option("--reader", metavar="NAME", help="Only of this reader, such as group:billing.")
+_reader_option = click.option(
+    "--reader", metavar="NAME", help="Only of this consumer, such as group:billing."
+)
 _selection_options = combined(
     click.option("--id", "ids", multiple=True, metavar="ID", help="A dead letter, such as 0@17. Repeatable."),
     click.option("--all", "is_all", is_flag=True, help="All open dead letters."),
@@ -78,7 +80,7 @@ def show(
 @cluster_options("TOPIC", complete_topics, is_change=True)
 @_selection_options
 def replay(target: TargetCluster, topic: str, *, yes: bool, as_json: bool, **selection: Any) -> int:
-    """Give dead letters to the reader that failed, and to no other. Correct their cause first."""
+    """Give dead letters to the consumer that failed, and to no other. Correct their cause first."""
     check_json_needs_no_prompt(as_json=as_json, yes=yes)
 
     async def work(cluster: Cluster) -> int:
@@ -145,7 +147,7 @@ async def _select(
 def _count(topic: DeadLetterTopic, reader: str | None) -> int:
     counts = topic.open_counts()
     if reader is not None and counts and reader not in counts:
-        raise click.UsageError(f"{topic.name} has dead letters only of these readers: {list(counts)}")
+        raise click.UsageError(f"{topic.name} has dead letters only of these consumers: {list(counts)}")
     return sum(count for name, count in counts.items() if reader in (None, name))
 
 
@@ -163,7 +165,12 @@ def _summary_screen(summary: Summary) -> Screen:
     unread: Screen = [f"{topic} is not counted: {reason}" for topic, reason in summary.unread.items()]
     if not rows:
         return unread or [_NONE_OPEN]
-    return [table(("TOPIC", "READER", "OPEN"), rows), *unread, "", "To list them, add the name of the topic."]
+    return [
+        table(("TOPIC", "CONSUMER", "OPEN"), rows),
+        *unread,
+        "",
+        "To list them, add the name of the topic.",
+    ]
 
 
 def _summary_json(summary: Summary) -> Any:
@@ -186,7 +193,7 @@ def _letters_screen(listing: _Listing) -> Screen:
         )
         for letter in letters
     ]
-    screen: Screen = [table(("ID", "READER", "ORIGIN", "TIME", "ATTEMPTS", "STATE", "REASON"), rows)]
+    screen: Screen = [table(("ID", "CONSUMER", "ORIGIN", "TIME", "ATTEMPTS", "STATE", "REASON"), rows)]
     if listing.total > len(letters):
         screen += ["", f"These are {len(letters)} of {listing.total}. To see more, use --limit."]
     for obstacle in dict.fromkeys(letter.obstacle for letter in letters if letter.obstacle):

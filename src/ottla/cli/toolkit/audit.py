@@ -20,7 +20,7 @@ audit_option: Final = click.option(
     envvar="OTTLA_AUDIT_TOPIC",
     metavar="TOPIC",
     help="Where the audit entry goes, such as the console's audit.topic. Default: OTTLA_AUDIT_TOPIC, or the "
-    "reader's state topic.",
+    "group's state topic.",
 )
 
 

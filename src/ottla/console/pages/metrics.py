@@ -74,7 +74,7 @@ def _waits(snapshot: Snapshot) -> Family:
 
     return gauge(
         "ottla_reader_waiting_since_seconds",
-        "When a reader began a record that it has not finished within its stall timeout.",
+        "When a consumer began a record that it has not finished within its stall timeout.",
         ((labels(report), report.record.since_ms // 1000) for report in snapshot.waits),
     )
 
