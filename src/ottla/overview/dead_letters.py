@@ -66,6 +66,8 @@ _TOO_MANY: Final = Text("Too many replays are waiting. Try again when the consum
 _WAITING_MAX: Final = 50_000
 """The maximum number of requested replays per topic. Each process of a reader keeps them in memory."""
 _USUAL_NAME: Final = re.compile(r"dead|dlq|dlt|fail|error", re.IGNORECASE)
+_RETRY_NAME: Final = re.compile(r"-retry(-\d+)*$")
+"""Spring's retry topics. Their records have the headers of dead letters, but are still being processed."""
 
 
 class OpenLetter(NamedTuple):
@@ -318,7 +320,7 @@ class DeadLetterTopics:
             except (KafkaError, NotFound) as error:
                 unread[name] = str(error)
 
-        candidates = (name for name in names if name + SUFFIX in names or _USUAL_NAME.search(name))
+        candidates = (name for name in names if name + SUFFIX in names or _has_usual_name(name))
         await asyncio.gather(*(count(name) for name in candidates if not name.endswith(SUFFIX)))
         return Summary(dict(sorted(counts.items())), dict(sorted(unread.items())), expiries_ms)
 
@@ -354,6 +356,10 @@ class DeadLetterTopics:
             if records := (await fetch(self._cluster, TopicPartition(name, partition), 0)).records:
                 self._has_letters[topic_id] = bool(DeadLetter(records[0]).context)
         return self._has_letters.get(topic_id, False)
+
+
+def _has_usual_name(topic: str) -> bool:
+    return bool(_USUAL_NAME.search(topic)) and not _RETRY_NAME.search(topic)
 
 
 def _described(letter: DeadLetter, status: DeadLetterStatus) -> OpenLetter:

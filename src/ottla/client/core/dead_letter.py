@@ -10,6 +10,7 @@ from enum import StrEnum
 from typing import Final, Literal, NamedTuple
 
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
+from ottla.client.core.spring_headers import spring_context
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
 
@@ -122,7 +123,7 @@ def origin_of(record: RawRecord) -> dict[str, object]:
 
 
 class DeadLetter:
-    """A record of a dead-letter topic, written by Ottla or by Apache Kafka. Any header may be missing."""
+    """A record of a dead-letter topic, from Ottla, Apache Kafka or Spring. Any header may be missing."""
 
     def __init__(self, stored: RawRecord) -> None:
         self.stored = stored
@@ -138,6 +139,8 @@ class DeadLetter:
             if name.startswith((CONNECT, STREAMS, BROKER, _OWN))
         }
         """The headers that describe the failure, without their prefixes."""
+        if not self.context:
+            self.context = {name: _text(value) for name, value in spring_context(stored.headers).items()}
 
     def number(self, name: str) -> int | None:
         """Return an entry of `context` as a number, or None if it is missing, negative or invalid."""
@@ -150,6 +153,8 @@ class DeadLetter:
             return reader_name("share-group", self.context.get("group", ""))
         if self._is_own:
             return self.context.get("reader", "")
+        if group := self.context.get("consumer.group"):
+            return reader_name("group", group)
         connector = self.context.get("connector.name")
         return reader_name("sink", connector) if connector else ""
 

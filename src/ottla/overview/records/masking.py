@@ -5,10 +5,12 @@ from collections.abc import Mapping
 from fnmatch import fnmatchcase
 from typing import Final
 
+from ottla.client.core.spring_headers import SPRING_PREFIXES
 from ottla.overview.records.shown_fields import DisplayMask
 
 ORIGIN_HEADERS: Final = frozenset(
-    {"__connect.errors.topic", "__streams.errors.topic", "__dlq.errors.topic", "kafka_dlt-original-topic"}
+    {"__connect.errors.topic", "__streams.errors.topic", "__dlq.errors.topic"}
+    | {f"{prefix}original-topic" for prefix in SPRING_PREFIXES}
 )
 """The headers that name the original topic of a dead letter."""
 _QUOTING_HEADERS: Final = (
@@ -16,6 +18,7 @@ _QUOTING_HEADERS: Final = (
     "__*.errors.response",
     "__*.errors.source.*",
     "kafka_*exception-message",
+    "x-exception-message",
     "*stacktrace",
 )
 _TOPIC_PATTERN: Final = re.compile(r"[A-Za-z0-9._*-]+")
