@@ -6,7 +6,6 @@ import re
 import signal
 import subprocess
 import sys
-import tempfile
 from collections.abc import Mapping, MutableMapping
 from pathlib import Path
 from typing import NamedTuple
@@ -14,6 +13,7 @@ from typing import NamedTuple
 import click
 
 from ottla.backup.errors import BackupError
+from ottla.cli.toolkit.container_node import config_path
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.host.entropy import SystemEntropy
@@ -31,7 +31,6 @@ _CLUSTER_ID = "5L6g3nShT-eMCtK--X86sw"
 _ASSIGNMENT = re.compile(r"[A-Za-z_][A-Za-z0-9_]*=")
 _SECRETS = Path("/etc/kafka/secrets")
 """The directory of the files that KAFKA_SSL_* variables name, as in Kafka's image."""
-_CONFIG = Path("/opt/kafka/config/server.properties")
 _DATA = Path("/var/lib/kafka/data")
 """The image's volume for data. As in Kafka's image, the default of `log.dirs` is in /tmp instead."""
 _TMP = Path("/tmp")  # noqa: S108
@@ -50,11 +49,6 @@ class PropertiesFiles(NamedTuple):
     config: Path
 
 
-def _default_config() -> Path:
-    """Return Kafka's path, or a temporary one if the root is read-only or the user is not the image's."""
-    return _CONFIG if os.access(_CONFIG.parent, os.W_OK) else Path(tempfile.gettempdir(), _CONFIG.name)
-
-
 @click.command()
 @click.argument("assignments", nargs=-1, metavar="[VARIABLE=VALUE]...")
 @click.option(
@@ -66,7 +60,7 @@ def _default_config() -> Path:
 @click.option(
     "--mounted", type=Path, default="/mnt/shared/config/server.properties", help="The user's properties."
 )
-@click.option("--config", type=Path, default=_default_config, help="The file to write.")
+@click.option("--config", type=Path, default=config_path, help="The file to write.")
 @click.option("--only-configure", is_flag=True, help="Only write that file.")
 def command(assignments: tuple[str, ...], only_configure: bool, **paths: Path) -> int:
     """Write server.properties from the environment, format the log directories, and run the node.

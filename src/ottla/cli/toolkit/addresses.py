@@ -19,6 +19,7 @@ from ottla.client.configuring.properties import environment_properties
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.config.providers import resolve_variables
+from ottla.host.health_socket import is_in_container
 
 NONE: Final = "none"
 """The address that turns a service off."""
@@ -99,10 +100,24 @@ class TargetCluster:
 
     def find(self, service: Service) -> str | None:
         """Return the brokers or the URL of a service, or None if the command must not use that service."""
-        address = self._named.get(service, service.local if self.is_local_default else NONE)
+        address = self._named.get(service) or (self._local(service) if self.is_local_default else NONE)
         if address == NONE:
             return None
         return address if service is BROKERS or "://" in address else f"http://{address}"
+
+    def _local(self, service: Service) -> str:
+        """Return a service's local default. In a broker's container, prefer the inter-broker listener."""
+        is_plaintext = self._properties.get("security.protocol", "PLAINTEXT").upper() == "PLAINTEXT"
+        if not (service is BROKERS and is_plaintext and is_in_container()):
+            return service.local
+        from ottla.cli.toolkit.container_node import inter_broker_address  # slow, and needed only here
+
+        try:
+            return inter_broker_address() or service.local
+        except ConfigException as error:
+            raise click.UsageError(
+                f"Add {service.flag}, because this node's listeners are unknown: {error.sentence}"
+            ) from None
 
     def address(self, service: Service) -> str:
         """Return the address of a service that the command needs. Raises UsageError."""
