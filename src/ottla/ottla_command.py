@@ -18,6 +18,11 @@ def ottla_command(*words: str) -> str:
     return " ".join(map(_quoted, (_shortest(program) if program == _LAUNCHER else program, *rest, *words)))
 
 
+def portable_command(*words: str) -> str:
+    """Return the `ottla` command without a path, for a reader in another directory or on another machine."""
+    return " ".join(map(_quoted, ("ottla", *words)))
+
+
 def tool_command(tool: str, *words: str) -> str:
     """Return the command of a Kafka tool: `bin/kafka-features.sh` in a checkout, else `ottla features`."""
     if launcher() != (_LAUNCHER,):

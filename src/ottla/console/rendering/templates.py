@@ -12,8 +12,9 @@ from jinja2 import Environment, PackageLoader, StrictUndefined
 
 from ottla import __version__
 from ottla.console.rendering import charts, graphs
+from ottla.console.rendering.command_pages import page_of
 from ottla.console.rendering.language import NAMES, Language
-from ottla.ottla_command import ottla_command
+from ottla.ottla_command import portable_command
 from ottla.overview.units import with_unit
 from ottla.web.messages import Response
 
@@ -62,7 +63,8 @@ class Templates:
             "_": language.text,
             "url": self.url,
             "static": lambda name: self.url("static", name, v=version),
-            "ottla_command": ottla_command,
+            "ottla_command": portable_command,
+            "page_of": page_of,
             "with_unit": with_unit,
             "charts": charts,
             "graphs": graphs,

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from ottla.ottla_command import ottla_command
+from ottla.ottla_command import portable_command
 
 _SHOWN_MAX: Final = 5
 _NAMED_MAX: Final = 100
@@ -36,7 +36,8 @@ def warning_of(connector: str, gaps: Sequence[Gap], problems: Sequence[str] = ()
         if len(others) > _NAMED_MAX:
             more += f"; and {len(others) - _NAMED_MAX} more"
         snapshot, dismiss = (
-            ottla_command("connect", action, connector, gaps[0].table) for action in ("snapshot", "dismiss")
+            portable_command("connect", action, connector, gaps[0].table)
+            for action in ("snapshot", "dismiss")
         )
         sentences.append(
             f"Copies of these tables may differ from them: {shown}{more}. To send all rows of a table again, "
