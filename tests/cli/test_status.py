@@ -10,6 +10,8 @@ import pytest
 
 from ottla.cli.commands.status.explanations import screen
 from ottla.cli.main import run
+from ottla.cli.toolkit.addresses import resolve_target
+from ottla.cli.toolkit.cluster_access import run_connected
 from ottla.cli.toolkit.output import render
 from ottla.client.blocking import Admin
 from ottla.net.channel import Channel
@@ -126,3 +128,21 @@ def test_a_name_that_looks_like_an_option_reaches_the_suggested_commands(
         run(list(words))
         printed = "".join(capsys.readouterr())
         assert [each for each in ("usage:", "Usage:") if each in printed] == []
+
+
+def test_the_steps_of_a_working_connection_are_not_shown(
+    node: Kafka, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(["status", f"127.0.0.1:1,{node.bootstrap}"]) == 0
+    assert capsys.readouterr().out.startswith("Cluster ")
+
+
+def test_no_form_of_the_command_creates_a_topic() -> None:
+    with broker() as kafka, Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        admin.create_topic("visits-dlt")
+        for words in ("", "group ward", "topic visits-dlt", "topic nothing", "topic __consumer_offsets"):
+            run(["status", kafka.bootstrap, *words.split()])
+        admin.create_topic("last")  # the controller has then handled all earlier requests
+        cluster = resolve_target({"bootstrap_server": kafka.bootstrap})
+        view = run_connected(cluster, lambda connected: connected.refresh(None))
+    assert set(view.topics) == {"visits-dlt", "last"}

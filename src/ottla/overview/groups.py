@@ -20,6 +20,8 @@ from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition
 
 OFFSETS_TOPIC: Final = "__consumer_offsets"
+LATE_MS: Final = 60_000
+"""A record is late after waiting this long. Streams applications commit only every 30 s."""
 _DELAYS_S: Final = 0.5
 """Time budget for reading the timestamps of waiting records. Partitions with the largest lag come first."""
 _FETCHES_MAX: Final = 5
@@ -54,6 +56,12 @@ class PartitionProgress(NamedTuple):
 
     This can't be checked, because the user may not read the topic.
     """
+    has_late_record: bool = False
+    """Whether the next record is older than LATE_MS. Set instead of `behind_ms` if the user may not read."""
+
+    @property
+    def is_late(self) -> bool:
+        return self.has_late_record or (self.behind_ms or 0) >= LATE_MS
 
     @property
     def first(self) -> int:
@@ -86,6 +94,8 @@ class GroupProgress(NamedTuple):
     reader: str | None = None
     """The name under which the group takes requests, if it does. `Readers.added_to` sets this and `waits`."""
     waits: tuple[WaitReport, ...] = ()
+    is_forbidden: bool = False
+    """Whether `error` is a missing permission."""
 
     @property
     def is_stalled(self) -> bool:
@@ -258,6 +268,7 @@ def _group(
         member_details=group.members or (),
         coordinator=group.coordinator,
         error=None if group.error is None else str(group.error),
+        is_forbidden=isinstance(group.error, AuthorizationFailed),
     )
 
 
@@ -288,7 +299,9 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
             try:
                 written_ms, _ = await time_of_record(cluster, leader, name, progress.first, progress.end)
             except AuthorizationFailed:
-                partitions[name] = progress.unreadable()
+                recent = (await known_offsets(cluster, brokers, [name], now_ms - LATE_MS)).get(name)
+                is_late = recent is not None and (recent < 0 or recent > progress.first + 1)  # 1: a marker
+                partitions[name] = progress.unreadable()._replace(has_late_record=is_late)
             except KafkaError:  # the age stays unknown
                 continue
             else:

@@ -17,7 +17,7 @@ from ottla.overview.findings import Severity
 from ottla.protocol.wire.messages import streams_group_heartbeat_request as streams
 from ottla.protocol.wire.messages.consumer_group_heartbeat_request import ConsumerGroupHeartbeatRequest
 from tests.overview.explanations.situations import Verify, committed, explained, member, open_transaction
-from tests.sim.small_cluster import ORDERS, SmallCluster
+from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 
 pytestmark = pytest.mark.integration
 
@@ -61,6 +61,34 @@ def test_a_member_that_commits_nothing_is_named_with_its_next_record(
     assert found.answer.startswith("The member reader on ")
     assert found.suggestions[0].command[-4:] == ("--offset", "2", "--max-messages", "1")
     commands_work(found)
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+@pytest.mark.parametrize("leaves", [True, False])
+def test_a_service_that_crashes_and_rejoins_is_stalled_at_every_moment(protocol: str, leaves: bool) -> None:
+    async def crash_loop(cluster: SmallCluster, stop: asyncio.Event) -> None:
+        while not stop.is_set():
+            async with member(cluster, group_protocol=protocol) as consumer:
+                await asyncio.sleep(1.5)
+                await consumer.close(leave=leaves)
+            await asyncio.sleep(1.5)
+
+    async def check(cluster: SmallCluster) -> None:
+        await write_old(cluster, 5)
+        await alter_offsets(cluster.client, "ward", {ORDERS: 2})
+        stop = asyncio.Event()
+        service = asyncio.create_task(crash_loop(cluster, stop))
+        for _ in range(3):
+            await asyncio.sleep(1)
+            worst, *_others = await explain_group(cluster.client, "ward")
+            assert (worst.question, worst.severity) == (
+                "Why does the group ward not advance?",
+                Severity.RISKY,
+            )
+        stop.set()
+        await service
+
+    in_a_cluster(check)
 
 
 def test_a_static_member_that_has_shut_down_is_not_taken_for_a_rebalance(commands_work: Verify) -> None:

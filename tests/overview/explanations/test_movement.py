@@ -38,7 +38,7 @@ def test_new_records_do_not_end_a_standstill_but_a_commit_does() -> None:
     )
 
 
-def test_the_time_without_records_or_without_a_member_does_not_count() -> None:
+def test_the_time_without_records_does_not_count() -> None:
     assert (
         standstill_s(
             PartitionProgress(2, 2, 0, READER),
@@ -47,9 +47,7 @@ def test_the_time_without_records_or_without_a_member_does_not_count() -> None:
         )
         == 0
     )
-    assert (
-        standstill_s(
-            PartitionProgress(2, 5, 3, ()), PartitionProgress(2, 5, 3, ()), PartitionProgress(2, 5, 3, READER)
-        )
-        == 0
-    )
+
+
+def test_a_member_that_joins_does_not_end_a_standstill() -> None:
+    assert standstill_s(*(PartitionProgress(2, 5, 3, readers) for readers in (READER, (), READER))) == 2

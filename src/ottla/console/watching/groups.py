@@ -1,7 +1,7 @@
 """Follows all groups from poll to poll: their lag in seconds, and whether they move."""
 
 from ottla.client.connecting.cluster import Cluster
-from ottla.overview.explanations.member_causes import is_stuck
+from ottla.client.core.admin.groups import GroupState
 from ottla.overview.explanations.movement import LONG_WATCH_MS, moved
 from ottla.overview.explanations.questions import Watched
 from ottla.overview.groups import GroupProgress, GroupsState, fetch_groups
@@ -26,10 +26,17 @@ class GroupTracker:
         )
 
     def is_stuck(self, group: GroupProgress) -> bool:
-        """Return whether a member has a partition whose offset has not moved, although records wait."""
+        """Return whether an offset has not moved, although records wait.
+
+        In a stable group, only assigned partitions count: it can have old offsets of other topics.
+        """
         state, movements = self.watched
         movement = movements.get(group.listing.id)
-        return any(is_stuck(movement, *entry, state.now_ms) for entry in group.partitions.items())
+        return movement is not None and any(
+            movement.is_stuck(name, progress, state.now_ms)
+            for name, progress in group.partitions.items()
+            if progress.readers or group.listing.state is not GroupState.STABLE
+        )
 
     async def poll(self) -> GroupsState:
         """Fetch the groups, and update their lags, waits and movements. Raises KafkaError."""

@@ -35,7 +35,7 @@ class Snapshot:
     waits: Sequence[WaitReport] = ()
     """Where readers report that they wait."""
     stuck_groups: Sequence[str] = ()
-    """The groups that report no wait, although they have members and a lag, and their offset stands still."""
+    """The groups that report no wait, although they have a lag, and their offset stands still."""
 
     @cached_property
     def findings(self) -> list[Finding]:

@@ -5,7 +5,6 @@ from collections.abc import Iterator
 from ottla.client.core.admin.groups import GroupState
 from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.group_facts import (
-    LATE_MS,
     SHOWN_PARTITIONS,
     GroupFacts,
     answer_about,
@@ -14,6 +13,7 @@ from ottla.overview.explanations.group_facts import (
 )
 from ottla.overview.explanations.rebalances import is_rebalancing
 from ottla.overview.findings import Severity, Suggestion
+from ottla.overview.groups import LATE_MS
 from ottla.overview.phrases import duration_text, listed
 from ottla.overview.text import Text
 
@@ -49,7 +49,7 @@ def group_causes(facts: GroupFacts) -> Iterator[Explanation]:
         )
     if facts.missing_topics:
         answer = Text(
-            "Members subscribe to topics that do not exist, or that you may not see: {topics}.",
+            "Members subscribe to topics that do not exist: {topics}.",
             topics=listed(facts.missing_topics),
         )
         create = Suggestion(
@@ -80,7 +80,7 @@ def _stopped(facts: GroupFacts) -> Explanation:
         names=listed([member.instance_id or member.name for member in stopped]),
     )
     duration_ms = max(map(facts.standstill_ms, facts.group.partitions), default=0)
-    severity = Severity.BAD if duration_ms >= LATE_MS else Severity.UNTIDY
+    severity = Severity.BAD if duration_ms >= LATE_MS else facts.pause_severity
     return answer_about(facts, "member-stopped", severity, answer, [], see_members(facts))
 
 
@@ -105,5 +105,5 @@ def _rebalancing(facts: GroupFacts) -> Explanation:
         "It is rebalancing. The coordinator waits for a busy member for up to its max.poll.interval.ms, "
         "and for one that has vanished until its session times out."
     )
-    severity = Severity.BAD if duration_ms >= LATE_MS else Severity.UNTIDY
+    severity = Severity.BAD if duration_ms >= LATE_MS else facts.pause_severity
     return answer_about(facts, "rebalancing", severity, answer, evidence, see_members(facts))

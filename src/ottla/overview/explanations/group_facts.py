@@ -14,8 +14,6 @@ from ottla.overview.phrases import duration_text, joined
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
-LATE_MS: Final = 60_000
-"""A record is late after waiting this long. Streams applications commit only every 30 s."""
 SHOWN_PARTITIONS: Final = 5
 Partitions = Sequence[TopicPartition]
 
@@ -38,6 +36,15 @@ class GroupFacts:
     def standstill_ms(self, name: TopicPartition) -> int:
         progress = self.group.partitions[name]
         return 0 if self.movement is None else self.movement.standstill_ms(name, progress, self.now_ms)
+
+    def is_stuck(self, name: TopicPartition) -> bool:
+        progress = self.group.partitions[name]
+        return self.movement is not None and self.movement.is_stuck(name, progress, self.now_ms)
+
+    @property
+    def pause_severity(self) -> Severity:
+        """The severity of a state that is normal for a short time, such as a rebalance or a restart."""
+        return Severity.RISKY if any(map(self.is_stuck, self.group.partitions)) else Severity.UNTIDY
 
 
 def answer_about(

@@ -2,16 +2,16 @@
 
 from ottla.client.core.admin.groups import GroupType
 from ottla.client.dead_letters.reader_entries import WaitReport
-from ottla.overview.explanations.explanation import Explanation, command, explain_command
+from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.group_facts import (
-    LATE_MS,
     GroupFacts,
     Partitions,
     answer_about,
     position_texts,
     see_members,
+    watch_lag,
 )
-from ottla.overview.explanations.movement import LONG_WATCH_MS, Movement
+from ottla.overview.explanations.movement import LONG_WATCH_MS
 from ottla.overview.explanations.rebalances import is_rebalancing
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.groups import PartitionProgress
@@ -39,8 +39,9 @@ def explain_no_members(facts: GroupFacts, names: Partitions) -> Explanation:
         n=sum(facts.group.partitions[name].lag or 0 for name in names),
     )
     check = Suggestion(
-        Text("Start its consumers. If they run, check that they can connect with their configuration:"),
-        explain_command(facts.bootstrap, "topic", names[0].topic),
+        Text(
+            "Start its consumers. If they run, read their logs, and try `ottla status` with their settings."
+        ),
     )
     kind, _, connector = reader_of(facts.group.listing).partition(":")
     if kind == "sink":
@@ -54,7 +55,7 @@ def explain_no_members(facts: GroupFacts, names: Partitions) -> Explanation:
     evidence = position_texts(facts, names)
     if not facts.group.listing.protocol_type:
         evidence.append(Text("Consumers that assign partitions themselves can read without being members."))
-    return answer_about(facts, "no-members", Severity.UNTIDY, answer, evidence, check)
+    return answer_about(facts, "no-members", facts.pause_severity, answer, evidence, check, watch_lag(facts))
 
 
 def explain_unowned(facts: GroupFacts, names: Partitions) -> Explanation:
@@ -84,20 +85,9 @@ def explain_unowned(facts: GroupFacts, names: Partitions) -> Explanation:
     )
 
 
-def is_stuck(
-    movement: Movement | None, name: TopicPartition, progress: PartitionProgress, now_ms: int
-) -> bool:
-    """Return whether a partition is assigned to a member, but its next record has waited for too long."""
-    if movement is None or not progress.readers or progress.may_be_marker:
-        return False
-    standstill_ms = movement.standstill_ms(name, progress, now_ms)
-    waited_ms = max(standstill_ms, progress.behind_ms or 0)  # a timestamp can be in the future
-    return standstill_ms >= movement.patience_ms and waited_ms >= LATE_MS
-
-
 def stands_still(facts: GroupFacts, name: TopicPartition, progress: PartitionProgress) -> bool:
     has_other_cause = facts.refusing_shard is not None or is_rebalancing(facts.group)
-    return not has_other_cause and is_stuck(facts.movement, name, progress, facts.now_ms)
+    return not has_other_cause and bool(progress.readers) and facts.is_stuck(name)
 
 
 def is_held(facts: GroupFacts, name: TopicPartition, progress: PartitionProgress) -> bool:

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from ottla.overview.groups import GroupProgress, GroupsState, PartitionProgress
+from ottla.overview.groups import LATE_MS, GroupProgress, GroupsState, PartitionProgress
 from ottla.protocol.ids import TopicPartition
 
 SHORT_WATCH_MS: Final = 6_000
@@ -13,8 +13,6 @@ LONG_WATCH_MS: Final = 45_000
 """
 _WINDOW_MS: Final = 60_000
 """Rates are measured over one to two windows of this length."""
-_Stance = tuple[int, bool]
-"""The position of a group in a partition, and whether a member has the partition."""
 
 
 class Totals(NamedTuple):
@@ -28,8 +26,8 @@ class Totals(NamedTuple):
 class Movement(NamedTuple):
     """How a group has moved while it was watched."""
 
-    waiting_since_ms: Mapping[TopicPartition, tuple[_Stance, int]]
-    """For each partition with a lag: the group's `_Stance`, and when it was first observed."""
+    waiting_since_ms: Mapping[TopicPartition, tuple[int, int]]
+    """For each partition with a lag: the group's position, and when it was first observed."""
     patience_ms: int
     """How long a member may stand still before it counts as stuck."""
     partitions: int
@@ -40,8 +38,14 @@ class Movement(NamedTuple):
 
     def standstill_ms(self, partition: TopicPartition, progress: PartitionProgress, now_ms: int) -> int:
         """Return for how long the group has been seen at this position with records waiting."""
-        stance, since_ms = self.waiting_since_ms.get(partition, (None, now_ms))
-        return now_ms - since_ms if stance == _stance(progress) else 0
+        position, since_ms = self.waiting_since_ms.get(partition, (None, now_ms))
+        return now_ms - since_ms if position == _position(progress) else 0
+
+    def is_stuck(self, partition: TopicPartition, progress: PartitionProgress, now_ms: int) -> bool:
+        """Return whether the offset stands still at a late record, with or without members."""
+        standstill_ms = self.standstill_ms(partition, progress, now_ms)
+        is_late = progress.is_late or standstill_ms >= LATE_MS  # a timestamp can be in the future
+        return is_late and standstill_ms >= self.patience_ms and not progress.may_be_marker
 
 
 Movements = Mapping[str, Movement]
@@ -56,17 +60,18 @@ def moved(before: Movements, state: GroupsState, patience_ms: int = SHORT_WATCH_
     }
 
 
-def _stance(progress: PartitionProgress) -> _Stance | None:
+def _position(progress: PartitionProgress) -> int | None:
+    """Return the offset at which a group lags. As in the alert, a member that joins is no progress."""
     if not progress.lag or progress.end is None:
         return None
-    return progress.end - progress.lag, bool(progress.readers)
+    return progress.end - progress.lag
 
 
 def _moved(before: Movement | None, group: GroupProgress, now_ms: int, patience_ms: int) -> Movement:
     waiting = {
-        name: (stance, now_ms - (before.standstill_ms(name, progress, now_ms) if before else 0))
+        name: (position, now_ms - (before.standstill_ms(name, progress, now_ms) if before else 0))
         for name, progress in group.partitions.items()
-        if (stance := _stance(progress)) is not None
+        if (position := _position(progress)) is not None
     }
     known = [
         (at.committed, at.end)

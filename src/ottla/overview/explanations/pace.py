@@ -3,7 +3,6 @@
 from ottla.client.core.admin.groups import GroupType
 from ottla.overview.explanations.explanation import Explanation
 from ottla.overview.explanations.group_facts import (
-    LATE_MS,
     GroupFacts,
     Partitions,
     answer_about,
@@ -13,6 +12,7 @@ from ottla.overview.explanations.group_facts import (
 from ottla.overview.explanations.member_causes import standstill_text
 from ottla.overview.explanations.movement import SHORT_WATCH_MS
 from ottla.overview.findings import Severity, Suggestion
+from ottla.overview.groups import LATE_MS
 from ottla.overview.phrases import duration_text, joined, listed
 from ottla.overview.text import Text
 
@@ -39,7 +39,22 @@ def explain_pace(facts: GroupFacts) -> Explanation:
         return answer_about(
             facts, "no-commits", None, answer, position_texts(facts, uncommitted), watch_lag(facts)
         )
+    if not group.partitions or any(progress.end is None for progress in group.partitions.values()):
+        return explain_unknown_lag(facts)
     return answer_about(facts, "caught-up", None, Text("No record waits for it."), [], watch_lag(facts))
+
+
+def explain_unknown_lag(facts: GroupFacts) -> Explanation:
+    answer = Text(
+        "That is unknown: it has no offsets, you lack Describe on its topics, or their leaders are "
+        "unreachable from here."
+    )
+    explanation = answer_about(facts, "lag-unknown", None, answer, [], watch_lag(facts))
+    if facts.group.error is None:
+        return explanation
+    return explanation._replace(
+        evidence=(Text("The coordinator answered: {error}", error=facts.group.error),)
+    )
 
 
 def _behind(facts: GroupFacts, lagging: Partitions) -> Explanation:

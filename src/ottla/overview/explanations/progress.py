@@ -27,7 +27,7 @@ from ottla.overview.explanations.member_causes import (
     is_unread,
     stands_still,
 )
-from ottla.overview.explanations.pace import explain_pace
+from ottla.overview.explanations.pace import explain_pace, explain_unknown_lag
 from ottla.overview.groups import PartitionProgress
 from ottla.protocol.ids import TopicPartition
 
@@ -35,6 +35,8 @@ from ottla.protocol.ids import TopicPartition
 def explain_progress(facts: GroupFacts) -> list[Explanation]:
     """Return all causes for which a group does not advance, or else how it advances."""
     group = facts.group
+    if group.is_forbidden:
+        return [explain_unknown_lag(facts)]
     if group.error is not None:
         return [explain_undescribed(facts)]
     if group.members is None:

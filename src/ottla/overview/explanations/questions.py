@@ -60,7 +60,9 @@ async def watch_groups(cluster: Cluster, name: str | None, topic: str | None = N
 
 def _any_waits(watched: Watched, since_ms: int, topic: str | None) -> bool:
     return any(
-        seen_ms <= since_ms and topic in (None, name.topic) and group.partitions[name].readers
+        seen_ms <= since_ms
+        and topic in (None, name.topic)
+        and (group.partitions[name].readers or group.partitions[name].is_late)
         for group in watched.state.groups
         for name, (_, seen_ms) in watched.movements[group.listing.id].waiting_since_ms.items()
     )
@@ -132,12 +134,12 @@ async def explain_watched_group(cluster: Cluster, watched: Watched) -> list[Expl
 async def explain_missing_group(cluster: Cluster, name: str) -> Explanation | None:
     """Explain that a group was not found because it has no coordinator.
 
-    Returns None if the coordinator is available, which means that the group does not exist.
+    Returns None if the cluster names a coordinator, even if that broker is unreachable from here.
     """
-    brokers = await probe_brokers(cluster)
+    await probe_brokers(cluster)
     view = await cluster.refresh([OFFSETS_TOPIC])
     shard = _shard(view, name)
-    if shard is None or view.leader(shard) in brokers.responding:
+    if shard is None or view.leader(shard) in view.nodes:
         return None
     return Explanation(
         "no-coordinator",
@@ -166,7 +168,7 @@ async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Bloc
     view = cluster.view
     groups = state.groups if state.is_one else await _with_delays(cluster, state)
     names = {name for group in groups for name in group.partitions if _exists(view, name)}
-    offline = frozenset(name for name in names if view.leader(name) not in state.brokers.responding)
+    offline = frozenset(name for name in names if view.leader(name) not in view.nodes)
     blocked = {
         blocked.partition: (blocked.stable, blocker) for blocker in blockers for blocked in blocker.partitions
     }
@@ -175,6 +177,7 @@ async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Bloc
     histories = await fetch_histories(
         cluster, [group for group in groups if state.is_one or _has_rebalanced(group, state.now_ms)]
     )
+    missing = await _missing_topics(cluster, groups)
     found: dict[str, list[Explanation]] = {}
     for group in groups:
         id_ = group.listing.id
@@ -184,7 +187,7 @@ async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Bloc
             bootstrap=cluster.address,
             movement=watched.movements.get(id_),
             offline=offline,
-            missing_topics=[topic for topic in _subscribed(group) if not view.partitions_of(topic)],
+            missing_topics=[topic for topic in _subscribed(group) if topic in missing],
             blockers=blocked,
             refusing_shard=shards[id_] if shards.get(id_) in refusing else None,
         )
@@ -228,6 +231,18 @@ def _subscribed(group: GroupProgress) -> list[str]:
     return sorted({topic for member in group.member_details for topic in member.topics})
 
 
+def _is_hidden(view: ClusterView, topic: str) -> bool:
+    return topic in view.topics and view.topics[topic].error == ErrorCode.TOPIC_AUTHORIZATION_FAILED
+
+
+async def _missing_topics(cluster: Cluster, groups: Sequence[GroupProgress]) -> set[str]:
+    """Return the subscribed topics that do not exist. Only a request by name shows that a topic is hidden."""
+    subscribed = {topic for group in groups for topic in _subscribed(group)}
+    unlisted = {topic for topic in subscribed if not cluster.view.partitions_of(topic)}
+    view = await cluster.refresh(unlisted) if unlisted else cluster.view
+    return {topic for topic in unlisted if not view.partitions_of(topic) and not _is_hidden(view, topic)}
+
+
 def _exists(view: ClusterView, name: TopicPartition) -> bool:
     return name.topic in view.topics and name.partition in view.topics[name.topic].partitions
 
@@ -245,7 +260,7 @@ def _shard(view: ClusterView, group: str) -> TopicPartition | None:
 
 
 def _chosen(view: ClusterView, topic: str, partition: int | None, bootstrap: str) -> list[TopicPartition]:
-    if topic in view.topics and view.topics[topic].error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+    if _is_hidden(view, topic):
         raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     names = _partitions(view, [topic])
     if not names:

@@ -7,7 +7,7 @@ from ottla.cli.commands.status import cluster as nodes
 from ottla.cli.commands.status import connection
 from ottla.cli.commands.status.report import Report
 from ottla.cli.commands.topics import show as topics
-from ottla.cli.toolkit.output import EXIT_PROBLEMS
+from ottla.cli.toolkit.output import EXIT_PROBLEMS, EXIT_UNKNOWN
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.diagnostics.diagnosis import StepResult, check_group, check_topic
 from ottla.ottla_command import with_runnable_commands
@@ -49,11 +49,12 @@ async def group_reports(cluster: Cluster, name: str) -> AsyncIterator[Report]:
     while True:
         with _naming_missing_permission(access):
             explanations = await explain_group(cluster, name)
+        is_unknown = any(explanation.cause in ("not-described", "no-commits") for explanation in explanations)
         yield Report(
             lines=connection.screen([access]),
             fields={"access": connection.step_json(access)},
             explanations=explanations,
-            exit_code=_exit_code(explanations),
+            exit_code=_exit_code(explanations) or (EXIT_UNKNOWN if is_unknown else 0),
         )
 
 

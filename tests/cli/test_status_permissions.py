@@ -1,0 +1,80 @@
+"""`ottla status` works with few permissions, and does not take what it may not see for a problem."""
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from ottla.cli.main import run
+from ottla.client.blocking import Admin, Consumer, Producer
+from ottla.client.runtime.ports import wall_ms
+from ottla.protocol.ids import TopicPartition
+from ottla.testing import Kafka, broker
+from tests.support.waiting import wait_until
+
+pytestmark = pytest.mark.integration
+
+
+@pytest.fixture
+def node() -> Iterator[Kafka]:
+    """A broker at which the group `ward` has not processed the hour-old records of `visits`."""
+    with broker(
+        authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        allow_everyone_if_no_acl_found=True,
+    ) as kafka:
+        with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+            admin.create_topic("visits", partitions=1)
+            admin.alter_group_offsets("ward", {TopicPartition("visits", 0): 0})
+        with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+            for _ in range(2):
+                producer.send("visits", b"old", timestamp_ms=wall_ms() - 3_600_000)
+        yield kafka
+
+
+def allow_only(node: Kafka, operation: str, *resources: str) -> None:
+    """Add the first ACL of each resource, which ends the access to all other operations."""
+    rule = ["--add", "--allow-principal=User:*", f"--operation={operation}"]
+    assert run(["acls", "--bootstrap-server", node.bootstrap, *rule, *resources]) == 0
+
+
+def hide_cluster(node: Kafka) -> None:
+    """End `Describe` on the cluster, and wait until the broker has applied this and all earlier ACLs."""
+    allow_only(node, "ClusterAction", "--cluster")
+    wait_until(lambda: run(["acls", "--bootstrap-server", node.bootstrap, "--list"]) != 0)
+
+
+def test_describe_on_a_topic_shows_its_partitions(node: Kafka, capsys: pytest.CaptureFixture[str]) -> None:
+    allow_only(node, "Describe", "--topic=visits")
+    allow_only(node, "DescribeConfigs", "--topic=*", "--group=*")
+    hide_cluster(node)
+    assert run(["status", "topic", "visits", node.bootstrap]) == 0
+    assert "PARTITION  LEADER" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_the_lag_in_a_hidden_topic_is_unknown(
+    node: Kafka, protocol: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    def check() -> None:
+        assert run(["status", "group", "ward", node.bootstrap, "--json"]) == 0
+        assert "lag-unknown" in capsys.readouterr().out
+
+    settings: dict[str, Any] = {"group_id": "ward", "group_protocol": protocol, "enable_auto_commit": False}
+    with Consumer("visits", bootstrap_servers=node.bootstrap, **settings) as member:
+        next(member)
+        allow_only(node, "DescribeConfigs", "--topic=*")
+        hide_cluster(node)
+        check()
+    check()
+
+
+def test_a_stalled_group_is_printed_by_each_form_but_fails_only_its_own(
+    node: Kafka, capsys: pytest.CaptureFixture[str]
+) -> None:
+    allow_only(node, "Describe", "--topic=visits", "--group=ward")
+    hide_cluster(node)
+    for words, code in (("", 0), ("topic visits", 0), ("group ward", 3)):
+        assert run(["status", *words.split(), node.bootstrap]) == code
+        printed = capsys.readouterr().out
+        assert "Why does the group ward not advance?" in printed
+        assert "No problems" not in printed
