@@ -136,11 +136,15 @@ class History:
         self._source.execute("alter table t alter n type integer using coalesce(n, 0) + 1")
 
     def swap_table(self) -> None:
-        """Fill a new table with other values, and give it the name of the old table."""
+        """Fill a new table with other values, and give it the name of the old table.
+
+        It joins the publication at once, as the page advises. `test_migrations.py` has the other case.
+        """
         self._source.execute(f"""
             create table staging (like t including indexes); insert into staging select * from t;
             update staging set n = {self._random.randrange(1000)};
-            drop table t; alter table staging rename to t
+            drop table t; alter table staging rename to t;
+            alter publication dbz_publication add table t
         """)
 
     def differences(self) -> list[str]:

@@ -86,7 +86,7 @@ async def _compare(
         elif not progress.inventory:
             table.is_unread = progress.table_oid is not None
         elif table.name in copied:  # a snapshot would repeat the rows that a migration has moved to it
-            yield table.name, "it has replaced a table of this name, so rows may be missing"
+            yield table.name, "it has replaced a table of this name, so rows and deletes may be missing"
         elif await migrations.has_joined_late(table):
             # The rows of a new table are changes, which capture owes in each snapshot.mode.
             table.is_unread = config.takes_snapshots or await migrations.is_new(oid)
