@@ -36,7 +36,8 @@ def show_report(
         return EXIT_UNKNOWN
 
     def screen(report: Report) -> Screen:
-        return [*report.lines, *explanations.screen(report.explanations, target.command_config)]
+        state = report.lines[:-1] if report.lines[-1] == "" else report.lines
+        return [*state, *explanations.screen(report.explanations, target.command_config)]
 
     def as_json(report: Report) -> dict[str, Any]:
         explained = explanations.as_json(report.explanations, target.command_config)

@@ -8,6 +8,7 @@ from ottla.cli.commands.status import connection
 from ottla.cli.commands.status.report import Report
 from ottla.cli.commands.topics import show as topics
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, EXIT_UNKNOWN
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.diagnostics.diagnosis import StepResult, check_group, check_topic
 from ottla.ottla_command import with_runnable_commands
@@ -29,17 +30,19 @@ async def cluster_reports(cluster: Cluster) -> AsyncIterator[Report]:
         state = await nodes.fetch(cluster, copies, letters)
         explanations: list[Explanation] = []
         failure = None
+        has_timed_out = False
         try:
             explanations = await explain_cluster(cluster)
         except FAILURES as error:
             failure = f"Groups and transactions could not be checked: {error}"
+            has_timed_out = isinstance(error, CallTimedOut)
         lines = nodes.screen(state, has_other_problems=bool(explanations or failure))
         hanging = (explanation for explanation in explanations if explanation.cause == "transaction-hanging")
         yield Report(
             lines=[*lines, failure] if failure else lines,
             fields=nodes.as_json(state) | {"explanationsError": failure},
             explanations=explanations,
-            exit_code=_exit_code(hanging) or nodes.exit_code(state),
+            exit_code=_exit_code(hanging) or nodes.exit_code(state) or (EXIT_UNKNOWN if has_timed_out else 0),
         )
 
 
