@@ -75,7 +75,7 @@ def test_a_user_without_permissions_gets_no_server_error(stranger: Visitor) -> N
 
 
 def test_a_user_without_permissions_sees_no_false_problem(stranger: Visitor) -> None:
-    assert "No controller is active" not in logged_in(stranger, "ana").get("/").text
+    assert "No active controller responds" not in logged_in(stranger, "ana").get("/").text
 
 
 def test_a_user_sees_only_the_topics_that_kafka_allows(stranger: Visitor, guarded: Guarded) -> None:

@@ -17,9 +17,9 @@ def test_a_healthy_cluster_has_no_findings() -> None:
     assert findings_of(cluster()) == []
 
 
-def test_a_finding_names_a_broker_that_is_down_and_its_replicas() -> None:
+def test_a_finding_names_a_fenced_broker_and_its_replicas() -> None:
     assert findings_of(cluster(isr=(1,), down=2)) == [
-        "Broker 2 (b:9092) is down, and with it the replicas of 1 partition."
+        "Broker 2 (b:9092) is fenced, so its replicas of 1 partition are offline."
     ]
 
 
@@ -28,7 +28,11 @@ def controllers(*down: int, count: int = 3) -> ClusterState:
     running = [each for each in range(1, count + 1) if each not in down]
     nodes = [
         NodeState(
-            each, ("controller",), f"c{each}:9093", alive=each in running, leads_quorum=each == running[0]
+            each,
+            ("controller",),
+            f"c{each}:9093",
+            is_out_of_quorum=each in down,
+            leads_quorum=each == running[0],
         )
         for each in range(1, count + 1)
     ]
@@ -39,7 +43,7 @@ def test_a_finding_names_controllers_that_are_down_and_how_many_more_can_fail() 
     [finding] = findings(controllers(3))
     assert finding.severity is Severity.RISKY
     assert finding.what == (
-        "Down: controller 3 (c3:9093). The cluster needs 2 of its 3 controllers: no more can fail."
+        "Out of quorum: controller 3 (c3:9093). The cluster needs 2 of its 3 controllers: no more can fail."
     )
     [finding] = findings(controllers(3, count=5))
     assert finding.severity is Severity.UNTIDY
@@ -67,7 +71,7 @@ def test_a_suggested_command_names_the_cluster() -> None:
 def test_no_unclean_election_is_suggested_while_a_replica_in_sync_runs() -> None:
     worst, *_ = findings(cluster(leader=None, isr=(2, 1), down=2))
     assert worst.suggestion is not None
-    assert (worst.suggestion.command, "takes over" in worst.suggestion.text) == ((), True)
+    assert worst.suggestion.command == ()
 
 
 def test_a_partition_without_a_leader_comes_first_with_the_brokers_to_restart() -> None:
@@ -83,7 +87,7 @@ def test_a_partition_without_a_leader_comes_first_with_the_brokers_to_restart() 
     [
         ((2,), "Start broker 2, which has all records"),
         ((2, 1), "Start broker 1 or 2, which has all records"),
-        ((), "Start the brokers that are down, but stop any with a new disk. None is known"),
+        ((), "Start the fenced brokers, but stop any with a new disk. None is known"),
     ],
 )
 def test_the_advice_for_an_empty_isr_names_only_eligible_leader_replicas(
@@ -100,7 +104,7 @@ def test_partitions_below_min_insync_replicas_have_their_own_finding() -> None:
 
 
 def test_a_lagging_replica_on_a_running_broker_is_a_finding() -> None:
-    assert findings_of(cluster(isr=(1,))) == ["Replicas on running brokers don't keep up with orders-0."]
+    assert findings_of(cluster(isr=(1,))) == ["Replicas on unfenced brokers don't keep up with orders-0."]
 
 
 def test_a_replica_that_is_being_added_is_not_missing() -> None:

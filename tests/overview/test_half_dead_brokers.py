@@ -26,8 +26,8 @@ def test_a_leader_that_only_the_controllers_reach_is_named() -> None:
     async def check(cluster: SmallCluster) -> None:
         leader, *followers = cluster.brokers
         cut(cluster, leader.host, [current_host(), *(follower.host for follower in followers)])
-        name = f"Broker {leader.config.node_id} ({leader.host}:9092)"
-        assert await problems(cluster) == [f"{name} does not respond, but the controller has not fenced it."]
+        name = f"broker {leader.config.node_id} ({leader.host}:9092)"
+        assert await problems(cluster) == [f"Unreachable from here, but not fenced: {name}."]
 
     in_a_cluster(check)
 
@@ -50,7 +50,7 @@ def test_a_leader_is_not_blamed_for_one_follower_that_is_cut_off() -> None:
         cut(cluster, leader.host, [follower.host])
         await cluster.produce(1)
         await asyncio.sleep(1)
-        assert await problems(cluster) == ["Replicas on running brokers don't keep up with orders-0."]
+        assert await problems(cluster) == ["Replicas on unfenced brokers don't keep up with orders-0."]
 
     in_a_cluster(check, {"replica.lag.time.max.ms": "2000"})
 

@@ -2,15 +2,18 @@
 
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from itertools import compress
 from typing import Any, Final, NamedTuple, TypeVar
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.offsets import list_offsets
+from ottla.client.core.admin.quorum import describe_quorum
 from ottla.client.core.call import ANYONE, Call, CallTarget, Node, RetriableError
-from ottla.client.core.cluster_view import NodeAddress, metadata_request
+from ottla.client.core.cluster_view import NodeAddress, PartitionView, metadata_request
 from ottla.net.channel import Disconnected
-from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.errors import ApiError, AuthenticationFailed, ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
@@ -18,6 +21,7 @@ Result = TypeVar("Result")
 FAILURES: Final = (ApiError, CallTimedOut, UnsupportedVersion)
 """The errors that `call_once` raises."""
 _PROBE_S: Final = 2.0
+_CONTROLLER_S: Final = 3.0
 _ANSWER_S: Final = 5.0
 
 
@@ -101,6 +105,33 @@ async def _responds(cluster: Cluster, target: CallTarget) -> bool:
         )
     except CallTimedOut:
         return False
+    except AuthenticationFailed:
+        if target is ANYONE:
+            raise
+        return False  # for example, the certificate of only this broker has expired
+
+
+async def broker_with_controller(cluster: Cluster, brokers: Sequence[int]) -> NodeAddress | None:
+    """Return the first of these brokers that gets a response from an active controller, if any does."""
+
+    async def reaches_controller(broker: int) -> bool:
+        try:
+            await call_once(cluster, replace(describe_quorum(), to=Node(broker)), _CONTROLLER_S)
+        except FAILURES as error:
+            return isinstance(error, ApiError) and not error.code.retriable  # the controller has refused
+        return True
+
+    results = await asyncio.gather(*map(reaches_controller, brokers))
+    return next((cluster.view.nodes.get(broker) for broker in compress(brokers, results)), None)
+
+
+def may_have_leader(partition: PartitionView) -> bool:
+    """Return whether a replica in sync is online.
+
+    A broker leaves a leader out of its metadata as soon as it has lost its own connection to that leader.
+    So a missing leader is the controller's report only if no replica could lead.
+    """
+    return not set(partition.isr) <= set(partition.offline)
 
 
 async def known_offsets(

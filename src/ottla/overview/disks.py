@@ -1,11 +1,12 @@
 """The log directories of brokers: their space, and the sizes of their replicas."""
 
 import asyncio
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
 from ottla.client.administering.topic_descriptions import described_topics
+from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.log_dirs import describe_log_dirs
 from ottla.overview.brokers import FAILURES, call_once
@@ -44,13 +45,37 @@ class Disk(NamedTuple):
         )
 
 
+class DiskSurvey(NamedTuple):
+    """The log directories of some brokers, and why others are missing."""
+
+    disks: Sequence[Disk] = ()
+    silent: Sequence[int] = ()
+    """The brokers that did not respond in time."""
+    refusing: Sequence[int] = ()
+    """The brokers that forbid the request, or do not support it."""
+
+
+async def survey_disks(cluster: Cluster, brokers: Iterable[int]) -> DiskSurvey:
+    """Ask each broker for its log directories."""
+    silent: list[int] = []
+    refusing: list[int] = []
+
+    async def ask(broker: int) -> list[Disk]:
+        try:
+            return await _disks(cluster, broker)
+        except CallTimedOut:
+            silent.append(broker)
+        except FAILURES:
+            refusing.append(broker)
+        return []
+
+    responses = await asyncio.gather(*map(ask, brokers))
+    return DiskSurvey([disk for disks in responses for disk in disks], sorted(silent), sorted(refusing))
+
+
 async def fetch_disks(cluster: Cluster, brokers: Iterable[int]) -> list[Disk]:
     """Return the log directories of responding brokers. Empty if the user may not describe the cluster."""
-    return [
-        disk
-        for disks in await asyncio.gather(*(_disks(cluster, broker) for broker in brokers))
-        for disk in disks
-    ]
+    return list((await survey_disks(cluster, brokers)).disks)
 
 
 async def require_visible_topics(cluster: Cluster, unlisted: Iterable[str]) -> None:
@@ -85,7 +110,7 @@ def findings(disks: Iterable[Disk]) -> Iterator[Finding]:
             yield Finding(Severity.BAD, problem, make_room)
         elif disk.used is not None and disk.used >= _NEARLY_FULL:
             yield Finding(
-                Severity.RISKY,
+                Severity.UNTIDY,  # other files may fill the volume, and no client is refused yet
                 Text(
                     "The disk of {path} on broker {id} is {percent} % full.",
                     path=disk.path,
@@ -97,10 +122,7 @@ def findings(disks: Iterable[Disk]) -> Iterator[Finding]:
 
 
 async def _disks(cluster: Cluster, broker: int) -> list[Disk]:
-    try:
-        directories = await call_once(cluster, describe_log_dirs(broker))
-    except FAILURES:
-        return []
+    directories = await call_once(cluster, describe_log_dirs(broker))
     return [
         Disk(
             broker,

@@ -1,5 +1,6 @@
 """Problems, and suggestions for the user."""
 
+from collections.abc import Iterable
 from enum import IntEnum
 from typing import NamedTuple
 
@@ -11,8 +12,27 @@ class Severity(IntEnum):
     """Clients cannot read or write some partitions."""
     RISKY = 1
     """After one more failure, clients cannot read or write some partitions."""
-    UNTIDY = 2
+    UNKNOWN = 2
+    """A broker did not respond, so it is unknown whether clients can read and write."""
+    UNTIDY = 3
     """Everything works, but not as configured."""
+
+
+class Verdict(IntEnum):
+    """The result of a diagnosis. The values are the exit codes of `ottla status`."""
+
+    HEALTHY = 0
+    UNKNOWN = 1
+    PROBLEMS = 3
+    """Clients are refused or at risk."""
+
+
+def verdict_of(severities: Iterable[Severity | None]) -> Verdict:
+    """Return the verdict on findings or explanations. A known problem outweighs an unknown state."""
+    found = set(severities)
+    if found & {Severity.BAD, Severity.RISKY}:
+        return Verdict.PROBLEMS
+    return Verdict.UNKNOWN if Severity.UNKNOWN in found else Verdict.HEALTHY
 
 
 class Suggestion(NamedTuple):

@@ -78,7 +78,12 @@ class SimMachine:
                 None if listener is None else (listener.host, listener.port),
                 has_static_voters=bool(config.voters),
             ),
-            FormatOptions(cluster_id=cluster_id, standalone=standalone, release_version=release),
+            FormatOptions(
+                cluster_id=cluster_id,
+                standalone=standalone,
+                no_initial_controllers=is_controller and not (standalone or config.voters),
+                release_version=release,
+            ),
             Mount(self.disk),
             self.entropy,
             self.clock.now().wall_ms,

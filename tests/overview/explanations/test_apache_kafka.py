@@ -48,4 +48,4 @@ def test_groups_transactions_and_replicas_of_apache_kafka_are_explained(
             assert "transaction-open" in causes("topic", "orders")
             producer.abort_transaction()
         nodes[2].kill()
-        wait_until(lambda: "at-min-isr+broker-down" in causes("topic", "orders"), timeout_s=60)
+        wait_until(lambda: "at-min-isr+broker-fenced" in causes("topic", "orders"), timeout_s=60)

@@ -39,9 +39,12 @@ def test_partitions_that_miss_the_same_broker_share_an_answer(commands_work: Ver
         await cluster.members.brokers[2].stop()
         return await explain_cluster(cluster.client)
 
-    found = explained(situation, "at-min-isr+broker-down")
+    found = explained(situation, "at-min-isr+broker-fenced")
     assert found.question == "Why are more-0, more-1, more-2 and 2 more under-replicated?"
-    assert found.answer == "Broker 4 is down, or can't reach the controller. One more failure stops writes."
+    assert (
+        found.answer
+        == "Broker 4 is fenced: it is down, cut off, or its disk hangs. One more failure stops writes."
+    )
     commands_work(found)
 
 
@@ -51,7 +54,7 @@ def test_two_stopped_brokers_stop_writes() -> None:
             await machine.stop()
         return await explain_topic(cluster.client, *ORDERS)
 
-    assert explained(situation, "below-min-isr+broker-down").severity is Severity.BAD
+    assert explained(situation, "below-min-isr+broker-fenced").severity is Severity.BAD
 
 
 def test_an_offline_partition_names_the_brokers_that_have_all_records(commands_work: Verify) -> None:
@@ -65,7 +68,7 @@ def test_an_offline_partition_names_the_brokers_that_have_all_records(commands_w
         await asyncio.sleep(1)
         return await explain_topic(cluster.client, *ORDERS)
 
-    found = explained(situation, "offline+broker-down")
+    found = explained(situation, "offline+broker-fenced")
     assert "Only broker 3 or 4 can lead without a loss of records." in found.answer
     assert "unclean" in found.suggestions[-1].command
     commands_work(found)
@@ -80,7 +83,7 @@ def test_a_frozen_leader_is_not_replaced_without_a_controller(commands_work: Ver
             return await explain_topic(cluster.client, *ORDERS)
 
     found = explained(situation, "leader-silent+broker-silent")
-    assert "No controller is active" in found.answer
+    assert "No active controller responds" in found.answer
     assert "another replica" not in found.answer
     commands_work(found)
 

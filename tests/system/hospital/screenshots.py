@@ -62,7 +62,7 @@ def take_all(page: Page, hospital: Hospital) -> None:
             lambda: "1 problem" in Visitor(hospital.console).get("/").text, timeout_s=180, interval_s=1
         )
         hospital.run("kill-broker")
-        wait_until(lambda: "is down" in Visitor(hospital.console).get("/").text, interval_s=1)
+        wait_until(lambda: "is fenced" in Visitor(hospital.console).get("/").text, interval_s=1)
         visit(page, name, urls[name])
         check_page(page, f"hospital-{name}-without-a-broker")
 

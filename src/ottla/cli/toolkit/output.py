@@ -26,6 +26,7 @@ SEVERITY_STYLES: Final = {
     None: "green",
     Severity.BAD: "red",
     Severity.RISKY: "yellow",
+    Severity.UNKNOWN: "yellow",
     Severity.UNTIDY: "cyan",
 }
 _UNITS: Final = ("B", "kB", "MB", "GB", "TB", "PB")

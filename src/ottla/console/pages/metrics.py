@@ -149,8 +149,8 @@ def _families(snapshot: Snapshot) -> Iterator[Family]:
 
 
 def _replicas(snapshot: Snapshot) -> Iterator[Family]:
-    brokers = [node for node in snapshot.cluster.brokers if node.alive]
-    yield gauge("kafka_brokers", "Brokers that are up.", len(brokers))
+    brokers = [node for node in snapshot.cluster.brokers if not node.is_fenced]
+    yield gauge("kafka_brokers", "Brokers that are not fenced.", len(brokers))
     yield gauge(
         "kafka_broker_info", "Always 1.", (({"address": node.address, "id": node.id}, 1) for node in brokers)
     )

@@ -4,6 +4,7 @@ from heapq import nlargest
 from typing import Final
 
 from ottla.console.request import ConsoleRequest, Page
+from ottla.overview.cluster.findings import unchecked
 from ottla.overview.cluster.stopping import obstacles_to_stop
 from ottla.overview.readers import wait_finding
 from ottla.web.messages import Response
@@ -26,6 +27,7 @@ async def show_overview(request: ConsoleRequest) -> Response:
         snapshot=snapshot,
         findings=sorted(findings, key=lambda finding: finding.severity),
         severities=[finding.severity for finding in (*findings, *waits)],
+        unchecked=unchecked(snapshot.cluster),
         history=history,
         obstacles={node.id: obstacles_to_stop(snapshot.cluster, node) for node in snapshot.cluster.nodes},
         topic_count=len(topics),

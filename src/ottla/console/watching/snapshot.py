@@ -9,7 +9,7 @@ from ottla.client.dead_letters.reader_entries import WaitReport
 from ottla.client.runtime.ports import wall_ms
 from ottla.console.watching.groups import GroupTracker
 from ottla.overview import disks
-from ottla.overview.cluster.fetching import fetch_cluster
+from ottla.overview.cluster.diagnosis import diagnose
 from ottla.overview.cluster.findings import findings
 from ottla.overview.cluster.state import ClusterState
 from ottla.overview.explanations.explanation import explain_command
@@ -40,13 +40,13 @@ class Snapshot:
     @cached_property
     def findings(self) -> list[Finding]:
         """The problems other than `waits`."""
-        found = [*findings(self.cluster), *disks.findings(self.disks)]
+        found = findings(self.cluster)
         bootstrap = self.cluster.bootstrap
         for name in self.stuck_groups:
             why = Suggestion(Text("To find out why:"), explain_command(bootstrap, "group", name))
             found.append(Finding(Severity.RISKY, Text("The group {name} does not advance.", name=name), why))
         if self.groups_gap:
-            found.append(Finding(Severity.RISKY, self.groups_gap))
+            found.append(Finding(Severity.UNKNOWN, self.groups_gap))
         return found
 
     @cached_property
@@ -63,8 +63,8 @@ class Snapshot:
 async def take_snapshot(cluster: Cluster, tracker: GroupTracker, copies: RemoteCopies) -> Snapshot:
     """Fetch the current state of the cluster. Raises KafkaError."""
     groups = await tracker.poll()  # first, because it finds out which brokers respond
-    state = await fetch_cluster(cluster)
-    found = await disks.fetch_disks(cluster, sorted(groups.brokers.responding))
+    state = await diagnose(cluster)
+    found = state.disk_survey.disks
     topics = await by_topic(
         cluster, groups.brokers, state.partitions, found, copies if state.has_tiering else None
     )

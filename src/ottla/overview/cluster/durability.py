@@ -13,12 +13,11 @@ _TIMEOUT_MS = 3_000
 
 
 async def fetch_durability(cluster: Cluster, state: ClusterState) -> Durability | None:
-    """Read the flush settings of all topics and running brokers. Return None if any can't be read."""
-    brokers = [
-        ConfigResource(ConfigResourceType.BROKER, str(node.id))
-        for node in state.nodes
-        if node.alive and "broker" in node.roles
-    ]
+    """Read the flush settings of the topics and brokers. Return None if the result is unknown.
+
+    One broker without fsync proves that records can be lost. The opposite needs all brokers and topics.
+    """
+    brokers = [ConfigResource(ConfigResourceType.BROKER, str(broker)) for broker in state.responding]
     topics = sorted(
         {ConfigResource(ConfigResourceType.TOPIC, partition.topic) for partition in state.partitions}
     )
@@ -36,7 +35,9 @@ async def fetch_durability(cluster: Cluster, state: ClusterState) -> Durability 
         for entry in entries
         if entry.value != "1"
     }
-    return Durability(
+    durability = Durability(
         [int(broker.name) for broker in brokers if broker in unsynced],
         [topic.name for topic in topics if unsynced.get(topic) is ConfigSource.DYNAMIC_TOPIC_CONFIG],
     )
+    is_complete = len(brokers) == len(state.brokers) and not state.setup.has_hidden_topics
+    return durability if is_complete or not durability.survives_power_cut else None

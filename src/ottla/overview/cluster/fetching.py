@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 
 from ottla.client.administering.topic_descriptions import described_topics
 from ottla.client.connecting.attempt import CallTimedOut
@@ -11,9 +12,11 @@ from ottla.client.core.admin.cluster import DescribedCluster, describe_cluster
 from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.admin.offsets import LATEST, list_offsets
 from ottla.client.core.admin.quorum import DescribedQuorum, describe_quorum
-from ottla.client.core.admin.reassignments import Reassignment, list_reassignments
+from ottla.client.core.admin.reassignments import list_reassignments
 from ottla.client.core.admin.topics import DescribedPartition, DescribedTopic, list_topics
-from ottla.client.core.call import Call
+from ottla.client.core.call import ANYONE, Call
+from ottla.client.core.cluster_view import ClusterView, PartitionView
+from ottla.overview.brokers import may_have_leader
 from ottla.overview.cluster.backup_status import STATUS_PARTITION, fetch_backup_status
 from ottla.overview.cluster.lost_quorum import nodes_without_quorum
 from ottla.overview.cluster.state import SILENT_CONTROLLER_MS, ClusterState, NodeState
@@ -41,31 +44,19 @@ Partitions = Mapping[TopicPartition, DescribedPartition]
 
 async def fetch_cluster(cluster: Cluster) -> ClusterState:
     """Get the state of the cluster. Raises ApiError, CallTimedOut."""
+    await cluster.refresh([])  # connects, so that the next timeout is not spent on the bootstrap servers
+    quorum, moving = await _ask_controller(cluster)
     described = await cluster.call(describe_cluster(fenced=True))
-    is_quorum_hidden = False
-    quorum = _HIDDEN_QUORUM
-    moving: dict[TopicPartition, Reassignment] = {}
-    try:
-        quorum = await cluster.call(describe_quorum(), _QUORUM_TIMEOUT_MS)
-        moving = await cluster.call(list_reassignments(None), _QUORUM_TIMEOUT_MS)
-    except CallTimedOut:
-        nodes = await nodes_without_quorum(cluster, described.nodes)
-    except AuthorizationFailed:
-        nodes = _nodes(described, _HIDDEN_QUORUM)
-        is_quorum_hidden = True
-    else:
-        nodes = _nodes(described, quorum)
-    down = {node.id for node in nodes if not node.alive}
+    nodes = _nodes(described, quorum) if quorum else await nodes_without_quorum(cluster, described)
     partitions = {
-        TopicPartition(topic.name, partition.partition): partition._replace(
-            leader=None if partition.leader in down else partition.leader
-        )
+        TopicPartition(topic.name, partition.partition): partition
         for topic in await all_topics(cluster)
         for partition in topic.partitions
     }
-    living = [node.id for node in described.nodes if node.id not in down]
-    responses = await asyncio.gather(*(_ends(cluster, broker, partitions) for broker in living))
-    ends = {broker: found for broker, found in zip(living, responses, strict=True) if found is not None}
+    unfenced = [node.id for node in described.nodes if node.id not in described.fenced]
+    responses = await asyncio.gather(*(_ends(cluster, broker, partitions) for broker in unfenced))
+    ends = {broker: found for broker, found in zip(unfenced, responses, strict=True) if found is not None}
+    leaderless = await _leaderless(cluster, partitions)
     backup = None
     backup_error = None
     if STATUS_PARTITION in partitions:
@@ -79,15 +70,36 @@ async def fetch_cluster(cluster: Cluster) -> ClusterState:
         nodes,
         partitions,
         lags=_lags(ends, partitions),
-        moving=frozenset(moving),
+        moving=moving,
         min_isr=await fetch_min_isr(cluster, sorted({name.topic for name in partitions})),
-        is_quorum_hidden=is_quorum_hidden,
+        is_quorum_hidden=quorum is _HIDDEN_QUORUM,
         backup=backup,
         backup_error=backup_error,
-        silent_brokers=frozenset(living).difference(ends),
-        withheld=await _withheld(cluster, ends, partitions),
-        observers=frozenset(observer.replica_id for observer in quorum.observers),
+        silent_brokers=frozenset(unfenced).difference(ends),
+        withheld=_withheld(cluster.view, ends, leaderless),
+        unknown_leaders=frozenset(name for name, found in leaderless.items() if may_have_leader(found)),
+        observers=frozenset(observer.replica_id for observer in (quorum.observers if quorum else ())),
+        unlisted_observers=_fetching_observers(quorum).difference(node.id for node in nodes),
+        log_ends={
+            name: end
+            for broker, found in ends.items()
+            for name, end in found.items()
+            if partitions[name].leader == broker
+        },
     )
+
+
+async def _ask_controller(cluster: Cluster) -> tuple[DescribedQuorum | None, frozenset[TopicPartition]]:
+    """Return the quorum, or None if no active controller responds, and the partitions that are moving."""
+    try:
+        quorum = await cluster.call(describe_quorum(), _QUORUM_TIMEOUT_MS)
+        # Any broker forwards this request, and the advertised addresses may be unreachable from here.
+        moving = await cluster.call(replace(list_reassignments(None), to=ANYONE), _QUORUM_TIMEOUT_MS)
+    except CallTimedOut:
+        return None, frozenset()
+    except AuthorizationFailed:
+        return _HIDDEN_QUORUM, frozenset()
+    return quorum, frozenset(moving)
 
 
 async def all_topics(cluster: Cluster) -> list[DescribedTopic]:
@@ -122,8 +134,10 @@ def _nodes(described: DescribedCluster, quorum: DescribedQuorum) -> list[NodeSta
                 (*(("broker",) if broker else ()), *(("controller",) if id_ in controllers else ())),
                 f"{broker.host}:{broker.port}" if broker else next(iter(endpoints), "?"),
                 broker.rack if broker else None,
-                alive=id_ not in described.fenced
-                and not (id_ in controllers and leader and follower and _is_silent(follower, leader)),
+                is_fenced=id_ in described.fenced,
+                is_out_of_quorum=bool(
+                    id_ in controllers and leader and follower and _is_silent(follower, leader)
+                ),
                 leads_quorum=id_ == quorum.leader_id,
                 metadata_lag=leader.log_end_offset - follower.log_end_offset if leader and follower else None,
                 caught_up_ms_ago=leader.last_fetch_timestamp - caught_up_ms
@@ -132,6 +146,15 @@ def _nodes(described: DescribedCluster, quorum: DescribedQuorum) -> list[NodeSta
             )
         )
     return found
+
+
+def _fetching_observers(quorum: DescribedQuorum | None) -> frozenset[int]:
+    if quorum is None:
+        return frozenset()
+    leader = next((voter for voter in quorum.voters if voter.replica_id == quorum.leader_id), None)
+    return frozenset(
+        observer.replica_id for observer in quorum.observers if leader and not _is_silent(observer, leader)
+    )
 
 
 def _is_silent(follower: ReplicaState, leader: ReplicaState) -> bool:
@@ -165,22 +188,31 @@ async def _ends(cluster: Cluster, broker: int, partitions: Partitions) -> dict[T
     return {name: result.offset for name, result in found.items() if result.error is ErrorCode.NONE}
 
 
-async def _withheld(
-    cluster: Cluster, ends: Mapping[int, Mapping[TopicPartition, int]], partitions: Partitions
+async def _leaderless(cluster: Cluster, partitions: Partitions) -> dict[TopicPartition, PartitionView]:
+    """Return the metadata, which lists offline replicas, of the partitions that show no leader."""
+    names = [name for name, partition in partitions.items() if partition.leader is None]
+    if not names:
+        return {}
+    view = await cluster.refresh(sorted({name.topic for name in names}))
+    return {
+        name: partition
+        for name in names
+        if (topic := view.topics.get(name.topic)) and (partition := topic.partitions.get(name.partition))
+    }
+
+
+def _withheld(
+    view: ClusterView,
+    ends: Mapping[int, Mapping[TopicPartition, int]],
+    leaderless: Mapping[TopicPartition, PartitionView],
 ) -> dict[TopicPartition, int]:
     """Find replicas of leaderless partitions that are listed as offline, although their logs are readable."""
-    leaderless = [name for name, partition in partitions.items() if partition.leader is None]
-    if not leaderless:
-        return {}
-    view = await cluster.refresh(sorted({name.topic for name in leaderless}))
-    withheld = {}
-    for name in leaderless:
-        topic = view.topics.get(name.topic)
-        partition = None if topic is None else topic.partitions.get(name.partition)
-        for broker in () if partition is None else partition.offline:
-            if broker in view.nodes and name in ends.get(broker, ()):
-                withheld[name] = broker
-    return withheld
+    return {
+        name: broker
+        for name, partition in leaderless.items()
+        for broker in partition.offline
+        if broker in view.nodes and name in ends.get(broker, ())
+    }
 
 
 async def fetch_min_isr(cluster: Cluster, topics: Sequence[str]) -> dict[str, int]:

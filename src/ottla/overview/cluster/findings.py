@@ -1,7 +1,13 @@
-"""Finds the problems of a cluster, and suggests what to do."""
+"""Finds the problems of a cluster, and suggests what to do.
 
-from collections.abc import Iterable, Iterator
+A missing response proves nothing about a node. Advice that can lose data needs the controller's own report.
+"""
 
+from collections.abc import Iterator, Sequence
+
+from ottla.overview import disks
+from ottla.overview.cluster.high_watermarks import WATCH_S
+from ottla.overview.cluster.setup import setup_findings
 from ottla.overview.cluster.state import ClusterState, NodeState
 from ottla.overview.cluster.stopping import more_replicas
 from ottla.overview.explanations.explanation import explain_command
@@ -18,9 +24,60 @@ _REMOTE_LOG_METADATA_REPLICAS = 3
 def findings(state: ClusterState) -> list[Finding]:
     """Return the problems of a cluster, the worst first."""
     found = [*_nodes(state), *_cut_off_brokers(state), *_controllers(state), *_partitions(state)]
-    found += [*state.full_disks, *_topics(state), *_backup(state)]
+    found += [*_disks(state), *_writes(state), *setup_findings(state), *_topics(state), *_backup(state)]
+    found += _unreachable_brokers(state)
     found += [*state.tier_findings, *_remote_log_metadata(state), *state.dead_letters]
     return sorted(found, key=lambda finding: finding.severity)
+
+
+def unchecked(state: ClusterState) -> list[Text]:
+    """Name the checks that permissions forbid, or for which the brokers offer no data."""
+    survey = state.disk_survey
+    names = []
+    if state.is_quorum_hidden:
+        names.append(Text("the controllers"))
+    if survey.refusing or any(disk.used is None and not disk.is_offline for disk in survey.disks):
+        names.append(Text("the disks"))
+    if not all(state.setup.settings.values()):
+        names.append(Text("the brokers' settings"))
+    if state.setup.has_hidden_topics:
+        names.append(Text("hidden topics such as __consumer_offsets"))
+    if topics := sorted({name.topic for name in state.partitions} - state.min_isr.keys()):
+        names.append(Text("min.insync.replicas of {topics}", topics=listed(topics)))
+    return names
+
+
+def _disks(state: ClusterState) -> Iterator[Finding]:
+    yield from disks.findings(state.disk_survey.disks)
+    for broker in state.disk_survey.silent:
+        problem = Text("Broker {id} did not report the state of its disks in time.", id=broker)
+        yield Finding(
+            Severity.UNKNOWN, problem, Suggestion(Text("If this lasts, check its disks and its log."))
+        )
+
+
+def _writes(state: ClusterState) -> Iterator[Finding]:
+    if names := state.writes.hanging:
+        brokers = sorted({broker for name in names for broker in state.partitions[name].replicas})
+        yield Finding(
+            Severity.BAD,
+            Text(
+                "Records in {partitions} have waited for replication or fsync for more than {seconds} s.",
+                partitions=listed(names),
+                seconds=WATCH_S,
+            ),
+            Suggestion(
+                Text("Check the disks, the network and the logs of broker {ids}.", ids=all_of(brokers))
+            ),
+        )
+    if names := state.writes.unknown:
+        yield Finding(
+            Severity.UNKNOWN,
+            Text("No leader has reported the offsets of {partitions}.", partitions=listed(names)),
+            Suggestion(
+                Text("If this lasts, check the network between the brokers, and their advertised.listeners.")
+            ),
+        )
 
 
 def _backup(state: ClusterState) -> Iterator[Finding]:
@@ -45,20 +102,17 @@ def _backup(state: ClusterState) -> Iterator[Finding]:
 
 def _nodes(state: ClusterState) -> Iterator[Finding]:
     for node in state.nodes:
-        if not node.alive and "broker" in node.roles:
+        if node.is_fenced:
             lost = state.replicas_at(node.id)
             yield Finding(
                 Severity.RISKY if lost else Severity.UNTIDY,
                 Text(
-                    "Broker {id} ({address}) is down, and with it the replicas of {partitions}.",
+                    "Broker {id} ({address}) is fenced, so its replicas of {partitions} are offline.",
                     id=node.id,
                     address=node.address,
                     partitions=Text("{n} partition|{n} partitions", n=lost),
                 ),
-                Suggestion(
-                    Text("Start it. If it will never come back:"),
-                    ("decommission", str(node.id), *_bootstrap_option(state)),
-                ),
+                _unfencing(state, node),
             )
         elif node.alive and _is_late(node):
             seconds = (node.caught_up_ms_ago or 0) // 1000
@@ -75,6 +129,29 @@ def _nodes(state: ClusterState) -> Iterator[Finding]:
             )
 
 
+def _unfencing(state: ClusterState, node: NodeState) -> Suggestion:
+    advice = Text("Start it. If it runs, check its disks and its connection to the controllers.")
+    if state.lacks_controller:
+        return Suggestion(advice)
+    text = Text("{advice} If it will never come back:", advice=advice)
+    return Suggestion(text, ("decommission", str(node.id), *_bootstrap_option(state)))
+
+
+def _unreachable_brokers(state: ClusterState) -> Iterator[Finding]:
+    names = [f"{node.id} ({node.address})" for node in state.brokers if node.id in state.silent_brokers]
+    if names:
+        yield Finding(
+            Severity.UNKNOWN,
+            Text("Unreachable from here, but not fenced: broker {names}.", names=all_of(names)),
+            Suggestion(
+                Text(
+                    "Such a broker may still serve other clients, so do not stop it. Check that it runs, "
+                    "and check advertised.listeners, its certificate and the firewalls."
+                )
+            ),
+        )
+
+
 def _cut_off_brokers(state: ClusterState) -> Iterator[Finding]:
     """Find brokers that keep their partitions, because they still reach the controller."""
     advice = Text(
@@ -82,14 +159,7 @@ def _cut_off_brokers(state: ClusterState) -> Iterator[Finding]:
         "partitions offline."
     )
     for node in state.brokers:
-        if node.id in state.silent_brokers:
-            problem = Text(
-                "Broker {id} ({address}) does not respond, but the controller has not fenced it.",
-                id=node.id,
-                address=node.address,
-            )
-            yield Finding(Severity.RISKY, problem, Suggestion(advice))
-        elif state.is_left_by_followers(node.id):
+        if state.is_left_by_followers(node.id):
             problem = Text(
                 "No other broker keeps up with broker {id} ({address}). It may be cut off.",
                 id=node.id,
@@ -100,33 +170,34 @@ def _cut_off_brokers(state: ClusterState) -> Iterator[Finding]:
 
 def _controllers(state: ClusterState) -> Iterator[Finding]:
     controllers = state.controllers
-    down = [node for node in controllers if not node.alive]
-    names = all_of(f"{node.id} ({node.address})" for node in down) if down else ""
-    if not (state.is_quorum_hidden or state.has_active_controller):
-        advice = Text("Start controllers until more than half of them run.")
-        if down:
-            advice = Text("{advice} These do not respond: {names}.", advice=advice, names=names)
+    missing = [node for node in controllers if _is_missing(state, node)]
+    names = all_of(f"{node.id} ({node.address})" for node in missing) if missing else ""
+    if state.lacks_controller:
+        advice = Text("Check that more than half of the controllers run, and that the brokers reach them.")
+        if missing:
+            advice = Text("{advice} These can't be checked from here: {names}.", advice=advice, names=names)
         yield Finding(
             Severity.BAD,
             Text(
-                "No controller is active. Clients can still read and write, but topics and configurations "
-                "can't change, and a partition whose leader fails gets no new leader."
+                "No active controller responds through the reachable brokers. Without it, topics and leaders "
+                "can't change, and the state shown here may be outdated."
             ),
             Suggestion(advice),
         )
-    elif down:
+    elif missing:
         majority = len(controllers) // 2 + 1
-        spare = len(controllers) - len(down) - majority
+        spare = max(0, len(controllers) - len(missing) - majority)
         yield Finding(
             Severity.UNTIDY if spare else Severity.RISKY,
             Text(
-                "Down: controller {names}. The cluster needs {majority} of its {all} controllers: {margin}",
+                "Out of quorum: controller {names}. The cluster needs {majority} of its {all} controllers: "
+                "{margin}",
                 names=names,
                 majority=majority,
                 all=len(controllers),
                 margin=Text("{n} more can fail.", n=spare) if spare else Text("no more can fail."),
             ),
-            Suggestion(Text("Start the controllers that are down.")),
+            Suggestion(Text("Start these controllers. If they run, check their network and their logs.")),
         )
     elif len(controllers) == 2:
         yield Finding(
@@ -134,6 +205,11 @@ def _controllers(state: ClusterState) -> Iterator[Finding]:
             Text("Only two controllers have a vote, and the cluster needs both."),
             Suggestion(Text("Start a third, and give it a vote with add-controller.")),
         )
+
+
+def _is_missing(state: ClusterState, controller: NodeState) -> bool:
+    """Judge a voter by the quorum's report, if there is one. A fenced broker can still vote."""
+    return state.condition_of(controller) != "up" if state.lacks_controller else controller.is_out_of_quorum
 
 
 def _bootstrap_option(state: ClusterState) -> tuple[str, str]:
@@ -168,7 +244,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
     if lagging:
         yield Finding(
             Severity.RISKY,
-            Text("Replicas on running brokers don't keep up with {partitions}.", partitions=listed(lagging)),
+            Text("Replicas on unfenced brokers don't keep up with {partitions}.", partitions=listed(lagging)),
             Suggestion(
                 Text(
                     "They may be catching up after a start: check again later. If not, see the brokers' logs."
@@ -224,16 +300,16 @@ def _remote_log_metadata(state: ClusterState) -> Iterator[Finding]:
 
 
 def _more_in_sync(state: ClusterState, partition: TopicPartition) -> Suggestion:
-    if all(node.alive for node in state.brokers):
+    if not state.fenced:
         return Suggestion(
-            Text("No broker is down. To find the cause:"),
+            Text("No broker is fenced. To find the cause:"),
             explain_command(state.bootstrap, "topic", partition.topic),
         )
-    return Suggestion(Text("Start the brokers that are down."))
+    return Suggestion(Text("Start or repair the fenced brokers."))
 
 
-def _recovery(state: ClusterState, offline: Iterable[TopicPartition]) -> Suggestion:
-    """Suggest an unclean election only for partitions without a running replica in sync."""
+def _recovery(state: ClusterState, offline: Sequence[TopicPartition]) -> Suggestion:
+    """Suggest an unclean election only for partitions whose complete replicas are all fenced."""
     if state.withheld:
         partition, broker = min(state.withheld.items())
         text = Text(
@@ -242,28 +318,25 @@ def _recovery(state: ClusterState, offline: Iterable[TopicPartition]) -> Suggest
             id=broker,
         )
         return Suggestion(text, explain_command(state.bootstrap, "topic", partition.topic))
-    running = {node.id for node in state.nodes if node.alive}
-    lost = [name for name in offline if running.isdisjoint(state.partitions[name].isr)]
-    if not lost:
+    fenced = state.fenced
+    holders = _holders(state, offline)
+    if holders and fenced.isdisjoint(holders):
         return Suggestion(
-            Text("A replica in sync takes over when an active controller has fenced the leader.")
-        )
-    holders = _holders(state, lost)
-    if holders and running.issuperset(holders):
-        return Suggestion(
-            Text("A broker with all records runs, but its disk may have failed. To find out:"),
-            explain_command(state.bootstrap, "topic", lost[0].topic),
+            Text("A broker with all records is unfenced, but its disk may have failed. To find out:"),
+            explain_command(state.bootstrap, "topic", offline[0].topic),
         )
     advice = Text(
-        "Start the brokers that are down, but stop any with a new disk. None is known to have all records."
+        "Start the fenced brokers, but stop any with a new disk. None is known to have all records."
     )
     if holders:
         advice = Text("Start broker {ids}, which has all records if its disk is intact.", ids=one_of(holders))
+    if state.lacks_controller or not fenced.issuperset(holders):
+        return Suggestion(advice)
     text = Text("{advice} To elect another replica and lose the newest records:", advice=advice)
     return Suggestion(text, _election_command(state, "unclean"))
 
 
-def _holders(state: ClusterState, offline: Iterable[TopicPartition]) -> list[int]:
+def _holders(state: ClusterState, offline: Sequence[TopicPartition]) -> list[int]:
     """Return the brokers that can lead without data loss: in-sync and eligible leader replicas (KIP-966)."""
     partitions = [state.partitions[name] for name in offline]
     return sorted({broker for partition in partitions for broker in (*partition.isr, *(partition.elr or ()))})

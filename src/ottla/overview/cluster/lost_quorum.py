@@ -1,11 +1,11 @@
 """The nodes of a cluster without an active controller, found by connecting to each of them."""
 
 import asyncio
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.cluster import CONTROLLERS, describe_cluster
+from ottla.client.core.admin.cluster import CONTROLLERS, DescribedCluster, describe_cluster
 from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.cluster_view import NodeAddress
 from ottla.config.quorum_addresses import (
@@ -23,8 +23,9 @@ from ottla.protocol.errors import ApiError
 _TIMEOUT_S = 2.0
 
 
-async def nodes_without_quorum(cluster: Cluster, brokers: Sequence[NodeAddress]) -> list[NodeState]:
+async def nodes_without_quorum(cluster: Cluster, described: DescribedCluster) -> list[NodeState]:
     """Return the brokers, and the controllers that their configuration names."""
+    brokers = described.nodes
     controllers = await _controllers(cluster, brokers)
     addresses = controllers | {node.id: HostPort(node.host, node.port) for node in brokers}
     racks = {node.id: node.rack for node in brokers}
@@ -35,9 +36,10 @@ async def nodes_without_quorum(cluster: Cluster, brokers: Sequence[NodeAddress])
             (*(("broker",) if id_ in racks else ()), *(("controller",) if id_ in controllers else ())),
             f"{address.host}:{address.port}",
             racks.get(id_),
-            alive=alive,
+            is_fenced=id_ in described.fenced,
+            has_failed_probe=not responds,
         )
-        for (id_, address), alive in sorted(zip(addresses.items(), running, strict=True))
+        for (id_, address), responds in sorted(zip(addresses.items(), running, strict=True))
     ]
 
 
@@ -63,7 +65,7 @@ async def _registered(servers: Iterable[HostPort]) -> dict[int, HostPort]:
         try:
             await channel.open(_TIMEOUT_S)
             found = call.read(await channel.request(call.request, timeout_s=_TIMEOUT_S))
-        except Disconnected:
+        except (Disconnected, ApiError):
             continue
         finally:
             channel.close()

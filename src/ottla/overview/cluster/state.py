@@ -2,16 +2,19 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from ottla.client.core.admin.topics import DescribedPartition
 from ottla.overview.cluster.backup_status import BackupStatus
+from ottla.overview.disks import DiskSurvey
 from ottla.overview.findings import Finding
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 
 SILENT_CONTROLLER_MS: Final = 3_000
 """A controller that has not fetched for this long counts as down. A healthy one fetches twice a second."""
+Condition = Literal["up", "fenced", "out of quorum", "unreachable", "unknown"]
+"""What is known of a node. There is no "down": a stopped node looks like one that is cut off."""
 
 
 class NodeState(NamedTuple):
@@ -21,11 +24,39 @@ class NodeState(NamedTuple):
     roles: tuple[str, ...]
     address: str
     rack: str | None = None
-    alive: bool = True
+    is_fenced: bool = False
+    is_out_of_quorum: bool = False
+    """Whether the active controller reports that this voter has stopped fetching."""
+    has_failed_probe: bool = False
+    """Whether it ignored a plaintext connection, which is tried only without an active controller."""
     leads_quorum: bool = False
     metadata_lag: int | None = None
     """The number of metadata records that the node has not fetched yet, or None if unknown."""
     caught_up_ms_ago: int | None = None
+
+    @property
+    def alive(self) -> bool:
+        """Whether `may-stop` counts on this node. For a statement, use `ClusterState.condition_of`."""
+        return not (self.is_fenced or self.is_out_of_quorum or self.has_failed_probe)
+
+
+class Writes(NamedTuple):
+    """The partitions that failed the watch of their high watermarks."""
+
+    hanging: Sequence[TopicPartition] = ()
+    unknown: Sequence[TopicPartition] = ()
+    """Partitions whose leaders reported no high watermark."""
+
+
+@dataclass(frozen=True, slots=True)
+class Setup:
+    """The facts for `setup_findings`."""
+
+    settings: Mapping[int, Mapping[str, str]] = field(default_factory=dict)
+    """Some settings of each responding broker. They are empty if they could not be read."""
+    lacks_offsets_topic: bool = False
+    has_hidden_topics: bool = False
+    """Whether ACLs hide `__consumer_offsets`, and perhaps other topics, from the user."""
 
 
 class Durability(NamedTuple):
@@ -65,11 +96,19 @@ class ClusterState:
     """Brokers that did not respond, although the controller has not fenced them."""
     withheld: Mapping[TopicPartition, int] = field(default_factory=dict)
     """For partitions without a leader, a running broker that can't lead because its log has lost records."""
+    unknown_leaders: frozenset[TopicPartition] = frozenset()
+    """Partitions that show no leader, although they may have one."""
     observers: frozenset[int] = frozenset()
     """Nodes that copy the metadata without a vote. `nodes` has only the registered brokers among them."""
     tier_findings: Sequence[Finding] = ()
     """The result of `tier_findings`, if it was called."""
-    full_disks: tuple[Finding, ...] = ()
+    unlisted_observers: frozenset[int] = frozenset()
+    """Observers that still fetch, and are not among the brokers: usually controllers without a vote."""
+    log_ends: Mapping[TopicPartition, int] = field(default_factory=dict)
+    """The log end offsets of the leaders that responded."""
+    setup: Setup = field(default_factory=Setup)
+    disk_survey: DiskSurvey = field(default_factory=DiskSurvey)
+    writes: Writes = field(default_factory=Writes)
     dead_letters: tuple[Finding, ...] = ()
 
     @property
@@ -88,6 +127,30 @@ class ClusterState:
     @property
     def has_active_controller(self) -> bool:
         return any(node.leads_quorum for node in self.nodes)
+
+    @property
+    def lacks_controller(self) -> bool:
+        """Whether no active controller has responded. A refusal is a response."""
+        return not (self.is_quorum_hidden or self.has_active_controller)
+
+    @property
+    def fenced(self) -> set[int]:
+        return {node.id for node in self.nodes if node.is_fenced}
+
+    @property
+    def responding(self) -> list[int]:
+        """The unfenced brokers that have responded."""
+        return sorted({node.id for node in self.brokers} - self.fenced - self.silent_brokers)
+
+    def condition_of(self, node: NodeState) -> Condition:
+        """Return the cluster's own report on a node, or else how the node appears from here."""
+        if node.is_fenced:
+            return "fenced"
+        if node.is_out_of_quorum:
+            return "out of quorum"
+        if "broker" in node.roles:
+            return "unreachable" if node.id in self.silent_brokers else "up"
+        return "unknown" if node.has_failed_probe else "up"
 
     def has_spare_replica(self, name: TopicPartition) -> bool:
         """Return whether a partition has more replicas than its `min.insync.replicas`."""
@@ -110,7 +173,8 @@ class ClusterState:
 
     def offline(self) -> list[TopicPartition]:
         """Return the partitions without a leader, which clients can't read or write."""
-        return self._partitions_where(lambda partition: partition.leader is None)
+        leaderless = self._partitions_where(lambda partition: partition.leader is None)
+        return [name for name in leaderless if name not in self.unknown_leaders]
 
     def under_replicated(self) -> list[TopicPartition]:
         """Return the partitions with replicas that are down or behind, except those that are being moved."""
@@ -121,13 +185,13 @@ class ClusterState:
         ]
 
     def lagging(self) -> list[TopicPartition]:
-        """Return under-replicated partitions that have a leader, and a lagging follower that is running."""
-        down = {node.id for node in self.nodes if not node.alive}
+        """Return under-replicated partitions that have a leader, and a lagging follower that is unfenced."""
+        fenced = self.fenced
         return [
             name
             for name in self.under_replicated()
             if self.partitions[name].leader is not None
-            and set(self.partitions[name].replicas) - set(self.partitions[name].isr) - down
+            and set(self.partitions[name].replicas) - set(self.partitions[name].isr) - fenced
         ]
 
     def is_left_by_followers(self, broker: int) -> bool:
@@ -136,7 +200,7 @@ class ClusterState:
         Followers stay in sync in partitions without new records. One lost follower does not count, because
         the fault may as well be its own.
         """
-        others = {node.id for node in self.brokers if node.alive} - self.silent_brokers - {broker}
+        others = set(self.responding) - {broker}
         followers: set[int] = set()
         lost: set[int] = set()
         for name, partition in self.partitions.items():

@@ -50,10 +50,11 @@ def more_replicas(state: ClusterState, topics: Iterable[str]) -> Suggestion:
 def _replica_obstacles(state: ClusterState, node: NodeState) -> Iterator[StopObstacle]:
     # A broker that has just crashed stays in the ISR until its session expires.
     others = {broker.id for broker in state.brokers if broker.alive} - state.silent_brokers - {node.id}
+    lost_leaders = {None, *(broker.id for broker in state.brokers if not broker.alive)}
     out_of_sync = set()
     without_spare = set()
     for name, partition in state.partitions.items():
-        if node.id not in partition.isr or (partition.leader is None and not node.alive):
+        if node.id not in partition.isr or (partition.leader in lost_leaders and not node.alive):
             continue
         min_isr = state.min_isr[name.topic]
         if len(others.intersection(partition.isr)) < min(min_isr, len(partition.replicas) - 1):

@@ -8,7 +8,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.cluster_view import ClusterView
 from ottla.client.runtime.ports import wall_ms
 from ottla.java.hash_order import partition_for_key
-from ottla.overview.brokers import Brokers, probe_brokers
+from ottla.overview.brokers import Brokers, may_have_leader, probe_brokers
 from ottla.overview.explanations.explanation import Explanation, command, explain_command, worst_first
 from ottla.overview.explanations.group_facts import GroupFacts
 from ottla.overview.explanations.movement import SHORT_WATCH_MS, Movements, moved
@@ -139,7 +139,7 @@ async def explain_missing_group(cluster: Cluster, name: str) -> Explanation | No
     await probe_brokers(cluster)
     view = await cluster.refresh([OFFSETS_TOPIC])
     shard = _shard(view, name)
-    if shard is None or view.leader(shard) in view.nodes:
+    if shard is None or not _is_offline(view, shard):
         return None
     return Explanation(
         "no-coordinator",
@@ -168,7 +168,7 @@ async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Bloc
     view = cluster.view
     groups = state.groups if state.is_one else await _with_delays(cluster, state)
     names = {name for group in groups for name in group.partitions if _exists(view, name)}
-    offline = frozenset(name for name in names if view.leader(name) not in view.nodes)
+    offline = frozenset(name for name in names if _is_offline(view, name))
     blocked = {
         blocked.partition: (blocked.stable, blocker) for blocker in blockers for blocked in blocker.partitions
     }
@@ -241,6 +241,10 @@ async def _missing_topics(cluster: Cluster, groups: Sequence[GroupProgress]) -> 
     unlisted = {topic for topic in subscribed if not cluster.view.partitions_of(topic)}
     view = await cluster.refresh(unlisted) if unlisted else cluster.view
     return {topic for topic in unlisted if not view.partitions_of(topic) and not _is_hidden(view, topic)}
+
+
+def _is_offline(view: ClusterView, name: TopicPartition) -> bool:
+    return not may_have_leader(view.topics[name.topic].partitions[name.partition])
 
 
 def _exists(view: ClusterView, name: TopicPartition) -> bool:

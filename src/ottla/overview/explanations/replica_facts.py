@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Collection, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from ottla.client.administering.topic_descriptions import described_topics
@@ -11,13 +11,12 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.cluster import describe_cluster
 from ottla.client.core.admin.log_dirs import describe_log_dirs
 from ottla.client.core.admin.offsets import LATEST, list_offsets
-from ottla.client.core.admin.quorum import describe_quorum
 from ottla.client.core.admin.reassignments import Reassignment, list_reassignments
 from ottla.client.core.call import ANYONE, Call, Node
 from ottla.client.core.cluster_view import ClusterView, PartitionView
-from ottla.overview.brokers import FAILURES, Brokers, call_once, call_or_none
+from ottla.overview.brokers import FAILURES, Brokers, broker_with_controller, call_or_none
 from ottla.protocol.config_resource import ConfigResourceType
-from ottla.protocol.errors import ApiError, AuthorizationFailed, ErrorCode
+from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages.describe_configs_request import (
     DescribeConfigsRequest,
@@ -47,6 +46,7 @@ class ReplicaFacts:
     moving: dict[TopicPartition, Reassignment] = field(default_factory=dict)
     log_ends: dict[tuple[int, TopicPartition], int] = field(default_factory=dict)
     failed_directories: dict[int, list[str]] = field(default_factory=dict)
+    fenced: frozenset[int] = frozenset()
     has_controller: bool = True
 
 
@@ -117,6 +117,7 @@ async def _ask_any_broker(cluster: Cluster, facts: ReplicaFacts) -> None:
     described = await call_or_none(cluster, describe_cluster(fenced=True))
     nodes = cluster.view.nodes.values() if described is None else described.nodes
     facts.addresses = {node.id: f"{node.host}:{node.port}" for node in nodes}
+    facts.fenced = frozenset() if described is None else described.fenced
     offline = {name.topic for name, partition in facts.partitions.items() if partition.leader < 0}
     with suppress(*FAILURES):
         for topic in await described_topics(cluster, sorted(offline)):
@@ -130,16 +131,8 @@ async def _ask_controller(cluster: Cluster, facts: ReplicaFacts) -> None:
     """Add the facts that only the controller has. These requests time out if no controller is active."""
     if not facts.brokers.responding:
         return
-    quorum = describe_quorum()
-    try:
-        await call_once(
-            cluster,
-            Call(quorum.name, Node(min(facts.brokers.responding)), quorum.request, quorum.read),
-            _CONTROLLER_S,
-        )
-    except AuthorizationFailed:
-        return
-    except FAILURES as error:
-        facts.has_controller = isinstance(error, ApiError) and not error.code.retriable
-        return
-    facts.moving = await call_or_none(cluster, list_reassignments(None), _CONTROLLER_S) or {}
+    broker = await broker_with_controller(cluster, sorted(facts.brokers.responding))
+    facts.has_controller = broker is not None
+    if broker:
+        call = replace(list_reassignments(None), to=Node(broker.id))
+        facts.moving = await call_or_none(cluster, call, _CONTROLLER_S) or {}

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from ottla.overview.brokers import may_have_leader
 from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.replica_facts import ReplicaFacts
 from ottla.overview.findings import Severity, Suggestion
@@ -10,18 +11,19 @@ from ottla.overview.phrases import joined, listed, one_of
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
-_CANNOT_LEAD = ("broker-down", "broker-silent", "disk-failed", "log-shortened")
+_CANNOT_LEAD = ("broker-fenced", "broker-unlisted", "broker-silent", "disk-failed", "log-shortened")
 
 
 class _Diagnosis(NamedTuple):
     state: str
-    """`offline`, `leader-silent`, `below-min-isr`, `at-min-isr`, `under-replicated` or `moving`."""
+    """`offline`, `leader-silent`, `leader-unknown`, `below-min-isr`, `at-min-isr`, `min-isr-unknown`,
+    `under-replicated` or `moving`."""
     causes: tuple[tuple[int, str], ...]
     """Brokers whose replicas are missing, each with the reason."""
     complete: tuple[int, ...] = ()
     """For an offline partition, the brokers that have all committed records."""
-    has_survivor: bool = False
-    """For an offline partition, whether another replica could lead."""
+    needs_election: bool = False
+    """Whether the cluster reports that no complete replica can lead, while another replica could."""
 
 
 def explain_replicas(facts: ReplicaFacts, bootstrap: str) -> list[Explanation]:
@@ -41,16 +43,24 @@ def _diagnose(facts: ReplicaFacts, name: TopicPartition) -> _Diagnosis:
     partition = facts.partitions[name]
     reasons = {broker: _reason(facts, name, broker) for broker in sorted(partition.replicas)}
     failed = tuple(cause for cause in reasons.items() if cause[1] in _CANNOT_LEAD)
+    if partition.leader < 0 and may_have_leader(partition):
+        return _Diagnosis("leader-unknown", failed)
     if partition.leader < 0:
         eligible = {*partition.isr, *facts.eligible.get(name, ())}
         complete = tuple(broker for broker in sorted(eligible) if reasons.get(broker) != "log-shortened")
-        return _Diagnosis("offline", failed, complete, has_survivor=len(failed) < len(reasons))
+        are_lost = all(reasons.get(broker) in ("broker-fenced", "disk-failed") for broker in complete)
+        has_survivor = len(failed) < len(reasons)
+        return _Diagnosis(
+            "offline", failed, complete, needs_election=facts.has_controller and are_lost and has_survivor
+        )
     if partition.leader not in facts.brokers.responding:
         return _Diagnosis("leader-silent", ((partition.leader, reasons[partition.leader]),))
     causes = tuple(cause for cause in reasons.items() if cause[0] not in partition.isr)
     spare = len(partition.isr) - _min_isr(facts, name)
     if spare >= 0 and all(reason == "being-added" for _, reason in causes):
         return _Diagnosis("moving", causes)
+    if name.topic not in facts.configs:
+        return _Diagnosis("min-isr-unknown", causes)
     return _Diagnosis("below-min-isr" if spare < 0 else "under-replicated" if spare else "at-min-isr", causes)
 
 
@@ -64,7 +74,7 @@ def _reason(facts: ReplicaFacts, name: TopicPartition, broker: int) -> str:
     if broker in facts.brokers.silent:
         return "broker-silent"
     if broker not in facts.brokers.responding:
-        return "broker-down"
+        return "broker-fenced" if broker in facts.fenced else "broker-unlisted"
     if broker in facts.partitions[name].offline:
         return "log-shortened" if (broker, name) in facts.log_ends else "disk-failed"
     if name in facts.moving and broker in facts.moving[name].adding:
@@ -87,16 +97,17 @@ def _explain(
 ) -> Explanation:
     severity, question, effect = _effect(diagnosis.state, listed(names, most=3), len(names))
     if diagnosis.state == "leader-silent" and not facts.has_controller:
-        effect = Text("Without a leader, clients can't read or write.")
+        severity = Severity.BAD
+        effect = Text("If it has failed, clients can't read or write.")
     causes = [_cause(broker, reason) for broker, reason in diagnosis.causes]
     suggestions = [_advice(facts, names[0], *cause, bootstrap) for cause in diagnosis.causes]
     if not facts.has_controller:
-        causes.append(Text("No controller is active, so leaders and in-sync replicas can't change."))
-        start = Text("Start controllers until more than half of them run. To see which are down:")
+        causes.append(Text("No active controller responds, so leaders and in-sync replicas can't change."))
+        start = Text("Check that more than half of the controllers run. To list them:")
         suggestions.insert(0, Suggestion(start, command("status", bootstrap)))
     if diagnosis.state == "offline":
         causes.append(_holders(diagnosis.complete))
-        if diagnosis.has_survivor:
+        if diagnosis.needs_election:
             suggestions.append(_unclean_election(names[0], bootstrap))
     return Explanation(
         "+".join((diagnosis.state, *sorted({reason for _, reason in diagnosis.causes}))),
@@ -109,15 +120,21 @@ def _explain(
 
 
 def _effect(state: str, partitions: str, n: int) -> tuple[Severity, Text, Text]:
-    if state in ("offline", "leader-silent"):
+    if state == "offline":
         question = Text(
             "Why is {partitions} offline?|Why are {partitions} offline?", partitions=partitions, n=n
         )
-        if state == "offline":
-            return Severity.BAD, question, Text("Without a leader, clients can't read or write.")
+        return Severity.BAD, question, Text("Without a leader, clients can't read or write.")
+    if state == "leader-unknown":
         return (
-            Severity.BAD,
-            question,
+            Severity.UNKNOWN,
+            Text("Why is the state of {partitions} unknown?", partitions=partitions),
+            Text("The broker that was asked has lost its connection to the leader."),
+        )
+    if state == "leader-silent":
+        return (
+            Severity.UNKNOWN,
+            Text("Why is the state of {partitions} unknown?", partitions=partitions),
             Text(
                 "It is still the leader. If the controller does not hear from it either, another replica "
                 "in sync leads after broker.session.timeout.ms."
@@ -135,6 +152,10 @@ def _effect(state: str, partitions: str, n: int) -> tuple[Severity, Text, Text]:
                 "Fewer replicas are in sync than min.insync.replicas, so producers with acks=all are refused."
             ),
         ),
+        "min-isr-unknown": (
+            Severity.RISKY,
+            Text("Whether writes are refused depends on min.insync.replicas."),
+        ),
         "at-min-isr": (Severity.RISKY, Text("One more failure stops writes.")),
     }.get(state, (Severity.UNTIDY, Text("Clients can still read and write.")))
     return severity, question, effect
@@ -142,10 +163,12 @@ def _effect(state: str, partitions: str, n: int) -> tuple[Severity, Text, Text]:
 
 def _cause(broker: int, reason: str) -> Text:
     match reason:
-        case "broker-down":
-            return Text("Broker {id} is down, or can't reach the controller.", id=broker)
+        case "broker-fenced":
+            return Text("Broker {id} is fenced: it is down, cut off, or its disk hangs.", id=broker)
+        case "broker-unlisted":
+            return Text("Broker {id} is not registered with this listener.", id=broker)
         case "broker-silent":
-            return Text("Broker {id} does not respond.", id=broker)
+            return Text("Broker {id} is unreachable from here.", id=broker)
         case "disk-failed":
             return Text("The log directory with the replica of broker {id} has failed or is full.", id=broker)
         case "log-shortened":
@@ -167,7 +190,15 @@ def _advice(
     facts: ReplicaFacts, name: TopicPartition, broker: int, reason: str, bootstrap: str
 ) -> Suggestion:
     match reason:
-        case "broker-down" | "broker-silent":
+        case "broker-silent" | "broker-unlisted":
+            return Suggestion(
+                Text(
+                    "Check that broker {id} runs, its advertised.listeners and the firewalls. To try again:",
+                    id=broker,
+                ),
+                command("status", bootstrap),
+            )
+        case "broker-fenced":
             address = facts.addresses.get(broker)
             return Suggestion(
                 Text("Start broker {id}, or read its log. To check whether it is back:", id=broker),
@@ -229,7 +260,7 @@ def _evidence(facts: ReplicaFacts, diagnosis: _Diagnosis, name: TopicPartition) 
         yield Text("min.insync.replicas is unknown: you may not see the configuration.")
     for broker, reason in diagnosis.causes:
         address = facts.addresses.get(broker, "?")
-        if reason == "broker-down":
+        if reason == "broker-fenced":
             yield Text("The controller has fenced broker {id} ({address}).", id=broker, address=address)
         elif reason == "broker-silent":
             yield Text("Broker {id} ({address}) did not respond within 2 s.", id=broker, address=address)

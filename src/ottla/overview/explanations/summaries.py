@@ -52,9 +52,9 @@ def explain_gap(gap: Text, bootstrap: str) -> Explanation:
     """Say that the answers leave out some groups."""
     return Explanation(
         "groups-missing",
-        Severity.RISKY,
+        Severity.UNKNOWN,
         Text("Are all groups included?"),
-        Text("No. A group can't commit offsets or rebalance until its coordinator answers."),
+        Text("No. A group is missing if its coordinator does not respond here."),
         (gap,),
         (Suggestion(Text("To see what is wrong:"), command("status", bootstrap)),),
     )

@@ -11,6 +11,8 @@ from tests.support.nodes.ottla_node import ottla_node
 from tests.support.nodes.our_cluster import our_cluster
 from tests.support.nodes.replicated import Replicated
 
+_FEW_BROKERS = {"offsets.topic.replication.factor": "1"}
+
 
 def test_a_healthy_node_is_shown_with_its_roles_and_without_findings(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
@@ -24,7 +26,7 @@ def test_a_healthy_node_is_shown_with_its_roles_and_without_findings(
 
 
 def test_the_lag_of_each_broker_is_shown(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    with our_cluster(tmp_path, controllers=1, brokers=2) as cluster:
+    with our_cluster(tmp_path, controllers=1, brokers=2, properties=_FEW_BROKERS) as cluster:
         orders = Replicated(cluster.bootstrap)
         orders.create(replicas=[1, 2])
         orders.produce([1, 2, 3])
@@ -33,15 +35,15 @@ def test_the_lag_of_each_broker_is_shown(tmp_path: Path, capsys: pytest.CaptureF
     assert {each["id"]: each["lag"] for each in shown["nodes"] if "lag" in each} == {1: 0, 2: 0}
 
 
-def test_controllers_that_were_killed_are_shown_as_down_with_the_consequences(
+def test_controllers_that_were_killed_are_named_with_the_consequences(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def shown() -> tuple[set[int], str]:
         assert run(["status", cluster.bootstrap, "--json"]) == 3
         shown = json.loads(capsys.readouterr().out)
-        return {each["id"] for each in shown["nodes"] if not each["alive"]}, shown["findings"][0]["what"]
+        return {each["id"] for each in shown["nodes"] if each["state"] != "up"}, shown["findings"][0]["what"]
 
-    with our_cluster(tmp_path, controllers=3, brokers=1) as cluster:
+    with our_cluster(tmp_path, controllers=3, brokers=1, properties=_FEW_BROKERS) as cluster:
         epoch, first = cluster.active_controller()
         cluster.nodes[first].kill()
         second = cluster.next_controller(epoch)
@@ -52,7 +54,7 @@ def test_controllers_that_were_killed_are_shown_as_down_with_the_consequences(
         cluster.nodes[second].kill()
         down, what = shown()
         assert down == {first, second}
-        assert what.startswith("No controller is active.")
+        assert what.startswith("No active controller responds")
 
 
 def test_the_commands_of_kafka_cluster_are_supported(

@@ -4,7 +4,6 @@ from dataclasses import replace
 from typing import Any, Final
 
 from ottla.cli.toolkit.output import (
-    EXIT_PROBLEMS,
     SEVERITY_STYLES,
     Screen,
     number_text,
@@ -13,13 +12,12 @@ from ottla.cli.toolkit.output import (
     table,
 )
 from ottla.client.connecting.cluster import Cluster
-from ottla.overview import disks
+from ottla.overview.cluster.diagnosis import diagnose
 from ottla.overview.cluster.durability import BROKER_SETTING, TOPIC_SETTING, fetch_durability
-from ottla.overview.cluster.fetching import fetch_cluster
-from ottla.overview.cluster.findings import findings
+from ottla.overview.cluster.findings import findings, unchecked
 from ottla.overview.cluster.state import ClusterState, NodeState
 from ottla.overview.dead_letters import DeadLetterTopics
-from ottla.overview.findings import Finding, Severity, Suggestion
+from ottla.overview.findings import Finding, Suggestion, verdict_of
 from ottla.overview.phrases import duration_text
 from ottla.overview.tier_findings import fetch_tier_findings
 from ottla.overview.tiering.copies import RemoteCopies
@@ -29,12 +27,9 @@ _TITLES: Final = ("NODE", "ROLES", "ADDRESS", "STATE", "LEADS", "REPLICAS", "LAG
 
 
 async def fetch(cluster: Cluster, copies: RemoteCopies, letters: DeadLetterTopics) -> ClusterState:
-    state = await fetch_cluster(cluster)
-    responding = [node.id for node in state.brokers if node.alive and node.id not in state.silent_brokers]
-    short = [disk for disk in await disks.fetch_disks(cluster, responding) if disk.is_short]
+    state = await diagnose(cluster)
     return replace(
         state,
-        full_disks=tuple(disks.findings(short)),
         dead_letters=tuple(await letters.findings(_COUNTING_S)),
         durability=await fetch_durability(cluster, state),
         tier_findings=await fetch_tier_findings(cluster, state, copies),
@@ -42,7 +37,7 @@ async def fetch(cluster: Cluster, copies: RemoteCopies, letters: DeadLetterTopic
 
 
 def exit_code(state: ClusterState) -> int:
-    return EXIT_PROBLEMS if any(finding.severity is not Severity.UNTIDY for finding in findings(state)) else 0
+    return verdict_of(finding.severity for finding in findings(state)).value
 
 
 def screen(state: ClusterState, *, has_other_problems: bool = False) -> Screen:
@@ -52,7 +47,7 @@ def screen(state: ClusterState, *, has_other_problems: bool = False) -> Screen:
         styled(f"Cluster {state.id}", "bold", f": {len(state.partitions)} partitions of {topics} topics")
     ]
     lines += ["", table(_TITLES, [_row(state, node) for node in state.nodes])]
-    lines += ["", _counts(state), *_power_cut(state), *_backup(state), ""]
+    lines += ["", _counts(state), *_power_cut(state), *_backup(state), *_unchecked(state), ""]
     found = findings(state)
     for finding in found:
         lines.append(styled("! ", SEVERITY_STYLES[finding.severity], finding.what))
@@ -75,12 +70,13 @@ def as_json(state: ClusterState) -> dict[str, Any]:
         },
         "survivesPowerCut": state.durability and state.durability.survives_power_cut,
         "backupAgeMs": state.backup and state.backup.age_ms,
+        "notChecked": unchecked(state),
         "findings": [_finding_json(finding) for finding in findings(state)],
     }
 
 
 def _row(state: ClusterState, node: NodeState) -> tuple[str, ...]:
-    condition = "up" if node.alive else "down"
+    condition: str = state.condition_of(node)
     if node.leads_quorum:
         condition += ", active controller"
     metadata = number_text(node.metadata_lag)
@@ -92,10 +88,18 @@ def _row(state: ClusterState, node: NodeState) -> tuple[str, ...]:
 
 
 def _counts(state: ClusterState) -> str:
+    knows_minimums = all(name.topic in state.min_isr for name in state.under_replicated())
+    below_minimum = len(state.under_min_isr()) if knows_minimums else "unknown"
+    moving = len(state.moving) if state.has_active_controller else "unknown"
     return (
         f"Partitions offline: {len(state.offline())}, under-replicated: {len(state.under_replicated())}, "
-        f"below min.insync.replicas: {len(state.under_min_isr())}, moving: {len(state.moving)}"
+        f"below min.insync.replicas: {below_minimum}, moving: {moving}"
     )
+
+
+def _unchecked(state: ClusterState) -> list[str]:
+    names = unchecked(state)
+    return [f"Not checked, for lack of permissions or data: {'; '.join(names)}."] if names else []
 
 
 def _backup(state: ClusterState) -> list[str]:
@@ -106,7 +110,7 @@ def _backup(state: ClusterState) -> list[str]:
 
 def _power_cut(state: ClusterState) -> list[str]:
     if state.durability is None:
-        return ["Whether a power cut can lose records is unknown: the flush settings could not be read."]
+        return ["Whether a power cut can lose records is unknown: some flush settings could not be read."]
     if state.durability.survives_power_cut:
         return ["A power cut of all nodes loses no acknowledged records."]
     if state.durability.unsynced_brokers:
@@ -129,7 +133,7 @@ def _node_json(state: ClusterState, node: NodeState) -> dict[str, Any]:
         "roles": list(node.roles),
         "address": node.address,
         "rack": node.rack,
-        "alive": node.alive,
+        "state": state.condition_of(node),
         "activeController": node.leads_quorum,
         "metadataLag": node.metadata_lag,
     }

@@ -7,7 +7,7 @@ from ottla.cli.commands.status import cluster as nodes
 from ottla.cli.commands.status import connection
 from ottla.cli.commands.status.report import Report
 from ottla.cli.commands.topics import show as topics
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, EXIT_UNKNOWN
+from ottla.cli.toolkit.output import EXIT_UNKNOWN
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.diagnostics.diagnosis import StepResult, check_group, check_topic
@@ -16,7 +16,7 @@ from ottla.overview.brokers import FAILURES
 from ottla.overview.dead_letters import DeadLetterTopics
 from ottla.overview.explanations.explanation import Explanation
 from ottla.overview.explanations.questions import explain_cluster, explain_group, explain_topic
-from ottla.overview.findings import NotFound, Severity, Suggestion
+from ottla.overview.findings import NotFound, Suggestion, verdict_of
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.topics import fetch_topics
 from ottla.protocol.errors import AuthorizationFailed
@@ -89,5 +89,4 @@ def _naming_missing_permission(access: StepResult) -> Iterator[None]:
 
 
 def _exit_code(explanations: Iterable[Explanation]) -> int:
-    severities = {explanation.severity for explanation in explanations}
-    return EXIT_PROBLEMS if severities & {Severity.BAD, Severity.RISKY} else 0
+    return verdict_of(explanation.severity for explanation in explanations).value

@@ -1,0 +1,34 @@
+"""The checks of a cluster that `ottla status` and the console share. None of them writes anything."""
+
+from dataclasses import replace
+
+from ottla.client.connecting.cluster import Cluster
+from ottla.overview.brokers import broker_with_controller
+from ottla.overview.cluster.fetching import fetch_cluster
+from ottla.overview.cluster.high_watermarks import watch_high_watermarks
+from ottla.overview.cluster.setup import fetch_setup
+from ottla.overview.cluster.state import ClusterState
+from ottla.overview.disks import survey_disks
+
+
+async def diagnose(cluster: Cluster) -> ClusterState:
+    """Return the state of a cluster with the facts for its findings. Raises ApiError, CallTimedOut."""
+    state = await fetch_cluster(cluster)
+    if state.lacks_controller and (broker := await broker_with_controller(cluster, state.responding)):
+        # The first broker was cut off from the controllers, so its metadata may be outdated.
+        informed = Cluster([(broker.host, broker.port)], cluster.settings)
+        try:
+            state = replace(await fetch_cluster(informed), bootstrap=cluster.address)
+            return await _with_checks(informed, state)
+        finally:
+            await informed.close()
+    return await _with_checks(cluster, state)
+
+
+async def _with_checks(cluster: Cluster, state: ClusterState) -> ClusterState:
+    return replace(
+        state,
+        setup=await fetch_setup(cluster, state),
+        disk_survey=await survey_disks(cluster, state.responding),
+        writes=await watch_high_watermarks(cluster, state),
+    )

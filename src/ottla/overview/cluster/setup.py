@@ -1,0 +1,90 @@
+"""Reads how the brokers are set up, and finds settings that the cluster does not fulfil."""
+
+import asyncio
+from collections.abc import Iterator
+from typing import Final
+
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.configs import describe_configs
+from ottla.config.quorum_addresses import QUORUM_BOOTSTRAP_SERVERS
+from ottla.overview.brokers import call_or_none
+from ottla.overview.cluster.state import ClusterState, Setup
+from ottla.overview.explanations.explanation import command
+from ottla.overview.findings import Finding, Severity, Suggestion
+from ottla.overview.text import Text
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.protocol.errors import ErrorCode
+from ottla.protocol.topics import GROUP_METADATA_TOPIC
+
+_ROLES: Final = "process.roles"
+_OFFSETS_REPLICAS: Final = "offsets.topic.replication.factor"
+
+
+async def fetch_setup(cluster: Cluster, state: ClusterState) -> Setup:
+    """Read the settings of the brokers that respond. Raises ApiError, CallTimedOut."""
+    offsets = (await cluster.refresh([GROUP_METADATA_TOPIC])).topics.get(GROUP_METADATA_TOPIC)
+    error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION if offsets is None else offsets.error
+    settings = await asyncio.gather(*(_settings(cluster, broker) for broker in state.responding))
+    return Setup(
+        settings=dict(zip(state.responding, settings, strict=True)),
+        lacks_offsets_topic=error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        has_hidden_topics=error == ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+    )
+
+
+async def _settings(cluster: Cluster, broker: int) -> dict[str, str]:
+    resource = ConfigResource(ConfigResourceType.BROKER, str(broker))
+    call = describe_configs([resource], names=[_ROLES, _OFFSETS_REPLICAS, QUORUM_BOOTSTRAP_SERVERS])
+    found = await call_or_none(cluster, call) or {}
+    return {entry.name: entry.value for entry in found.get(resource, ()) if entry.value}
+
+
+def setup_findings(state: ClusterState) -> Iterator[Finding]:
+    """Yield the problems of a cluster that has fewer brokers or voters than it was set up for."""
+    yield from _offsets_topic(state)
+    if state.has_active_controller and len(state.controllers) == 1 and _expects_more_voters(state):
+        yield Finding(
+            Severity.RISKY,
+            Text(
+                "Only controller {id} has a vote, so no other controller can take over.",
+                id=state.controllers[0].id,
+            ),
+            Suggestion(
+                Text(
+                    "Start the other controllers, and give each a vote with add-controller. "
+                    "To see the quorum:"
+                ),
+                command("metadata-quorum", state.bootstrap, "describe", "--status"),
+            ),
+        )
+
+
+def _offsets_topic(state: ClusterState) -> Iterator[Finding]:
+    factors = [int(settings.get(_OFFSETS_REPLICAS, 0)) for settings in state.setup.settings.values()]
+    factor = min(factors, default=0)  # any broker can create the topic
+    if state.setup.lacks_offsets_topic and factor > len(state.brokers):
+        yield Finding(
+            Severity.BAD,
+            Text(
+                "No consumer group works: __consumer_offsets can't be created with {factor} "
+                "replicas on {brokers}.",
+                factor=factor,
+                brokers=Text("{n} broker|{n} brokers", n=len(state.brokers)),
+            ),
+            Suggestion(
+                Text(
+                    "Add brokers. Or lower offsets.topic.replication.factor, and for transactions also "
+                    "transaction.state.log.replication.factor and transaction.state.log.min.isr, and restart."
+                )
+            ),
+        )
+
+
+def _expects_more_voters(state: ClusterState) -> bool:
+    """Return whether there is a controller besides the only voter. Brokers have no list of controllers."""
+    (voter,) = state.controllers
+    return bool(state.unlisted_observers) or any(
+        ("controller" in settings.get(_ROLES, "") and broker != voter.id)
+        or len(settings.get(QUORUM_BOOTSTRAP_SERVERS, "").split(",")) > 1
+        for broker, settings in state.setup.settings.items()
+    )
