@@ -1,7 +1,7 @@
 """A simulated cluster with traffic, the faults that a case can inject, and what it can observe."""
 
 import asyncio
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import ExitStack
 from typing import NamedTuple
 
@@ -39,13 +39,22 @@ class Observation(NamedTuple):
 class BusyCluster:
     """Brokers 1 to 3 with fsync, and three controllers. Broker 1 leads partition 0 of each topic."""
 
-    def __init__(self, world: SimWorld, settings: Mapping[str, str], *, is_combined: bool) -> None:
-        """Combined nodes have one broker listener. Other brokers have a second one for their peers."""
+    def __init__(
+        self,
+        world: SimWorld,
+        settings: Mapping[str, str],
+        *,
+        is_combined: bool,
+        adapt: Callable[[dict[str, str]], dict[str, str]] = dict,
+    ) -> None:
+        """Combined nodes have one broker listener. Other brokers have a second one for their peers.
+
+        `adapt` can change the properties of each node.
+        """
         self.world = world
+        self._adapt = adapt
         voters = self._voters = (1, 2, 3) if is_combined else (11, 12, 13)
-        machines = {
-            number: _add_node(world, number, voters, settings) for number in sorted({1, 2, 3, *voters})
-        }
+        machines = {number: self._add_node(number, settings) for number in sorted({1, 2, 3, *voters})}
         self.machines = list(machines.values())
         self.controllers = tuple(machines[number] for number in voters)
         self.brokers = tuple(self.machines[:3])
@@ -72,10 +81,14 @@ class BusyCluster:
 
     async def add_broker(self, number: int) -> SimMachine:
         """Start a broker without replicas. `repair` does not restart it."""
-        machine = _add_node(self.world, number, self._voters, {})
+        machine = self._add_node(number, {})
         machine.format(self.members.cluster_id, standalone=False)
         await machine.start()
         return machine
+
+    def _add_node(self, number: int, settings: Mapping[str, str]) -> SimMachine:
+        properties = self._adapt({**_properties(number, self._voters), **settings})
+        return self.world.add(f"node-{number}", node_config(properties))
 
     def hang(self, *machines: SimMachine) -> None:
         for machine in machines:
@@ -145,16 +158,14 @@ class _WorkingStore(SimObjects):
         await asyncio.sleep(0.01)
 
 
-def _add_node(
-    world: SimWorld, number: int, voters: tuple[int, ...], settings: Mapping[str, str]
-) -> SimMachine:
+def _properties(number: int, voters: tuple[int, ...]) -> dict[str, str]:
     host = f"node-{number}"
     ports = {"CONTROLLER": CONTROLLER_PORT} if number in voters else {"PEERS": 9094}
     roles = ["controller"] if number in voters else []
     if number < 10:
         ports["CLIENTS"] = CLIENT_PORT
         roles.append("broker")
-    properties = {
+    return {
         "node.id": str(number),
         "process.roles": ",".join(roles),
         "listeners": ",".join(f"{name}://{host}:{port}" for name, port in ports.items()),
@@ -167,7 +178,6 @@ def _add_node(
         "offsets.topic.num.partitions": "1",
         "transaction.state.log.num.partitions": "1",
     }
-    return world.add(host, node_config({**properties, **settings}))
 
 
 def _address(broker: SimMachine) -> str:

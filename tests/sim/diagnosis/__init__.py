@@ -1,0 +1,1 @@
+"""Judges the statements of `ottla status` against the true state of a simulated cluster."""
