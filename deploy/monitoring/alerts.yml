@@ -87,13 +87,15 @@ groups:
         expr: >-
           sum by (job) (ottla_node_in_quorum)
           == floor(max by (job) (kafka_server_raftmetrics_number_of_voters > 1) / 2) + 1
+          or (max by (job) (kafka_server_raftmetrics_number_of_voters) == 1
+          and count by (job) (kafka_controller_kafkacontroller_activecontrollercount) > 1)
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "One more failure of a controller stops the quorum."
           description: >-
             Only a bare majority of the controllers takes part in the quorum. Do not stop or restart any
-            controller now. Start the missing one; `ottla status` names it. A quorum of two needs a third voter.
+            controller now. Start the missing one; `ottla status` names it. Three controllers need a vote each.
 
       - alert: OttlaReplicaShortened
         expr: ottla_log_shortened_replicas > 0 unless ottla_log_shortened_replicas offset 1h > 0
