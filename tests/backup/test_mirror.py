@@ -14,7 +14,7 @@ from ottla.backup.mirror.hand_over import HandOver
 from ottla.backup.mirror.mirror import MirrorStores
 from ottla.backup.mirror.stores import open_tier
 from ottla.backup.repository.manifest import Manifest
-from ottla.backup.repository.points import find_point
+from ottla.backup.repository.points import find_point, time_text
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.node import NodeToRestore
@@ -301,6 +301,26 @@ async def test_a_verification_names_history_that_never_reached_the_mirror(site: 
     await site.back_up()
     [series] = await verify(await site.repository(), mirror=site.mirror)
     assert series.mirror_problem == "The offsets 1 to 1 of vitals-0 were not mirrored."
+
+
+@with_history
+async def test_an_earlier_point_that_lacks_history_is_named_and_not_called_intact(site: TieredSite) -> None:
+    early = await site.back_up(mirror=MirrorStores(site.settings, SimStore(), site.mirror))
+    await site.back_up()
+    [series] = await verify(await site.repository(), mirror=site.mirror)
+    assert series.restore_points == 1
+    assert time_text(early.point_ms) in series.gaps[0]
+    assert is_restorable([series])
+
+
+@with_history
+async def test_a_verification_passes_once_the_records_of_a_lost_segment_are_deleted(site: TieredSite) -> None:
+    await site.tier.delete(keys_with("Luis", site.tier.objects))
+    await site.back_up()
+    await site.admin.delete_records({VITALS: 2})
+    await site.back_up()
+    [series] = await verify(await site.repository(), mirror=site.mirror)
+    assert (series.restore_points, series.mirror_problem) == (1, None)
 
 
 @with_history

@@ -10,10 +10,12 @@ from ottla.backup.mirror.claims import is_mirror_of
 from ottla.backup.mirror.stores import keys_of, mirror_owner, segment_keys
 from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.manifest import Manifest, MirroredHistory
+from ottla.backup.repository.points import time_text
 from ottla.backup.repository.repository import Repository
 from ottla.host.ports import ObjectStore
 from ottla.server.core.tiering.history import spans_between
 from ottla.server.core.tiering.records import PartitionId, SegmentCopy
+from ottla.server.core.tiering.spans import Span
 
 
 @dataclass(slots=True)
@@ -44,6 +46,42 @@ class _MirrorListing(NamedTuple):
             return self.failure
         missing = [key for copy in history.copies for key in keys_of(copy) if key not in self.keys]
         return f"The mirror lacks {len(missing)} of its objects, such as {missing[0]}." if missing else None
+
+
+class _Holes:
+    """Finds the restore points of a series that leave offsets to the mirror without listing their segment."""
+
+    def __init__(self) -> None:
+        self.point_count = 0
+        self.last_point_ms = 0
+        self.problem: str | None = None
+        """Describes a hole of the latest restore point, if it has one."""
+        self._by_copy_id: dict[int, list[Span]] = {}
+
+    def update(self, manifest: Manifest, history: MirroredHistory) -> None:
+        """Search a new list of segments, which thousands of restore points can share."""
+        listed = defaultdict[PartitionId, list[SegmentCopy]](list)
+        for remote in history.copies:
+            listed[remote.partition].append(remote)
+        self._by_copy_id.clear()
+        for partition, copy in manifest.copies():
+            if copy.has_history:
+                remotes = listed[manifest.id_of(partition)]
+                epochs = history.prefixes[copy.id].epochs
+                spans = spans_between(remotes, epochs, copy.log_start_offset, copy.start_offset)
+                self._by_copy_id[copy.id] = [span for span in spans if span.copy is None]
+
+    def add_point(self, point: Manifest) -> None:
+        problems = (
+            f"The offsets {hole.start} to {hole.end - 1} of {partition} were not mirrored."
+            for partition, copy in point.copies()
+            for hole in self._by_copy_id.get(copy.id, ())
+            if hole.end > copy.log_start_offset
+        )
+        self.problem = next(problems, None)
+        if self.problem:
+            self.point_count += 1
+            self.last_point_ms = point.point_ms
 
 
 async def verify(
@@ -95,38 +133,30 @@ async def _verify_series(
 ) -> VerifiedSeries:
     result = VerifiedSeries(series)
     history_object = ""
-    last_point = None
+    holes = _Holes()
     try:
         async for manifest, data in repository.read(series, range(length)):
             if manifest.history_object != history_object:
                 history_object = manifest.history_object
+                history = await repository.history(manifest)
+                holes.update(manifest, history)
                 result.needs_mirror = True
-                result.mirror_problem = listing.problem(await repository.history(manifest))  # it only grows
+                result.mirror_problem = listing.problem(history)  # the list only grows
             if manifest.point and (listing.failure or not result.mirror_problem):
-                last_point = manifest
+                holes.add_point(manifest)
                 result.restore_points = manifest.point_count
                 result.last_point_ms = manifest.point_ms
             result.bytes += len(data)
             result.gaps = list(map(str, manifest.gaps))
             on_manifest()
-        if last_point and not result.mirror_problem:
-            result.mirror_problem = _unmirrored(last_point, await repository.history(last_point))
     except DamagedObject as damage:
         result.damage = str(damage)
+    result.mirror_problem = result.mirror_problem or holes.problem
+    # A first backup makes such points while its mirror fills, and nothing repairs them, so they pass.
+    if holes.point_count and not result.mirror_problem:
+        result.restore_points -= holes.point_count
+        result.gaps.append(
+            f"Earlier restore points that lack history, and are not counted: {holes.point_count}, the last "
+            f"at {time_text(holes.last_point_ms)}."
+        )
     return result
-
-
-def _unmirrored(point: Manifest, history: MirroredHistory) -> str | None:
-    """Describe the first offsets that a restore point leaves to the mirror without listing their segment."""
-    listed = defaultdict[PartitionId, list[SegmentCopy]](list)
-    for remote in history.copies:
-        listed[remote.partition].append(remote)
-    for partition, copy in point.copies():
-        if not copy.has_history:
-            continue
-        remotes = listed[point.id_of(partition)]
-        epochs = history.prefixes[copy.id].epochs
-        for span in spans_between(remotes, epochs, copy.log_start_offset, copy.start_offset):
-            if span.copy is None:
-                return f"The offsets {span.start} to {span.end - 1} of {partition} were not mirrored."
-    return None
