@@ -15,6 +15,10 @@ class ClusterReplaced(BackupError):
     """The backup was handed over to a cluster that was restored from it."""
 
 
+class IncompleteBackup(BackupError):
+    """The current restore point of a restored cluster lacks something that the old stores may have."""
+
+
 class ConcurrentWriter(BackupError):
     """Another process has written the next manifest first."""
 

@@ -1,6 +1,7 @@
 """Runs Ottla's commands, and reads what they have restored with librdkafka."""
 
 import os
+import pty
 import subprocess
 import sys
 from collections.abc import Iterator, Mapping
@@ -25,6 +26,18 @@ def ottla(*arguments: object, code: int = 0, variables: Mapping[str, str] | None
     assert done.returncode == code, f"exit code {done.returncode}: {done.stdout}{done.stderr}"
     assert "Traceback" not in done.stderr
     return done.stderr if code == 1 else done.stdout
+
+
+def confirmed_at_terminal(*arguments: object) -> str:
+    """Run a command, agree to its question, and return its output."""
+    command = [sys.executable, "-m", "ottla", *map(str, arguments)]
+    keyboard, terminal = pty.openpty()
+    try:
+        os.write(keyboard, b"y\n")
+        return subprocess.check_output(command, env=environment(), stdin=terminal, text=True, timeout=120)
+    finally:
+        os.close(keyboard)
+        os.close(terminal)
 
 
 @contextmanager

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from tests.support.nodes.ottla_node import ottla_node
-from tests.system.backup.commands import committed, ottla
+from tests.system.backup.commands import committed, confirmed_at_terminal, ottla
 from tests.system.tiering.tiered_cluster import TOPIC, TieredCluster
 
 URL = "ottla.remote.log.storage.url"
@@ -35,6 +35,35 @@ def test_a_restored_cluster_serves_the_history_and_replaces_its_original(tiered:
         assert committed(node.bootstrap, TOPIC) == tiered.committed
     back_up(tiered, code=1)
     assert "This cluster is replaced" in ottla("status", tiered.cluster.bootstrap, code=3)
+
+
+def test_a_hand_over_names_the_setting_of_a_broker_that_has_the_old_store(tiered: TieredCluster) -> None:
+    backup, mirror = back_up(tiered)
+    directory = backup.with_name("restored")
+    ottla("restore", "cluster", backup, "--dir", directory / "data", f"--override={URL}={mirror}")
+    with ottla_node(directory, overrides=[f"{URL}={tiered.store}"]) as node:
+        output = ottla("backup", "hand-over", backup, node.bootstrap, "--mirror", mirror, "--yes", code=3)
+    assert f"{URL}={tiered.store}" in output
+    assert "Handed over" in output
+
+
+def test_only_a_person_can_erase_the_old_backup_while_the_new_one_is_incomplete(
+    tiered: TieredCluster,
+) -> None:
+    backup, mirror = back_up(tiered)
+    directory, file = map(backup.with_name, ("restored", "mirror.properties"))
+    ottla("restore", "cluster", backup, "--dir", directory / "data", f"--override={URL}={mirror}")
+    min(mirror.rglob("*.log")).unlink()
+    file.write_text(f"{URL}={mirror}\n")
+    with ottla_node(directory, overrides=[f"{URL}={mirror}"]) as node:
+        hand_over = ("backup", "hand-over", backup, node.bootstrap, "--mirror", f"file://{mirror}/")
+        ottla(*hand_over, "--yes")
+        mirroring = ("--tier", file, "--mirror", backup.with_name("new-mirror"))
+        ottla("backup", "run", backup.with_name("new-backup"), node.bootstrap, *mirroring, code=3)
+        assert "incomplete" in ottla(*hand_over, "--erase", "--yes", code=1)
+        output = confirmed_at_terminal(*hand_over, "--erase")
+    assert "incomplete" in output
+    assert "Erased." in output
 
 
 def test_a_topic_is_restored_with_its_history_into_a_cluster_without_tiers(tiered: TieredCluster) -> None:

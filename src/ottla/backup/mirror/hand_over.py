@@ -1,17 +1,23 @@
 """Ends the drill of a restored cluster: makes it the owner of the mirror, and stops the old backup."""
 
-from ottla.backup.errors import BackupError
+import os
+
+from ottla.backup.errors import BackupError, IncompleteBackup
 from ottla.backup.mirror.claims import CLAIMS
 from ottla.backup.mirror.cluster_catalog import ClusterCatalog
 from ottla.backup.mirror.stores import delete_all, keys_of, mirror_owner, segment_keys, top_names
 from ottla.backup.repository.points import last_manifests
 from ottla.backup.repository.repository import Repository
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView
 from ottla.host.ports import ObjectStore
+from ottla.overview.brokers import call_each
 from ottla.overview.cluster.backup_status import STATUS_PARTITION, fetch_backup_status
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.protocol.uuid import is_restored, uuid_text
+from ottla.server.config.tiering import URL
 from ottla.server.core.tiering.layout import OWNER
 from ottla.server.runtime.tiering.objects import only_part, read_owner
 
@@ -29,7 +35,8 @@ class HandOver:
     async def check(self, *, erases: bool = False) -> None:
         """Raise BackupError unless the cluster was restored from these stores. Changes nothing.
 
-        With `erases`, the cluster must also have a complete backup of its own.
+        With `erases`, the cluster must also have a complete backup of its own. IncompleteBackup means that
+        all other checks have passed.
         """
         view = await self._cluster.refresh(None)
         self.cluster_id = view.cluster_id or ""
@@ -49,8 +56,8 @@ class HandOver:
             )
         if erases and not is_done:
             raise BackupError("The stores are not handed over yet. Run the command without --erase first.")
-        if erases and (problem := await self._problem_of_new_backup(view)):
-            raise BackupError(f"The old backup is still needed, so nothing was erased. {problem}")
+        if erases:
+            await self._check_new_backup(view)
 
     async def run(self) -> None:
         if self._backup:
@@ -73,22 +80,28 @@ class HandOver:
             for series in await self._backup.series():
                 await self._backup.delete(series)
 
-    async def _problem_of_new_backup(self, view: ClusterView) -> str | None:
+    async def _check_new_backup(self, view: ClusterView) -> None:
         """A restore leaves out the status topic, so a status is from a backup of the restored cluster."""
         status = None
         if view.partitions_of(STATUS_PARTITION.topic):
             leader = view.leader(STATUS_PARTITION)
             status = await fetch_backup_status(self._cluster, None if leader == NO_LEADER else leader)
         if status is None:
-            return (
-                "The new cluster shows no restore point. Start its backup. With ACLs, the backup must be "
-                f"allowed to write the topic {STATUS_PARTITION.topic}, and you to read it."
+            raise BackupError(
+                "The old backup is still needed: the new cluster shows no restore point. Start its backup. "
+                f"With ACLs, the backup must be allowed to write the topic {STATUS_PARTITION.topic}, and you "
+                "to read it."
+            )
+        if status.age_ms > status.age_max_ms:
+            raise BackupError(
+                "The old backup is still needed: the next restore point of the new cluster is overdue. Check "
+                "that its backup runs."
             )
         if status.omissions:
-            return "The latest restore point of the new cluster is incomplete. `ottla backup list` says why."
-        if status.age_ms > status.age_max_ms:
-            return "The next restore point of the new cluster is overdue. Check that its backup runs."
-        return None
+            raise IncompleteBackup(
+                "The latest restore point of the new cluster is incomplete, and the old stores may have the "
+                "only copy of what it lacks. `ottla backup list` with the new URL says what that is."
+            )
 
     async def _check_backup(self, backup: Repository, topic_ids: set[bytes]) -> None:
         if successor := await backup.successor():
@@ -116,6 +129,28 @@ class HandOver:
                 "The store is neither empty nor the mirror that this cluster was restored with: its owner is "
                 f"{owner or 'not named'}. Nothing was changed."
             )
+
+
+async def store_warnings(cluster: Cluster, mirror_url: str) -> list[str]:
+    """Return a warning for each broker whose store has another URL than the mirror.
+
+    That is no reason to refuse, because machines can mount one share at different paths. A broker is left
+    out if it does not respond, or does not show its URL.
+    """
+    brokers = [ConfigResource(ConfigResourceType.BROKER, str(node)) for node in sorted(cluster.view.nodes)]
+    results = await call_each(cluster, (describe_configs([broker], names=[URL]) for broker in brokers))
+    return [
+        f"Broker {broker.name} has {URL}={entry.value}. Unless that is the same store as {mirror_url}, the "
+        "broker uploads nothing, and may lack history. Correct --mirror, or that setting."
+        for described in filter(None, results)
+        for broker, entries in described.items()
+        for entry in entries
+        if entry.value and _normalized(entry.value) != _normalized(mirror_url)
+    ]
+
+
+def _normalized(url: str) -> str:
+    return url.rstrip("/") if url.startswith("s3://") else os.path.realpath(url.removeprefix("file://"))
 
 
 def _taken(store: str, successor: str) -> BackupError:

@@ -14,8 +14,8 @@ import click
 
 from ottla.backup.copying.backup import Backup, BackupOptions
 from ottla.backup.copying.status import TIMEOUT_MS, StatusReporter
-from ottla.backup.errors import ClusterReplaced, DamagedObject
-from ottla.backup.mirror.hand_over import HandOver
+from ottla.backup.errors import BackupError, ClusterReplaced, DamagedObject, IncompleteBackup
+from ottla.backup.mirror.hand_over import HandOver, store_warnings
 from ottla.backup.mirror.mirror import MirrorStores
 from ottla.backup.repository.manifest import Manifest
 from ottla.backup.repository.points import find_point, last_manifests, restore_points, time_text
@@ -38,7 +38,16 @@ from ottla.cli.toolkit.backup_access import (
 )
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.options import FILE, confirm, json_option, yes_option
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, progress_bar, render, size_text, styled, table
+from ottla.cli.toolkit.output import (
+    EXIT_PROBLEMS,
+    Screen,
+    printable,
+    progress_bar,
+    render,
+    size_text,
+    styled,
+    table,
+)
 from ottla.client import Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.client.connecting.cluster import Cluster
@@ -340,18 +349,25 @@ def hand_over(
     mirror: str | None,
     erase: bool,
     yes: bool,
-) -> None:
+) -> int:
     """End a drill: let the restored cluster change the mirror, and stop the old backup at URL for good.
 
-    Leave out URL if the old backup is lost. --erase needs a complete backup of the restored cluster.
+    Leave out URL if the old backup is lost. --erase needs a current backup of the restored cluster, and with
+    --yes a complete one. The exit code is 3 if a broker names another store than --mirror.
     """
     if not (url or mirror):
         raise click.UsageError("Name the URL of the old backup, its --mirror, or both.")
 
-    async def change(cluster: Cluster) -> None:
+    async def change(cluster: Cluster) -> int:
         backup = await open_backup(url, key_file) if url else None
         handing = HandOver(cluster, backup, store_at(mirror) if mirror else None)
-        await handing.check(erases=erase)
+        try:
+            await handing.check(erases=erase)
+        except IncompleteBackup as problem:  # it can be permanent, as after the loss of a segment
+            if yes:
+                raise BackupError(f"{problem} To erase anyway, confirm it without --yes.") from None
+            print(f"Warning: {problem}")
+        warnings = await store_warnings(cluster, mirror) if mirror else []
         print(f"The restored cluster {handing.cluster_id} is at {target.bootstrap}.")
         if url:
             print(
@@ -363,12 +379,15 @@ def hand_over(
             print(f"The segments at {mirror} that the cluster does not list will be deleted.")
         elif mirror:
             print(f"The cluster will write to {mirror}, and delete expired history there.")
+        for warning in warnings:
+            print(printable(f"Warning: {warning}"))
         if not yes:
             confirm("Continue?")
         await (handing.erase() if erase else handing.run())
         print("Erased." if erase else "Handed over. Now start a backup with a new URL and a new mirror.")
+        return EXIT_PROBLEMS if warnings else 0
 
-    run_connected(target, change)
+    return run_connected(target, change)
 
 
 @command.command("key")

@@ -12,6 +12,7 @@ from ottla.server.config.definitions import (
     CLIENT_METRICS,
     DYNAMIC_BROKER,
     GROUP,
+    OWN_BROKER,
     TOPIC,
     ConfigKey,
     Definitions,
@@ -153,7 +154,7 @@ def _broker_entry(
 def _broker_type(name: str) -> str | None:
     """Return the type of a setting, or None. A listener prefix does not change the type."""
     for candidate in (name, *synonyms(name, with_listener_base=True)):
-        key = BROKER.get(candidate) or DYNAMIC_BROKER.get(candidate)
+        key = BROKER.get(candidate) or DYNAMIC_BROKER.get(candidate) or OWN_BROKER.get(candidate)
         if key is not None:
             return key.type
     return None
