@@ -207,6 +207,37 @@ def test_a_segment_that_the_cluster_has_lost_is_named_and_holds_up_no_base(lost:
     check()
 
 
+@pytest.mark.parametrize("lost", [["Zacarias"], ["Zacarias", "Ana"], _NAMES])
+def test_history_that_a_point_lacks_is_not_taken_for_expired_after_its_restore(lost: list[str]) -> None:
+    @with_history
+    async def check(site: TieredSite) -> None:
+        await site.tier.delete([key for name in lost for key in keys_with(name, site.tier.objects)])
+        await site.back_up()
+        await site.lose_and_restore()
+        with pytest.raises(KafkaError, match="corrupt"):
+            await site.names()
+        site.store = SimStore()
+        point = await site.back_up(mirror=MirrorStores(site.settings, site.mirror, SimStore()))
+        assert "lacks history of vitals-0 between the offsets 0" in point.restore_point.omissions[-1]
+
+    check()
+
+
+@with_history
+async def test_late_segments_of_any_epoch_count_although_the_newest_is_lost(site: TieredSite) -> None:
+    await site.back_up(mirror=None)
+    site.lose_disk()
+    site.machine.object_store = site.tier = SimStore()
+    await site.restore()  # which begins a new leader epoch
+    await site.hand_over(site.tier)
+    await site.admin.alter_configs(VITALS.topic, _TIERED)
+    await site.admit("Rosa", "Juan", "Pilar")
+    await site.tier.delete(keys_with("Juan", site.tier.objects))
+    site.store = SimStore()
+    await site.back_up(mirror=MirrorStores(site.settings, SimStore(), site.mirror))
+    assert "between the offsets 5 and 5" in (await site.back_up()).restore_point.omissions[-1]
+
+
 @with_history
 async def test_a_lost_segment_is_readable_once_its_three_objects_are_copied_back(site: TieredSite) -> None:
     await site.back_up()

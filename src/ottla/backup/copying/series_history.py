@@ -138,6 +138,9 @@ class SeriesHistory:
             # The cluster has lost the missing segments, so there is nothing to wait for.
             self._start_after(copy, prefix or _prefix_without_producers(mirrored, local_start), last_epoch=-1)
             copy.lacks_producers = prefix is None
+        elif copy.has_history and copy.lacks_producers:  # segments that arrive late reveal more epochs
+            listed = (remote for remote in self._listed.values() if remote.partition == partition_id)
+            self._prefixes[copy.id] = _prefix_without_producers(listed, copy.start_offset)
         if copy.has_history:
             self._holes[copy.id] = _holes(mirrored, self._prefixes[copy.id], copy.log_start_offset)
 
@@ -175,9 +178,12 @@ def _holes(copies: Iterable[SegmentCopy], prefix: RemotePrefix, start: int) -> l
 
 
 def _prefix_without_producers(copies: Iterable[SegmentCopy], end: int) -> RemotePrefix:
-    """Return what the other copies reveal of a prefix whose last segment is lost."""
-    epochs: list[EpochStart] = []
+    """Return what the other copies reveal of a prefix whose last segment is lost.
+
+    Its epochs begin at offset 0, because a broker takes missing offsets before the first epoch for expired.
+    """
+    epochs = [EpochStart(0, 0)]
     for entry in sorted({entry for copy in copies for entry in copy.epochs if entry.start_offset < end}):
-        if not epochs or entry.epoch > epochs[-1].epoch:
+        if entry.epoch > epochs[-1].epoch:
             epochs = [*(earlier for earlier in epochs if earlier.start_offset < entry.start_offset), entry]
     return RemotePrefix(Offset(0), Offset(end), epochs, bytes(producer_snapshots.SnapshotContent().encode()))
