@@ -78,3 +78,18 @@ def test_a_stalled_group_is_printed_by_each_form_but_fails_only_its_own(
         printed = capsys.readouterr().out
         assert "Why does the group ward not advance?" in printed
         assert "No problems" not in printed
+
+
+def test_a_transaction_whose_id_is_hidden_is_not_called_hanging(
+    node: Kafka, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with Producer(bootstrap_servers=node.bootstrap, transactional_id="billing") as producer:
+        producer.begin_transaction()
+        producer.send("visits", b"old", timestamp_ms=wall_ms() - 3_600_000)
+        deny = ["--add", "--deny-principal=User:*", "--operation=Describe", "--transactional-id=*"]
+        allow_only(node, "Write", "--transactional-id=billing")
+        assert run(["acls", "--bootstrap-server", node.bootstrap, *deny]) == 0
+        hide_cluster(node)
+        assert run(["status", node.bootstrap]) == 0
+        assert run(["status", "topic", "visits", node.bootstrap]) == 0
+        assert "It hangs" not in capsys.readouterr().out

@@ -102,13 +102,14 @@ def waits_for_transaction(facts: GroupFacts, name: TopicPartition, progress: Par
 
 def explain_blocked(facts: GroupFacts, names: Partitions) -> Explanation:
     why = explain_blocker(facts.blockers[names[0]][1], facts.now_ms, facts.bootstrap)
+    assert why.severity is not None, "a group waits only for a late transaction"
     answer = joined(
         Text("It has read {partitions} up to an open transaction.", partitions=listed(names)), why.answer
     )
     return answer_about(
         facts,
         why.cause,
-        why.severity,
+        min(why.severity, facts.pause_severity),
         answer,
         [*position_texts(facts, names), *why.evidence],
         *why.suggestions,

@@ -1,6 +1,7 @@
 """Why are `read_committed` consumers stuck? They can't read past the first record of an open transaction."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
@@ -13,12 +14,12 @@ from ottla.client.core.admin.transactions import (
     list_transactions,
 )
 from ottla.client.core.call import Call, Node
-from ottla.overview.brokers import Brokers, call_each, call_or_none, known_offsets
+from ottla.overview.brokers import FAILURES, Brokers, call_each, call_once, call_or_none, known_offsets
 from ottla.overview.explanations.explanation import Explanation, command, option
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.phrases import duration_text, listed
 from ottla.overview.text import Text
-from ottla.protocol.errors import ApiError
+from ottla.protocol.errors import ApiError, AuthorizationFailed
 from ottla.protocol.ids import TopicPartition
 
 _LONG_MS: Final = 10_000
@@ -47,6 +48,8 @@ class Blocker(NamedTuple):
     """None if no coordinator knows the transaction."""
     is_search_complete: bool
     """Whether all coordinators have responded."""
+    may_be_hidden: bool
+    """Whether ACLs can be the reason that `transaction` is None."""
 
     def age_ms(self, now_ms: int) -> int | None:
         if self.transaction is not None and self.transaction.started_at_ms is not None:
@@ -77,6 +80,7 @@ async def fetch_blockers(
     )
     ids = [active.producer.id for active in oldest[:_TRANSACTIONS_MAX]]
     transactions, is_complete = await _transactions(cluster, brokers, ids)
+    hides_ids = len(transactions) < len(ids) and await _hides_ids(cluster, min(brokers.responding))
     # A transaction that has ended meanwhile would look like one that no coordinator knows.
     again = await known_offsets(
         cluster, brokers, [held.partition for held in blocked], LATEST, read_committed=True
@@ -90,7 +94,9 @@ async def fetch_blockers(
             covered = still  # the coordinator forgets partitions while it ends the transaction
         for its, known in ((covered, transaction), ([held for held in still if held not in covered], None)):
             if its:
-                blockers.append(Blocker(its, producers.get(its[0].partition), known, is_complete))
+                producer = producers.get(its[0].partition)
+                may_be_hidden = hides_ids and transaction is None
+                blockers.append(Blocker(its, producer, known, is_complete, may_be_hidden))
     return blockers
 
 
@@ -135,6 +141,15 @@ async def _transactions(
     return found, is_complete
 
 
+async def _hides_ids(cluster: Cluster, broker: int) -> bool:
+    """Return whether the user lacks `Describe` on all transactional ids. Lists omit hidden ids silently."""
+    try:
+        await call_once(cluster, replace(describe_transaction("*"), to=Node(broker)))
+    except FAILURES as error:
+        return isinstance(error, AuthorizationFailed)
+    return False
+
+
 def explain_blocker(blocker: Blocker, now_ms: int, bootstrap: str) -> Explanation:
     """Explain why consumers wait for a transaction, and how it can end."""
     names = listed(held.partition for held in blocker.partitions)
@@ -142,11 +157,14 @@ def explain_blocker(blocker: Blocker, now_ms: int, bootstrap: str) -> Explanatio
     age_ms = blocker.age_ms(now_ms)
     if blocker.transaction is not None:
         cause, answer, suggestions = _known(blocker.transaction, age_ms or 0, bootstrap)
-    elif blocker.is_search_complete and blocker.producer is not None:
+    elif blocker.is_search_complete and blocker.producer is not None and not blocker.may_be_hidden:
         cause, answer, suggestions = _hanging(blocker.partitions[0], bootstrap)
     else:
         cause, answer, suggestions = _unidentified(bootstrap)
-    return Explanation(cause, _severity(age_ms), question, answer, _evidence(blocker, now_ms), suggestions)
+    severity = _severity(age_ms)
+    if severity is not None and blocker.may_be_hidden:
+        severity = Severity.UNTIDY  # only a record's timestamp gives the age, and producers can choose it
+    return Explanation(cause, severity, question, answer, _evidence(blocker, now_ms), suggestions)
 
 
 def _severity(age_ms: int | None) -> Severity | None:
@@ -231,7 +249,7 @@ def _hanging(first: Blocked, bootstrap: str) -> _Answer:
 def _unidentified(bootstrap: str) -> _Answer:
     answer = Text(
         "A transaction is open. Its owner is unknown: a coordinator does not respond, "
-        "or you may not read the topic."
+        "or you may not read the topic or describe the transactional id."
     )
     return (
         "transaction-unknown",
