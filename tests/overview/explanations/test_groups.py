@@ -133,6 +133,18 @@ def test_a_group_that_never_commits_has_an_unknown_lag() -> None:
     assert explained(situation, "no-commits").severity is None
 
 
+@pytest.mark.parametrize(("has_offset", "severity"), [(False, Severity.UNKNOWN), (True, Severity.UNTIDY)])
+def test_only_an_offset_tells_restarts_from_a_crash_loop(*, has_offset: bool, severity: Severity) -> None:
+    async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
+        await (committed(cluster, records=1, offset=1) if has_offset else cluster.produce(1))
+        for _restart in range(3):
+            async with member(cluster):
+                pass
+        return await explain_group(cluster.client, "ward")
+
+    assert explained(situation, "member-left").severity is severity
+
+
 @pytest.mark.parametrize(("written", "cause"), [(0, "advancing"), (5, "too-slow")])
 def test_the_rates_of_reading_and_writing_are_compared(written: int, cause: str) -> None:
     async def situation(cluster: SmallCluster, stack: AsyncExitStack) -> list[Explanation]:

@@ -129,7 +129,7 @@ def explain_rebalances(group: GroupProgress, history: History, now_ms: int, boot
         cause = losses.most_common(1)[0][0] if losses.total() >= _OFTEN else _cause_of(history[1])
         answer = Text("{cause} Then a member joined again.", cause=cause.answer)
     if losses.total() >= _OFTEN:
-        severity = Severity.RISKY if cause.is_failure else Severity.UNTIDY
+        severity = Severity.RISKY if cause.is_failure else _severity_of_restarts(group)
         answer = Text(
             "It lost a member {count} times in the last 10 minutes. The most frequent cause: {cause}",
             count=losses.total(),
@@ -139,6 +139,12 @@ def explain_rebalances(group: GroupProgress, history: History, now_ms: int, boot
     if cause.name == "member-left" and group.listing.type is GroupType.SHARE:
         advice = ()  # it has no static members
     return Explanation(cause.name, severity, question, answer, evidence, (*advice, members))
+
+
+def _severity_of_restarts(group: GroupProgress) -> Severity:
+    """Return UNKNOWN for consumers without offsets, whose crash loop looks like a rolling restart."""
+    has_offsets = any(progress.committed is not None for progress in group.partitions.values())
+    return Severity.UNTIDY if has_offsets or group.members is None else Severity.UNKNOWN
 
 
 def _cause_of(rebalance: LastRebalance) -> _Cause:
