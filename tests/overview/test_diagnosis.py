@@ -26,7 +26,7 @@ def verdict(state: ClusterState) -> Verdict:
     return verdict_of(finding.severity for finding in findings(state))
 
 
-def diagnosis_of(*roles: str, offsets_replicas: int = 1) -> ClusterState:
+def diagnosis_of(*roles: str, offsets_replicas: int = 1, transactions_replicas: int = 1) -> ClusterState:
     """Diagnose new nodes with these roles. The first node is the only voter."""
     world = SimWorld(1)
     cluster_id = uuid_text(world.entropy.uuid())
@@ -47,6 +47,7 @@ def diagnosis_of(*roles: str, offsets_replicas: int = 1) -> ClusterState:
                 "controller.quorum.bootstrap.servers": f"node-1:{CONTROLLER_PORT}",
                 "log.dirs": "/data",
                 "offsets.topic.replication.factor": str(offsets_replicas),
+                "transaction.state.log.replication.factor": str(transactions_replicas),
             }
             machine = world.add(host, node_config(properties))
             machine.format(cluster_id, standalone=number == 1)
@@ -84,6 +85,13 @@ def test_no_group_works_with_too_few_brokers_for_the_offsets_topic() -> None:
     state = diagnosis_of(_COMBINED, offsets_replicas=3)
     assert verdict(state) is Verdict.PROBLEMS
     assert findings(state)[0].what.endswith("can't be created with 3 replicas on 1 broker.")
+
+
+@pytest.mark.integration
+def test_too_few_brokers_for_transactions_are_a_hint_because_many_clusters_use_none() -> None:
+    state = diagnosis_of(_COMBINED, transactions_replicas=3)
+    assert verdict(state) is Verdict.HEALTHY
+    assert "__transaction_state can't be created with 3 replicas" in findings(state)[0].what
 
 
 def test_a_known_problem_outweighs_an_unreachable_broker() -> None:

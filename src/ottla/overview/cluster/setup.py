@@ -14,34 +14,38 @@ from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.text import Text
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ErrorCode
-from ottla.protocol.topics import GROUP_METADATA_TOPIC
+from ottla.protocol.topics import GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC
 
 _ROLES: Final = "process.roles"
-_OFFSETS_REPLICAS: Final = "offsets.topic.replication.factor"
+_FACTOR_SETTINGS: Final = {
+    GROUP_METADATA_TOPIC: "offsets.topic.replication.factor",
+    TRANSACTION_STATE_TOPIC: "transaction.state.log.replication.factor",
+}
 
 
 async def fetch_setup(cluster: Cluster, state: ClusterState) -> Setup:
     """Read the settings of the brokers that respond. Raises ApiError, CallTimedOut."""
-    offsets = (await cluster.refresh([GROUP_METADATA_TOPIC])).topics.get(GROUP_METADATA_TOPIC)
-    error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION if offsets is None else offsets.error
+    topics = (await cluster.refresh(list(_FACTOR_SETTINGS))).topics
+    missing = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    errors = {name: topics[name].error if name in topics else missing for name in _FACTOR_SETTINGS}
     settings = await asyncio.gather(*(_settings(cluster, broker) for broker in state.responding))
     return Setup(
         settings=dict(zip(state.responding, settings, strict=True)),
-        lacks_offsets_topic=error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-        has_hidden_topics=error == ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+        missing_topics=frozenset(name for name, error in errors.items() if error == missing),
+        has_hidden_topics=errors[GROUP_METADATA_TOPIC] == ErrorCode.TOPIC_AUTHORIZATION_FAILED,
     )
 
 
 async def _settings(cluster: Cluster, broker: int) -> dict[str, str]:
     resource = ConfigResource(ConfigResourceType.BROKER, str(broker))
-    call = describe_configs([resource], names=[_ROLES, _OFFSETS_REPLICAS, QUORUM_BOOTSTRAP_SERVERS])
+    call = describe_configs([resource], names=[_ROLES, *_FACTOR_SETTINGS.values(), QUORUM_BOOTSTRAP_SERVERS])
     found = await call_or_none(cluster, call) or {}
     return {entry.name: entry.value for entry in found.get(resource, ()) if entry.value}
 
 
 def setup_findings(state: ClusterState) -> Iterator[Finding]:
     """Yield the problems of a cluster that has fewer brokers or voters than it was set up for."""
-    yield from _offsets_topic(state)
+    yield from _coordinator_topics(state)
     if state.has_active_controller and len(state.controllers) == 1 and _expects_more_voters(state):
         yield Finding(
             Severity.RISKY,
@@ -59,17 +63,16 @@ def setup_findings(state: ClusterState) -> Iterator[Finding]:
         )
 
 
-def _offsets_topic(state: ClusterState) -> Iterator[Finding]:
-    factors = [int(settings.get(_OFFSETS_REPLICAS, 0)) for settings in state.setup.settings.values()]
-    factor = min(factors, default=0)  # any broker can create the topic
-    if state.setup.lacks_offsets_topic and factor > len(state.brokers):
+def _coordinator_topics(state: ClusterState) -> Iterator[Finding]:
+    brokers = Text("{n} broker|{n} brokers", n=len(state.brokers))
+    if factor := _impossible_factor(state, GROUP_METADATA_TOPIC):
         yield Finding(
             Severity.BAD,
             Text(
                 "No consumer group works: __consumer_offsets can't be created with {factor} "
                 "replicas on {brokers}.",
                 factor=factor,
-                brokers=Text("{n} broker|{n} brokers", n=len(state.brokers)),
+                brokers=brokers,
             ),
             Suggestion(
                 Text(
@@ -78,6 +81,29 @@ def _offsets_topic(state: ClusterState) -> Iterator[Finding]:
                 )
             ),
         )
+    elif factor := _impossible_factor(state, TRANSACTION_STATE_TOPIC):
+        yield Finding(
+            Severity.UNTIDY,  # many small clusters keep the default, and never use transactions
+            Text(
+                "No transaction can begin: __transaction_state can't be created with {factor} "
+                "replicas on {brokers}.",
+                factor=factor,
+                brokers=brokers,
+            ),
+            Suggestion(
+                Text(
+                    "If you need transactions, add brokers. Or lower "
+                    "transaction.state.log.replication.factor and transaction.state.log.min.isr, and restart."
+                )
+            ),
+        )
+
+
+def _impossible_factor(state: ClusterState, topic: str) -> int | None:
+    """Return the replication factor of a coordinator's topic, if there are too few brokers to create it."""
+    factors = [int(settings.get(_FACTOR_SETTINGS[topic], 0)) for settings in state.setup.settings.values()]
+    factor = min(factors, default=0)  # any broker can create the topic
+    return factor if topic in state.setup.missing_topics and factor > len(state.brokers) else None
 
 
 def _expects_more_voters(state: ClusterState) -> bool:

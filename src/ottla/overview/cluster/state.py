@@ -54,7 +54,8 @@ class Setup:
 
     settings: Mapping[int, Mapping[str, str]] = field(default_factory=dict)
     """Some settings of each responding broker. They are empty if they could not be read."""
-    lacks_offsets_topic: bool = False
+    missing_topics: frozenset[str] = frozenset()
+    """The coordinators' topics that are not created yet."""
     has_hidden_topics: bool = False
     """Whether ACLs hide `__consumer_offsets`, and perhaps other topics, from the user."""
 
