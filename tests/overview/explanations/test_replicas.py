@@ -52,7 +52,7 @@ def test_two_stopped_brokers_stop_writes() -> None:
     async def situation(cluster: SmallCluster, _: AsyncExitStack) -> list[Explanation]:
         for machine in cluster.members.brokers[1:]:
             await machine.stop()
-        return await explain_topic(cluster.client, *ORDERS)
+        return await explain_topic(cluster.client, ORDERS.topic)
 
     assert explained(situation, "below-min-isr+broker-fenced").severity is Severity.BAD
 
@@ -66,7 +66,7 @@ def test_an_offline_partition_names_the_brokers_that_have_all_records(commands_w
             await machine.stop()
         await first.start()
         await asyncio.sleep(1)
-        return await explain_topic(cluster.client, *ORDERS)
+        return await explain_topic(cluster.client, ORDERS.topic)
 
     found = explained(situation, "offline+broker-fenced")
     assert "Only broker 3 or 4 can lead without a loss of records." in found.answer
@@ -80,7 +80,7 @@ def test_a_frozen_leader_is_not_replaced_without_a_controller(commands_work: Ver
         await cluster.members.controllers[0].stop()
         cluster.world.loop.freeze(cluster.brokers[0].host)
         async with asyncio.timeout(10):
-            return await explain_topic(cluster.client, *ORDERS)
+            return await explain_topic(cluster.client, ORDERS.topic)
 
     found = explained(situation, "leader-silent+broker-silent")
     assert "No active controller responds" in found.answer
@@ -94,7 +94,7 @@ def test_a_follower_that_cannot_reach_its_leader_is_shown_with_its_offset(comman
         cluster.world.network.cut([(leader.host, follower.host), (follower.host, leader.host)])
         await cluster.produce(1)
         await asyncio.sleep(1)
-        return await explain_topic(cluster.client, *ORDERS)
+        return await explain_topic(cluster.client, ORDERS.topic)
 
     found = explained(situation, "at-min-isr+follower-behind", replica_lag_time_max_ms="3000")
     assert sum(each.endswith("ends at offset 0.") for each in found.evidence) == 1

@@ -77,20 +77,18 @@ async def explain_cluster(cluster: Cluster) -> list[Explanation]:
     return worst_first(explanation for explanation in found if explanation.severity is not None)
 
 
-async def explain_topic(
-    cluster: Cluster, topic: str, partition: int | None = None, watched: Watched | None = None
-) -> list[Explanation]:
-    """Explain the replicas, transactions and readers of a topic, or of one of its partitions.
+async def explain_topic(cluster: Cluster, topic: str, watched: Watched | None = None) -> list[Explanation]:
+    """Explain the replicas, transactions and readers of a topic.
 
     Without `watched`, it watches the groups first. Raises ApiError, CallTimedOut, NotFound.
     """
     brokers = await probe_brokers(cluster) if watched is None else watched.state.brokers
-    names = _chosen(await cluster.refresh([topic, _TRANSACTIONS_TOPIC]), topic, partition, cluster.address)
+    names = _require_partitions(await cluster.refresh([topic, _TRANSACTIONS_TOPIC]), topic, cluster.address)
     found, blockers = await _of_partitions(cluster, brokers, names)
     if len(found) == len(blockers):
         found.append(_healthy(cluster.view, names, cluster.address))
     if not blockers and any(cluster.view.leader(name) in brokers.responding for name in names):
-        found.append(_not_blocked(topic if partition is None else str(names[0]), cluster.address))
+        found.append(_not_blocked(topic, cluster.address))
     watched = watched or await watch_groups(cluster, None, topic)
     readers = [group for group in watched.state.groups if not group.partitions.keys().isdisjoint(names)]
     narrowed = [
@@ -263,7 +261,7 @@ def _shard(view: ClusterView, group: str) -> TopicPartition | None:
     return TopicPartition(OFFSETS_TOPIC, partition_for_key(group, len(offsets.partitions)))
 
 
-def _chosen(view: ClusterView, topic: str, partition: int | None, bootstrap: str) -> list[TopicPartition]:
+def _require_partitions(view: ClusterView, topic: str, bootstrap: str) -> list[TopicPartition]:
     if _is_hidden(view, topic):
         raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     names = _partitions(view, [topic])
@@ -272,9 +270,7 @@ def _chosen(view: ClusterView, topic: str, partition: int | None, bootstrap: str
             Text("There is no topic {name}.", name=topic),
             Suggestion(Text("To list all:"), command("topics", bootstrap)),
         )
-    if partition is not None and partition >= len(names):
-        raise NotFound(Text("The last partition of {topic} is {last}.", topic=topic, last=len(names) - 1))
-    return names if partition is None else [names[partition]]
+    return names
 
 
 def _replicas_of(view: ClusterView, name: TopicPartition) -> Text:
