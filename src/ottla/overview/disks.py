@@ -54,6 +54,11 @@ class DiskSurvey(NamedTuple):
     refusing: Sequence[int] = ()
     """The brokers that forbid the request, or do not support it."""
 
+    @property
+    def lacks_data(self) -> bool:
+        """Whether a broker has responded without the free space of a working disk."""
+        return bool(self.refusing) or any(disk.used is None and not disk.is_offline for disk in self.disks)
+
 
 async def survey_disks(cluster: Cluster, brokers: Iterable[int]) -> DiskSurvey:
     """Ask each broker for its log directories."""

@@ -7,6 +7,7 @@ from typing import Final
 
 from ottla.console.pages.topics import snapshot_with_topic
 from ottla.console.request import ConsoleRequest, Page
+from ottla.overview.cluster.findings import topic_findings
 from ottla.overview.explanations.explanation import Explanation
 from ottla.overview.explanations.questions import explain_topic
 from ottla.web.messages import Response
@@ -15,11 +16,12 @@ _PATIENCE_S: Final = 6
 
 
 async def explain(request: ConsoleRequest) -> Response:
-    await snapshot_with_topic(request)
+    snapshot = await snapshot_with_topic(request)
     topic = request.parts["topic"]
     watched = request.watcher.groups.watched
     found = await answers(request, partial(explain_topic, request.cluster, topic, watched=watched))
-    return request.render("topic_why.html", topic=topic, answers=found)
+    findings = topic_findings(snapshot.cluster, topic)
+    return request.render("topic_why.html", topic=topic, findings=findings, answers=found)
 
 
 async def answers(

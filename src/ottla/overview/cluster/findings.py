@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from ottla.overview import disks
 from ottla.overview.cluster.high_watermarks import WATCH_S
 from ottla.overview.cluster.setup import setup_findings
-from ottla.overview.cluster.state import ClusterState, NodeState
+from ottla.overview.cluster.state import ClusterState, NodeState, Writes
 from ottla.overview.cluster.stopping import more_replicas
 from ottla.overview.explanations.explanation import explain_command
 from ottla.overview.findings import Finding, Severity, Suggestion
@@ -24,19 +24,39 @@ _REMOTE_LOG_METADATA_REPLICAS = 3
 def findings(state: ClusterState) -> list[Finding]:
     """Return the problems of a cluster, the worst first."""
     found = [*_nodes(state), *_cut_off_brokers(state), *_controllers(state), *_partitions(state)]
-    found += [*_disks(state), *_writes(state), *setup_findings(state), *_topics(state), *_backup(state)]
+    found += [
+        *_disks(state.disk_survey),
+        *_writes(state, state.writes),
+        *setup_findings(state),
+        *_topics(state),
+        *_backup(state),
+    ]
     found += _unreachable_brokers(state)
     found += [*state.tier_findings, *_remote_log_metadata(state), *state.dead_letters]
     return sorted(found, key=lambda finding: finding.severity)
 
 
+def topic_findings(state: ClusterState, topic: str) -> list[Finding]:
+    """Return the problems of a topic that its metadata does not show: full disks and hanging writes."""
+    names = {name for name in state.partitions if name.topic == topic}
+    brokers = {broker for name in names for broker in state.partitions[name].replicas}
+    survey = disks.DiskSurvey(
+        disks=[disk for disk in state.disk_survey.disks if not names.isdisjoint(disk.sizes)],
+        silent=sorted(brokers.intersection(state.disk_survey.silent)),
+    )
+    writes = Writes(
+        hanging=sorted(names.intersection(state.writes.hanging)),
+        unknown=sorted(names.intersection(state.writes.unknown)),
+    )
+    return sorted([*_disks(survey), *_writes(state, writes)], key=lambda finding: finding.severity)
+
+
 def unchecked(state: ClusterState) -> list[Text]:
     """Name the checks that permissions forbid, or for which the brokers offer no data."""
-    survey = state.disk_survey
     names = []
     if state.is_quorum_hidden:
         names.append(Text("the controllers"))
-    if survey.refusing or any(disk.used is None and not disk.is_offline for disk in survey.disks):
+    if state.disk_survey.lacks_data:
         names.append(Text("the disks"))
     if not all(state.setup.settings.values()):
         names.append(Text("the brokers' settings"))
@@ -47,17 +67,17 @@ def unchecked(state: ClusterState) -> list[Text]:
     return names
 
 
-def _disks(state: ClusterState) -> Iterator[Finding]:
-    yield from disks.findings(state.disk_survey.disks)
-    for broker in state.disk_survey.silent:
+def _disks(survey: disks.DiskSurvey) -> Iterator[Finding]:
+    yield from disks.findings(survey.disks)
+    for broker in survey.silent:
         problem = Text("Broker {id} did not report the state of its disks in time.", id=broker)
         yield Finding(
             Severity.UNKNOWN, problem, Suggestion(Text("If this lasts, check its disks and its log."))
         )
 
 
-def _writes(state: ClusterState) -> Iterator[Finding]:
-    if names := state.writes.hanging:
+def _writes(state: ClusterState, writes: Writes) -> Iterator[Finding]:
+    if names := writes.hanging:
         brokers = sorted({broker for name in names for broker in state.partitions[name].replicas})
         yield Finding(
             Severity.BAD,
@@ -70,7 +90,7 @@ def _writes(state: ClusterState) -> Iterator[Finding]:
                 Text("Check the disks, the network and the logs of broker {ids}.", ids=all_of(brokers))
             ),
         )
-    if names := state.writes.unknown:
+    if names := writes.unknown:
         yield Finding(
             Severity.UNKNOWN,
             Text("No leader has reported the offsets of {partitions}.", partitions=listed(names)),

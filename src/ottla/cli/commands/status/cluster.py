@@ -1,5 +1,6 @@
 """The nodes and partitions of a cluster and their problems, for `ottla status`."""
 
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
@@ -47,13 +48,19 @@ def screen(state: ClusterState, *, has_other_problems: bool = False) -> Screen:
         styled(f"Cluster {state.id}", "bold", f": {len(state.partitions)} partitions of {topics} topics")
     ]
     lines += ["", table(_TITLES, [_row(state, node) for node in state.nodes])]
-    lines += ["", _counts(state), *_power_cut(state), *_backup(state), *_unchecked(state), ""]
+    lines += ["", _counts(state), *_power_cut(state), *_backup(state), *unchecked_lines(unchecked(state)), ""]
     found = findings(state)
+    lines += finding_lines(found)
+    if not found and not has_other_problems:
+        lines.append(styled("No problems found.", "green"))
+    return lines
+
+
+def finding_lines(found: Iterable[Finding]) -> Screen:
+    lines: Screen = []
     for finding in found:
         lines.append(styled("! ", SEVERITY_STYLES[finding.severity], finding.what))
         lines += [f"  {suggestion_text(finding.suggestion)}"] if finding.suggestion else []
-    if not found and not has_other_problems:
-        lines.append(styled("No problems found.", "green"))
     return lines
 
 
@@ -71,7 +78,7 @@ def as_json(state: ClusterState) -> dict[str, Any]:
         "survivesPowerCut": state.durability and state.durability.survives_power_cut,
         "backupAgeMs": state.backup and state.backup.age_ms,
         "notChecked": unchecked(state),
-        "findings": [_finding_json(finding) for finding in findings(state)],
+        "findings": [finding_json(finding) for finding in findings(state)],
     }
 
 
@@ -97,8 +104,7 @@ def _counts(state: ClusterState) -> str:
     )
 
 
-def _unchecked(state: ClusterState) -> list[str]:
-    names = unchecked(state)
+def unchecked_lines(names: Sequence[str]) -> list[str]:
     return [f"Not checked, for lack of permissions or data: {'; '.join(names)}."] if names else []
 
 
@@ -146,7 +152,7 @@ def _node_json(state: ClusterState, node: NodeState) -> dict[str, Any]:
     return found
 
 
-def _finding_json(finding: Finding) -> dict[str, str]:
+def finding_json(finding: Finding) -> dict[str, str]:
     return {
         "severity": finding.severity.name.lower(),
         "what": finding.what,

@@ -13,10 +13,12 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.diagnostics.diagnosis import StepResult, check_group, check_topic
 from ottla.ottla_command import with_runnable_commands
 from ottla.overview.brokers import FAILURES
+from ottla.overview.cluster.diagnosis import diagnose
+from ottla.overview.cluster.findings import topic_findings
 from ottla.overview.dead_letters import DeadLetterTopics
 from ottla.overview.explanations.explanation import Explanation
 from ottla.overview.explanations.questions import explain_cluster, explain_group, explain_topic
-from ottla.overview.findings import NotFound, Suggestion, verdict_of
+from ottla.overview.findings import Finding, NotFound, Suggestion, verdict_of
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.topics import fetch_topics
 from ottla.protocol.errors import AuthorizationFailed
@@ -67,12 +69,22 @@ async def topic_reports(cluster: Cluster, name: str) -> AsyncIterator[Report]:
     while True:
         with _naming_missing_permission(access):
             explanations = await explain_topic(cluster, name)
-        state = await fetch_topics(cluster, name)
+        partitions = await fetch_topics(cluster, name)
+        state = await diagnose(cluster)
+        findings = topic_findings(state, name)
+        unchecked = ["the disks"] if state.disk_survey.lacks_data else []
+        notes = [*nodes.unchecked_lines(unchecked), *nodes.finding_lines(findings)]
+        own = [explanation for explanation in explanations if not explanation.is_about_groups]
         yield Report(
-            lines=[*connection.screen([access]), "", *topics.screen(state)],
-            fields={"access": connection.step_json(access), "partitions": topics.as_json(state)[name]},
+            lines=[*connection.screen([access]), "", *topics.screen(partitions), "", *notes],
+            fields={
+                "access": connection.step_json(access),
+                "partitions": topics.as_json(partitions)[name],
+                "notChecked": unchecked,
+                "findings": [nodes.finding_json(finding) for finding in findings],
+            },
             explanations=explanations,
-            exit_code=_exit_code(found for found in explanations if not found.is_about_groups),
+            exit_code=_exit_code([*findings, *own]),
         )
 
 
@@ -88,5 +100,5 @@ def _naming_missing_permission(access: StepResult) -> Iterator[None]:
         raise NotFound(f"{error} Note that {access.what}.", grant) from None
 
 
-def _exit_code(explanations: Iterable[Explanation]) -> int:
-    return verdict_of(explanation.severity for explanation in explanations).value
+def _exit_code(results: Iterable[Explanation | Finding]) -> int:
+    return verdict_of(result.severity for result in results).value
