@@ -96,4 +96,4 @@ def test_a_repartition_topic_that_stands_still_names_the_input_record_that_holds
     assert held.answer.startswith(
         "The steps that read ward-counts-repartition-2 wait for offset 1 of orders-0."
     )
-    assert "has orders-0, but commits nothing" in cause.answer
+    assert "has orders-0, but commits nothing there" in cause.answer

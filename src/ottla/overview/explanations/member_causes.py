@@ -133,8 +133,9 @@ def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:
     standstill_ms = min(map(facts.standstill_ms, names))
     severity = Severity.BAD if standstill_ms >= LONG_WATCH_MS else Severity.RISKY
     answer = Text(
-        "The member {client} on {host} has {partition}, but commits nothing. It may be blocked at the next "
-        "record, commit rarely, or have stopped within its session timeout.",
+        "The member {client} on {host} has {partition}, but commits nothing there. It may be blocked at the "
+        "next record, be busy with other partitions, commit rarely, or have stopped within its session "
+        "timeout.",
         client=owner.name,
         host=owner.host.lstrip("/"),
         partition=str(names[0]),
