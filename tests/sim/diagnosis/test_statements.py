@@ -11,6 +11,7 @@ from ottla.sim.machine import SimMachine
 from tests.sim.availability.busy_cluster import PROMISE_S, BusyCluster
 from tests.sim.availability.case import Case
 from tests.sim.availability.cases import CASES
+from tests.sim.diagnosis.connection_failures import CONNECTION_CASES
 from tests.sim.diagnosis.judge import judge
 from tests.support.seeded import EFFORT
 
@@ -37,7 +38,7 @@ async def _lose(
 
 def _cases() -> Iterator[tuple[str, Case]]:
     yield "no_failure", Case(0, lambda _: asyncio.sleep(1), settings={"log.flush.interval.messages": "1000"})
-    yield from ((str(case), case) for case in CASES)
+    yield from ((str(case), case) for case in (*CASES, *CONNECTION_CASES))
     for how, brokers, controllers in product((SimMachine.kill, SimMachine.cut_power), range(4), range(4)):
         story = partial(_lose, how=how, brokers=brokers, controllers=controllers)
         name = f"{how.__name__}-{brokers}_brokers-{controllers}_controllers"
