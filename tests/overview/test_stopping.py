@@ -55,5 +55,13 @@ def test_no_running_node_may_stop_without_an_active_controller() -> None:
     assert causes(replace(cluster(), nodes=NODES[1:])) == [("quorum", False)]
 
 
+@pytest.mark.parametrize(("silent", "expected"), [((), [("quorum", False)]), ((2,), [])])
+def test_a_broker_that_responds_with_tls_runs_although_it_fails_the_plaintext_probe(
+    silent: tuple[int, ...], expected: list[tuple[str, bool]]
+) -> None:
+    nodes = [node._replace(has_failed_probe=True) for node in NODES[1:]]
+    assert causes(replace(cluster(), nodes=nodes, silent_brokers=frozenset(silent))) == expected
+
+
 def test_an_unreadable_configuration_is_not_guessed() -> None:
     assert causes(replace(cluster(), min_isr={})) == [("permission", True)]

@@ -31,7 +31,8 @@ def obstacles_to_stop(state: ClusterState, node: NodeState) -> list[StopObstacle
         return [StopObstacle("permission", what, is_permanent=True)]
     if not state.has_active_controller:
         what = Text("No controller is active, so no other node can take over.")
-        return [StopObstacle("quorum", what)] if node.alive else []
+        is_running = node.alive or node.id in state.responding  # a listener with TLS fails the probe
+        return [StopObstacle("quorum", what)] if is_running else []
     return [*_replica_obstacles(state, node), *_quorum_obstacles(state, node)]
 
 
