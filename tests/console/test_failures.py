@@ -10,6 +10,7 @@ from ottla.client.connecting.attempt import Attempt
 from ottla.overview import transactions
 from ottla.protocol.errors import ErrorCode
 from tests.support.console import Visitor, console
+from tests.support.nodes.our_cluster import our_cluster
 from tests.support.nodes.served import serving
 from tests.support.waiting import wait_until
 from tests.system.e2e.failures.test_failing_disk import BIG, break_big_files, directories, two_directories
@@ -64,3 +65,14 @@ def test_a_transaction_whose_coordinator_has_lost_its_disk_is_still_shown(tmp_pa
         text = visitor.get("/transactions").text
     assert "A coordinator of transactions does not respond" in text
     assert "Nothing will end them" not in text
+
+
+@pytest.mark.slow
+def test_a_controller_in_an_unknown_state_is_neither_counted_as_down_nor_free_to_stop(tmp_path: Path) -> None:
+    with our_cluster(tmp_path, controllers=1, brokers=1) as cluster:
+        cluster.nodes[101].kill()
+        with console(cluster.bootstrap) as visitor:
+            wait_until(lambda: "101 Unknown" in visitor.get("/").text, timeout_s=120)
+            text = visitor.get("/").text
+    assert "Controllers 0 of 1 known to be up" in text
+    assert "Yes" not in text
