@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from ottla.client.connecting.security import NoToken, security_of
 from ottla.client.core.settings import ClientSettings
 from ottla.client.runtime.ports import current_ports
-from ottla.net.channel import Channel, Disconnected
+from ottla.net.channel import Channel, Disconnected, ResponseTimedOut
 from ottla.net.resolver import resolve
 from ottla.protocol.errors import AuthenticationFailed
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
@@ -53,6 +53,8 @@ async def find_problem(host: str, port: int, settings: ClientSettings, timeout_s
     except Disconnected as error:
         if isinstance(error.__cause__, NoToken):
             return Finding(f"the client has no token: {error.__cause__}", "Check the identity provider.")
+        if isinstance(error, ResponseTimedOut):
+            return Finding("it accepts connections, but does not respond", LISTENERS)
         return await _explain_disconnection(host, port, settings, timeout_s)
     finally:
         channel.abort()
