@@ -75,7 +75,7 @@ def _quorum_facts(cluster: BusyCluster) -> Iterator[str]:
     yield f"{active.config.node_id} is the active controller" if active else "no controller is active"
     for machine in cluster.machines:
         is_cut_off = not active or cluster.world.network.is_cut(machine.host, active.host)
-        if is_cut_off or not machine.node:
+        if is_cut_off or not machine.node or machine.disk._hangs:  # a voter fetches only after its fsync
             yield f"{machine.config.node_id} is out of quorum"
         if is_cut_off and machine.node and machine in cluster.brokers:
             yield "a broker lacks a working controller"

@@ -72,8 +72,8 @@ def test_a_server_with_another_protocol_is_reported(capsys: pytest.CaptureFixtur
 def test_a_dead_broker_is_not_taken_for_a_wrong_address(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    long_session = {"broker.session.timeout.ms": "600000"}
-    with our_cluster(tmp_path, controllers=1, brokers=2, properties=long_session) as cluster:
+    never_fenced = {"broker.session.timeout.ms": "600000", "ottla.dead.process.detection.enable": "false"}
+    with our_cluster(tmp_path, controllers=1, brokers=2, properties=never_fenced) as cluster:
         first = f"localhost:{cluster.nodes[1].port}"
         wait_until(lambda: "2 broker(s)" in str(findings(capsys, first)))
         cluster.nodes[2].kill()
