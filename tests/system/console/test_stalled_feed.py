@@ -59,7 +59,7 @@ def test_an_operator_moves_a_blocked_feed_on_from_the_console(page: Page, tmp_pa
         expect(page.get_by_text("adt-0@1")).to_have_count(1)
         check_page(page, "stalled-overview")
         page.goto(f"{visitor.url}/connectors/lab")
-        expect(page.get_by_text("The receiver returned AR")).to_be_visible()
+        expect(page.get_by_text("The receiver returned AR").first).to_be_visible()
         expect(page.locator("main")).not_to_contain_text("UTC")
         check_page(page, "stalled-connector")
         page.get_by_role("link", name="adt-0@1").click()

@@ -57,7 +57,7 @@ class TaskStatus(Struct):
 
     @property
     def has_further_error(self) -> bool:
-        """Whether `last_error` adds to `trace`. The trace of a running task says only where it waits."""
+        """Whether `last_error` adds to `trace`. The trace of a running task is only about its wait."""
         return self.last_error is not None and (self.state == "RUNNING" or not self.trace)
 
 
