@@ -132,7 +132,8 @@ def test_after_the_failover_runbook_the_cluster_survives_the_loss_of_each_node(m
         machine.wait_until_whole()
         systemctl.stop(machine.root, f"ottla@{node}", signal.SIGKILL)
         change = f"--add-config=retention.bytes={number * 10**9}"  # it needs the quorum
-        machine.tool("kafka-configs", "--alter", "--topic=numbers", change)
+        alter = f"ottla configs --bootstrap-server $brokers --alter --topic=numbers {change}"
+        machine.run(f"{alter} || {alter}")  # a request that the dying controller got is not forwarded again
         machine.run(f"echo {number} | ottla produce numbers $brokers --no-schema")
         machine.run(f"systemctl start ottla@{node}")
         machine.run(f"until ottla health /etc/ottla/{node}.properties; do sleep 2; done")
