@@ -7,8 +7,8 @@ from typing import Any
 from ottla.client.schemas.avro_plain import PlainAvro
 from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.connect.api.schema import Schema
-from ottla.connect.converters.registered import avro_values
 from ottla.connect.converters.registered.avro_schemas import AvroReader, AvroWriter
+from ottla.connect.converters.registered.avro_values import AvroValues, is_labelled
 from ottla.connect.converters.registered.base import Decoder, Encoder, NotInConnect, RegisteredConverter
 
 
@@ -26,12 +26,14 @@ class AvroConverter(RegisteredConverter):
 
     def _decoder(self, registered: ResolvedSchema) -> Decoder:
         root = parsed(registered).model
-        decode = PlainAvro(root, avro_values.is_labelled).decode
+        decode = PlainAvro(root, is_labelled).decode
+        values = AvroValues()
+        read = values.reader_of(root)
         try:
-            schema = AvroReader(avro_values.default_of).read(root)
+            schema = AvroReader(values.default_of).read(root)
         except NotInConnect:
             schema = None
-        return lambda content: (schema, avro_values.from_datum(decode(content), root))
+        return lambda content: (schema, read(decode(content)))
 
 
 def avro_schema(schema: Schema) -> ResolvedSchema:
@@ -41,12 +43,14 @@ def avro_schema(schema: Schema) -> ResolvedSchema:
 
 def avro_encoder(schema: ResolvedSchema) -> Encoder:
     root = parsed(schema).model
-    plain = PlainAvro(root, avro_values.is_labelled)
-    return lambda value: plain.encode(avro_values.to_datum(value, root))
+    plain = PlainAvro(root, is_labelled)
+    write = AvroValues().writer_of(root)
+    return lambda value: plain.encode(write(value))
 
 
 def _default_of(schema: Schema) -> Any:
-    return avro_values.to_datum(schema.default, parsed(avro_schema(replace(schema, default=None))).model)
+    type_ = parsed(avro_schema(replace(schema, default=None))).model
+    return AvroValues().writer_of(type_)(schema.default)
 
 
 def _latin_1(data: bytes) -> str:
