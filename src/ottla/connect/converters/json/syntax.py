@@ -17,6 +17,8 @@ _DECODERS: Final[dict[Any, Callable[[Any], Any]]] = {
     Decimal: msgspec.json.Decoder(float_hook=Decimal).decode,
 }
 _ESCAPE_OR_ASTRAL: Final = re.compile(rb"\\\\|\\u00..|[\xf0-\xf4]...", re.DOTALL)
+_OTHER_BYTES: Final = bytes(range(0xF0))
+"""All bytes of UTF-8, except those that begin a character above U+FFFF."""
 _STRING_OR_ZEROS: Final = re.compile(r'("(?:[^"\\]++|\\.)*+"?)|(?<![0-9.])0+(?=[0-9])', re.DOTALL)
 
 
@@ -26,7 +28,7 @@ def write_json(tree: Any) -> bytes:
         data = _encode(tree)
     except UnicodeEncodeError:
         raise DataError("A string is not valid Unicode: it has half of a surrogate pair.") from None
-    if data.find(b"\\u00") < 0 and data.isascii():
+    if data.find(b"\\u00") < 0 and (data.isascii() or not _has_astral(data)):
         return data
     return _ESCAPE_OR_ASTRAL.sub(_escaped, data)
 
@@ -34,7 +36,7 @@ def write_json(tree: Any) -> bytes:
 def write_json_lines(trees: Sequence[Any]) -> list[bytes]:
     """Like `write_json` for each tree, but faster. Raises ValueError."""
     data = _encode_lines(trees)
-    if b"\\u00" in data or not data.isascii():
+    if b"\\u00" in data or (not data.isascii() and _has_astral(data)):
         data = _ESCAPE_OR_ASTRAL.sub(_escaped, data)
     return data.split(b"\n")[:-1]
 
@@ -45,6 +47,11 @@ def read_json(data: bytes | msgspec.Raw, fractions: type[float] | type[Decimal])
         return _DECODERS[fractions](data)
     except (ValueError, ArithmeticError, msgspec.DecodeError):
         return _read_leniently(bytes(data), fractions)
+
+
+def _has_astral(data: bytes) -> bool:
+    """Return whether UTF-8 has a character above U+FFFF, such as an emoji. Much faster than an expression."""
+    return bool(data.translate(None, delete=_OTHER_BYTES))
 
 
 def _escaped(found: re.Match[bytes]) -> bytes:
