@@ -78,6 +78,8 @@ class Producer(TransactionMethods):
         self._starting = asyncio.Lock()
         self._registering = defaultdict[str, asyncio.Lock](asyncio.Lock)
         """FIFO lock of each topic, so that records keep their order while its schemas are registered."""
+        self._registering_calls = 0
+        """Calls that hold or await one of these locks. A later call must not overtake them."""
 
     async def start(self, *, wait: bool = True) -> None:
         """Connect. With a `transactional_id`, fence older producers that have the same id.
@@ -363,9 +365,15 @@ class Producer(TransactionMethods):
         metrics.watch_gauge("buffer.available.bytes", lambda: settings.buffer_memory - core.buffered_bytes)
 
     async def _register(self, topic: Topic[Any, Any]) -> None:
+        if schemas_of(topic).are_registered and not self._registering_calls:
+            return
         transaction = self.buffer.check_open()
-        async with self._registering[topic.name]:
-            await topic.register()
+        self._registering_calls += 1
+        try:
+            async with self._registering[topic.name]:
+                await topic.register()
+        finally:
+            self._registering_calls -= 1
         self.buffer.check_open(transaction)
 
 

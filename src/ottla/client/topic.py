@@ -58,11 +58,13 @@ class Topic(Generic[Key, Value]):
         """Register the serdes' schemas, which you only need to do before you call `serialize` yourself."""
         for subject, serde in self._schemas.subjects:
             await serde.register(subject)
+        self._schemas.are_registered = True
 
     def register_blocking(self) -> None:
         """Like `register`, but block the thread until the registry responds."""
         for subject, serde in self._schemas.subjects:
             serde.register_blocking(subject)
+        self._schemas.are_registered = True
 
     def serialize(self, value: Value | None, key: Key | None) -> tuple[bytes | None, bytes | None]:
         """Return the bytes of a record's value and key. Raises TypeError."""

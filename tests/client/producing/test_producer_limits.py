@@ -129,3 +129,19 @@ def test_concurrent_sends_keep_their_order_while_a_schema_is_registered(
 
     with schema_registry() as url:
         run(lambda: work(url))
+
+
+def test_a_send_does_not_overtake_sends_that_have_waited_for_the_registration(
+    ottla_servers: str, topic: str
+) -> None:
+    async def work() -> None:
+        numbers = Topic(topic, value=JsonSchema(SchemaRegistry(f"mock://{topic}"), int))
+        async with Producer(bootstrap_servers=ottla_servers) as producer:
+            await producer.send(topic, b"the producer now knows the partitions")
+            waiting = [asyncio.create_task(producer.enqueue(numbers, number)) for number in range(50)]
+            await waiting[0]
+            last = await producer.send(numbers, 50)
+            await asyncio.gather(*waiting)
+        assert last.offset == 51
+
+    run(work)

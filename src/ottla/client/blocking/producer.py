@@ -245,7 +245,7 @@ class Producer(BlockingClient[producer.Producer]):
 def _serialized(
     topic: str | Topic[Any, Any], value: Any, key: Any, headers: Headers
 ) -> tuple[str, bytes | None, bytes | None, Headers]:
-    if isinstance(topic, Topic) and schemas_of(topic).subjects:
+    if isinstance(topic, Topic) and not schemas_of(topic).are_registered:
         topic.register_blocking()
     return producer.serialized(topic, value, key, headers)
 

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import fields, is_dataclass
 from datetime import datetime
 from decimal import InvalidOperation
+from functools import lru_cache
 from typing import Any
 
 from ottla.client.serdes.invalid_data import InvalidData
@@ -24,16 +25,21 @@ def check_reads_back(written: Any, read: Any, tolerates: Tolerance | None = None
     _compare(written, read, "$", tolerates)
 
 
-def field_names(data: Any) -> list[str] | None:
+def field_names(data: object) -> tuple[str, ...] | None:
     """Return the fields of a dataclass, struct, attrs class or pydantic model. None for other objects."""
-    class_ = type(data)
+    class_: type = type(data)
+    return _fields_of_class(class_)
+
+
+@lru_cache(1_000)
+def _fields_of_class(class_: Any) -> tuple[str, ...] | None:
     if is_dataclass(class_):
-        return [field.name for field in fields(class_)]
+        return tuple(field.name for field in fields(class_))
     if hasattr(class_, "__attrs_attrs__"):
-        return [attribute.name for attribute in class_.__attrs_attrs__]
+        return tuple(attribute.name for attribute in class_.__attrs_attrs__)
     if hasattr(class_, "model_fields"):
-        return [*class_.model_fields, "model_extra"]
-    return list(class_.__struct_fields__) if hasattr(class_, "__struct_fields__") else None
+        return (*class_.model_fields, "model_extra")
+    return tuple(class_.__struct_fields__) if hasattr(class_, "__struct_fields__") else None
 
 
 def from_msgspec(error: Exception) -> InvalidData:

@@ -19,6 +19,8 @@ class TopicSchemas:
             for serde in all_schema_serdes(outer)
         ]
         """Each serde, with its subject in the registry."""
+        self.are_registered = False
+        """Whether all serdes have registered their schemas, so that records can be written."""
         pairs = ((KEY_HEADER, schema_serde(key)), (VALUE_HEADER, schema_serde(value)))
         self._by_header = {header: serde for header, serde in pairs if serde is not None}
         self.id_headers = tuple(self._by_header)
