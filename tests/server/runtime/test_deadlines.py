@@ -40,6 +40,25 @@ def test_deadlines_run_in_order_of_time() -> None:
     assert told([30, 10, 20]) == [10, 20, 30]
 
 
+def test_cancelled_deadlines_wake_the_event_loop_only_once() -> None:
+    loop = SimLoop()
+    times_s = set[float]()
+
+    def now_s() -> float:
+        times_s.add(loop.time())
+        return loop.time()
+
+    async def run() -> None:
+        deadlines = Deadlines(Clock(now_s, now_s))
+        for deadline in [deadlines.after(delay_ms, print) for delay_ms in range(100, 900, 20)]:
+            deadline.cancel()
+        await asyncio.sleep(1)
+
+    loop.run_until_complete(run())
+    loop.close()
+    assert len(times_s) == 2  # the start, and the timer that was set before the cancellations
+
+
 def test_other_work_runs_between_many_deadlines_that_are_due_at_once() -> None:
     loop, ran = SimLoop(), list[str]()
     deadlines = Deadlines(Clock(loop.time, loop.time))

@@ -94,6 +94,9 @@ class Deadlines:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
+        while self._heap and self._heap[0][2].action is None:  # each would wake an idle node for nothing
+            heappop(self._heap)
+            self._cancelled = max(0, self._cancelled - 1)
         if not self._heap or self._closed:
             return
         self._timer_ms = self._heap[0][0]

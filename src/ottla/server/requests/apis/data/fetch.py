@@ -11,7 +11,6 @@ Permission: READ on the topic for consumers; CLUSTER_ACTION on the cluster for f
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable
-from functools import cache
 
 from ottla.protocol.authorization import CLUSTER, Operation
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -175,18 +174,25 @@ def _check(
     if authorizer is None:
         return None
     if follower is not None:
-        checked = authorizer.version
-        may_copy = cache(lambda acl_version: context.authorize(Operation.CLUSTER_ACTION, CLUSTER))
-        return lambda requested: authorizer.version == checked or may_copy(authorizer.version)
-    references = Counter((partition.topic, partition.topic_id) for partition in partitions)
+        by_version = {authorizer.version: True}  # `fetch` has just authorized the follower
 
-    @cache
-    def may_read_topic(name: str, topic_id: bytes, acl_version: int) -> bool:
-        # A topic that the request does not name is in its session.
-        count = references[name, topic_id] or 1
-        return context.authorize_topic(Operation.READ, name, topic_id, references=count)
+        def may_copy(_: RequestedPartition) -> bool:
+            if (version := authorizer.version) not in by_version:
+                by_version[version] = context.authorize(Operation.CLUSTER_ACTION, CLUSTER)
+            return by_version[version]
 
-    return lambda requested: may_read_topic(requested.topic, requested.topic_id, authorizer.version)
+        return may_copy
+    references = Counter([(partition.topic, partition.topic_id) for partition in partitions])
+    decisions: dict[tuple[str, bytes, int], bool] = {}
+
+    def may_read(requested: RequestedPartition) -> bool:
+        name, topic_id = requested.topic, requested.topic_id
+        if (key := (name, topic_id, authorizer.version)) not in decisions:
+            count = references.get((name, topic_id), 1)  # the session has topics that the request omits
+            decisions[key] = context.authorize_topic(Operation.READ, name, topic_id, references=count)
+        return decisions[key]
+
+    return may_read
 
 
 def _session(
