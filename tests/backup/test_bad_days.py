@@ -30,7 +30,7 @@ pytestmark = pytest.mark.integration
 class FullStore(SimStore):
     """Has no room while it has both of the first two series."""
 
-    async def create(self, path: str, content: bytes) -> bool:
+    async def create(self, path: str, content: bytes | bytearray) -> bool:
         if "000002/manifests/0000000001" in self.objects and "000001" in await self.names(""):
             raise StoreUnavailable("The store is full.")
         return await super().create(path, content)

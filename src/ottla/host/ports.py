@@ -172,7 +172,7 @@ class ObjectStore(Protocol):
     async def put(self, key: str, parts: AsyncIterator[bytes]) -> None:
         """Write or replace an object durably. An error of `parts` is raised as it is."""
 
-    async def create(self, key: str, content: bytes) -> bool:
+    async def create(self, key: str, content: bytes | bytearray) -> bool:
         """Write an object atomically and durably. Return False, and change nothing, if it exists."""
 
     async def get(self, key: str, positions: range | None = None) -> bytes | None:

@@ -33,10 +33,10 @@ class SimStore:
             self._change(key, content)
         await self._travel()
 
-    async def create(self, key: str, content: bytes) -> bool:
+    async def create(self, key: str, content: bytes | bytearray) -> bool:
         await self._travel()
         if is_new := key not in self.objects:
-            self._change(key, content)
+            self._change(key, bytes(content))
         await self._travel()
         return is_new
 

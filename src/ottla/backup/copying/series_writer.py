@@ -67,7 +67,7 @@ class SeriesWriter:
         self.manifest.number += 1
         self.manifest.chunks = self._chunks
         self.manifest.point = point
-        self._upload = self._repository.append(self.manifest, b"".join(self._batches))
+        self._upload = self._repository.append(self.manifest, *self._batches)
         self._chunks = []
         self._batches = []
 

@@ -15,6 +15,7 @@ from ottla.backup.repository.manifest import Manifest, MirroredHistory, pack, un
 from ottla.backup.repository.read_ahead import READS_MAX, Read, Result, read_ahead
 from ottla.backup.repository.sealing import Checksums, Encryption
 from ottla.host.ports import ObjectStore, StoreUnavailable
+from ottla.protocol.records.buffer import Buffer
 
 FORMAT_VERSION: Final = 1
 _HEADER: Final = "backup.json"
@@ -79,7 +80,7 @@ class Repository:
         if not names:
             salt = os.urandom(16) if secret else None
             sealed_id = _sealing(secret, salt).seal(_HEADER, cluster_id.encode())
-            header = _Header(FORMAT_VERSION, salt, sealed_id, nonce=os.urandom(16))
+            header = _Header(FORMAT_VERSION, salt, bytes(sealed_id), nonce=os.urandom(16))
             await store.create(_HEADER, msgspec.json.encode(header))
         elif _HEADER not in names:
             raise BackupError(f"The URL has {names[0]}, but no backup. Choose an empty directory or prefix.")
@@ -168,8 +169,11 @@ class Repository:
             self.report_damage(damage)
             return None
 
-    def append(self, manifest: Manifest, data: bytes) -> asyncio.Task[None]:
-        """Start to write `data`, and then `manifest` as it is now. The task raises ConcurrentWriter."""
+    def append(self, manifest: Manifest, *data: Buffer) -> asyncio.Task[None]:
+        """Start to write one object of `data`, and then `manifest` as it is now.
+
+        The task raises ConcurrentWriter.
+        """
         # A killed or concurrent writer may have left a data object with the same number.
         data_path = f"{manifest.series:06}/data/{manifest.number:010}-{os.urandom(8).hex()}"
         manifest.data_object = data_path if data else ""
@@ -181,7 +185,7 @@ class Repository:
         async def write() -> None:
             await self.check_writable(manifest.series, earlier)
             if data:
-                await self._store.create(data_path, self._sealing.seal(data_path, data))
+                await self._store.create(data_path, self._sealing.seal(data_path, *data))
             if not await self._store.create(path, self._sealing.seal(path, content)):
                 raise ConcurrentWriter(_CONCURRENT)
 

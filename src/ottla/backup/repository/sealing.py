@@ -4,12 +4,17 @@ import os
 from typing import Final
 
 from cryptography.exceptions import InvalidTag
+from cryptography.hazmat.primitives.ciphers import Cipher
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from cryptography.hazmat.primitives.ciphers.algorithms import AES
+from cryptography.hazmat.primitives.ciphers.modes import GCM
 from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
+from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.crc32c import crc32c
 
 _NONCE_BYTES: Final = 12
+_TAG_BYTES: Final = 16
 _CHECKSUM_BYTES: Final = 8
 
 
@@ -17,16 +22,25 @@ class Encryption:
     """AES-256-GCM with random nonces (NIST SP 800-38D). The key comes from scrypt (RFC 7914)."""
 
     def __init__(self, secret: bytes, salt: bytes) -> None:
-        self._cipher = AESGCM(Scrypt(salt, length=32, n=2**15, r=8, p=1).derive(secret))
+        self._key = Scrypt(salt, length=32, n=2**15, r=8, p=1).derive(secret)
 
-    def seal(self, path: str, content: bytes) -> bytes:
+    def seal(self, path: str, *parts: Buffer) -> bytearray:
+        """Return nonce, ciphertext and tag. The parts of the content are encrypted without another copy."""
         nonce = os.urandom(_NONCE_BYTES)
-        return nonce + self._cipher.encrypt(nonce, content, path.encode())
+        encryptor = Cipher(AES(self._key), GCM(nonce)).encryptor()
+        encryptor.authenticate_additional_data(path.encode())
+        sealed = bytearray(_NONCE_BYTES + sum(map(len, parts)) + _TAG_BYTES)
+        sealed[:_NONCE_BYTES] = nonce
+        end = _NONCE_BYTES
+        for part in parts:
+            end += encryptor.update_into(part, memoryview(sealed)[end:])
+        sealed[end:] = encryptor.finalize() + encryptor.tag
+        return sealed
 
     def unseal(self, path: str, sealed: bytes) -> bytes | None:
         """Return the content, or None if the object is damaged or the key is wrong."""
         try:
-            return self._cipher.decrypt(
+            return AESGCM(self._key).decrypt(
                 sealed[:_NONCE_BYTES], memoryview(sealed)[_NONCE_BYTES:], path.encode()
             )
         except (InvalidTag, ValueError):
@@ -36,8 +50,11 @@ class Encryption:
 class Checksums:
     """Detects accidental damage of a backup without encryption."""
 
-    def seal(self, path: str, content: bytes) -> bytes:
-        return _checksum(path, content) + content
+    def seal(self, path: str, *parts: Buffer) -> bytearray:
+        """Return the checksum, and then the parts of the content."""
+        sealed = bytearray().join([bytes(_CHECKSUM_BYTES), *parts])
+        sealed[:_CHECKSUM_BYTES] = _checksum(path, memoryview(sealed)[_CHECKSUM_BYTES:])
+        return sealed
 
     def unseal(self, path: str, sealed: bytes) -> bytes | None:
         """Return the content, or None if the object is damaged."""
@@ -45,5 +62,5 @@ class Checksums:
         return content if sealed.startswith(_checksum(path, content)) else None
 
 
-def _checksum(path: str, content: bytes) -> bytes:
+def _checksum(path: str, content: Buffer) -> bytes:
     return (crc32c(path.encode()) << 32 | crc32c(content)).to_bytes(_CHECKSUM_BYTES)

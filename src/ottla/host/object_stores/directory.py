@@ -25,7 +25,7 @@ class DirectoryObjects:
     async def put(self, key: str, parts: AsyncIterator[bytes]) -> None:
         await consume_in_thread(parts, partial(self._put, self._root / key))
 
-    async def create(self, key: str, content: bytes) -> bool:
+    async def create(self, key: str, content: bytes | bytearray) -> bool:
         return await in_daemon_thread(partial(self._create, self._root / key, content))
 
     async def get(self, key: str, positions: range | None = None) -> bytes | None:
@@ -42,7 +42,7 @@ class DirectoryObjects:
             self._write(path, parts)
             sync_directory(path.parent)
 
-    def _create(self, path: Path, content: bytes) -> bool:
+    def _create(self, path: Path, content: bytes | bytearray) -> bool:
         temporary = path.with_name(f".{os.urandom(8).hex()}")
         with self._using():
             try:
@@ -55,7 +55,7 @@ class DirectoryObjects:
             sync_directory(path.parent)
         return True
 
-    def _write(self, path: Path, parts: Iterable[bytes]) -> None:
+    def _write(self, path: Path, parts: Iterable[bytes | bytearray]) -> None:
         make_directory(path.parent)
         with open(path, "wb", opener=self._opener) as file:
             file.writelines(parts)

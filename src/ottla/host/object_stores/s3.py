@@ -49,7 +49,7 @@ class S3Objects:
 
         await consume_in_thread(parts, upload)
 
-    async def create(self, key: str, content: bytes) -> bool:
+    async def create(self, key: str, content: bytes | bytearray) -> bool:
         with self._using(), suppress(AlreadyExistsError):
             await in_daemon_thread(
                 partial(self._bucket.put, key, content, mode="create", use_multipart=False)
