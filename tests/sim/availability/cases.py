@@ -18,6 +18,7 @@ CASES = [
     Case(1, hanging_disks.a_leaders_disk_hangs, is_slow=False),
     Case(1, hanging_disks.a_leaders_disk_hangs, is_combined=True),
     Case(1, hanging_disks.no_leadership_returns_before_the_disk, settings=_REBALANCING),
+    Case(1, hanging_disks.the_replicas_move_away_from_a_hanging_disk, is_slow=False),
     Case(2, hanging_disks.a_leaders_disk_hangs_while_a_follower_restarts),
     Case(3, lost_nodes.a_broker_is_cut_from_the_controllers, acks1_losses_max=2, is_slow=False),
     Case(

@@ -12,7 +12,10 @@ from ottla.client.core.admin.reassignments import alter_reassignments
 from ottla.host.ports import Done, File
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.sim.machine import SimMachine
-from tests.sim.availability.busy_cluster import BusyCluster
+from tests.sim.availability.busy_cluster import PROMISE_S, BusyCluster
+from tests.sim.availability.traffic import PARTITIONS
+
+_OFFSETS = TopicPartition("__consumer_offsets", 0)
 
 
 async def a_leaders_disk_hangs(cluster: BusyCluster) -> None:
@@ -27,6 +30,15 @@ async def no_leadership_returns_before_the_disk(cluster: BusyCluster) -> None:
     elections = cluster.elections
     assert (await cluster.observe(30)).paused(1) == {"single-0"}
     assert cluster.elections == elections
+
+
+async def the_replicas_move_away_from_a_hanging_disk(cluster: BusyCluster) -> None:
+    cluster.hang(cluster.leader)
+    await asyncio.sleep(PROMISE_S)
+    moves = {partition: [2, 3] for partition in PARTITIONS if partition.topic != "single"}
+    await cluster_of(cluster.admin).call(alter_reassignments(moves | {_OFFSETS: [2, 3]}))
+    assert (await cluster.observe(8)).paused(2) == {"single-0"}
+    assert not cluster.image.brokers.is_active(1), "deleting a log does not end its fsync"
 
 
 async def a_leaders_disk_hangs_while_a_follower_restarts(cluster: BusyCluster) -> None:

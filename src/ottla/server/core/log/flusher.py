@@ -51,6 +51,7 @@ class Flusher:
         """Whether so many segments wait for an fsync that producers must wait too."""
         self._waiting: list[tuple[int, FlushCallback]] = []
         self._under_way_to = -1
+        self._after_sync: list[Callable[[], None]] = []
         self._limit = _NO_LIMIT
         """The recovery point can't pass this offset before the next fsync."""
         self._names = [partition_dir.path, partition_dir.path.rpartition("/")[0]]
@@ -73,6 +74,13 @@ class Flusher:
         if self._under_way_to < 0:
             self._start_sync()
         assert not self._waiting or self._under_way_to >= 0, "calls wait only while a sync runs"
+
+    def after_running_sync(self, done: Callable[[], None]) -> None:
+        """Call `done` when the disk has ended the running fsync, if any, even if the log is deleted first."""
+        if self._under_way_to < 0:
+            done()
+        else:
+            self._after_sync.append(done)
 
     def has_changed(self, end_offset: int) -> bool:
         """Return whether the log has changed since it was opened."""
@@ -203,12 +211,10 @@ class Flusher:
             )
 
     def _epochs_saved(self, end: int, generation: int, error: OSError | None) -> None:
-        if self.failure is not None:
-            return
-        if error is None:
+        if error is None and self.failure is None:
             self._sync(end, generation)
         else:
-            self.fail(error)
+            self._synced(end, generation, error)
 
     def _sync(self, end: int, generation: int) -> None:
         assert self._under_way_to == end, "a log has one sync at a time"
@@ -225,10 +231,12 @@ class Flusher:
         self._disk.sync_later(files, lambda error: self._synced(end, generation, error), names)
 
     def _synced(self, end: int, generation: int, error: OSError | None) -> None:
-        if self.failure is not None:
-            return
         assert self._under_way_to >= 0, "a log has one sync at a time"
         self._under_way_to = -1
+        while self._after_sync:
+            self._after_sync.pop()()
+        if self.failure is not None:
+            return
         if error is not None:
             self.fail(error)
             return

@@ -585,6 +585,10 @@ class PartitionLog(ReadableLog):
         """Flush all records in the background, then call `done` on the event loop."""
         self._flusher.flush(self.log_end_offset, done)
 
+    def after_running_sync(self, done: Callable[[], None]) -> None:
+        """Call `done` when the disk has ended the running fsync, if any, even if the log is deleted first."""
+        self._flusher.after_running_sync(done)
+
     def sync(self) -> None:
         """Flush all records before returning, while the node starts. Raises OSError."""
         self._flusher.flush_now(self.log_end_offset)

@@ -43,7 +43,8 @@ async def step_down_while_disk_hangs(partitions: Partitions, lifecycle: BrokerLi
 
 async def _step_down(partition: Partition, lifecycle: BrokerLifecycle) -> None:
     """Keep the broker fenced until the fsync of `partition` has ended."""
-    directory = partition.log.directory
+    log = partition.log
+    directory = log.directory
     _log.error(
         "The disk hangs: no fsync has completed for %d ms, and the followers already have the records that "
         "wait in %s. The broker asks to be fenced, so that other brokers lead.",
@@ -52,7 +53,8 @@ async def _step_down(partition: Partition, lifecycle: BrokerLifecycle) -> None:
     )
     lifecycle.set_disk_hanging(is_hanging=True)
     has_ended = asyncio.Event()
-    partition.log.sync_later(lambda _: has_ended.set())  # the log itself reports a failure
+    # The log itself reports a failure. Its deletion fails the flush at once, although the disk still hangs.
+    log.sync_later(lambda _: log.after_running_sync(has_ended.set))
     await has_ended.wait()
     _log.warning("The fsync in %s has ended. The broker asks to be unfenced.", directory)
     lifecycle.set_disk_hanging(is_hanging=False)
