@@ -62,3 +62,15 @@ def test_each_page_appears_without_a_fault(page: Page, tmp_path: Path, kind: str
         cluster.nodes[1].kill()
         wait_until(lambda: "does not respond" in visitor.get("/").text, interval_s=0.5)
         check("down", _SECTIONS[:4], {200, 503, 504})
+
+
+def test_the_table_of_nodes_fits_a_laptop_in_spanish(page: Page, tmp_path: Path) -> None:
+    with (
+        our_cluster(tmp_path, combined=1, properties={"broker.rack": "eu-west-1a"}) as cluster,
+        console(cluster.bootstrap) as visitor,
+    ):
+        page.set_viewport_size({"width": 1366, "height": 768})
+        page.route("**/*", lambda route: route.continue_(headers={"Accept-Language": "es"}))
+        page.goto(visitor.url)
+        table = page.get_by_role("group", name="Nodos y quórum")
+        assert table.evaluate("table => table.scrollWidth - table.clientWidth") == 0
