@@ -11,7 +11,7 @@ from ottla.client import Admin, Consumer, TopicPartition
 from ottla.client.admin import DescribedPartition
 from tests.support.certificates import create_certificates
 from tests.support.nodes import production
-from tests.support.nodes.our_cluster import OurCluster
+from tests.support.nodes.our_cluster import START_S, OurCluster
 from tests.support.waiting import wait_until
 from tests.system.availability.machines import Machine, as_router
 
@@ -21,6 +21,8 @@ _REPLICAS = {0: (1, 2, 3), 1: (2, 3, 1), 2: (3, 1, 2)}
 PARTITIONS = tuple(_REPLICAS)
 _JAVA_OPTIONS = "-Dauthorizer.log.level=INFO -Djdk.net.hosts.file=/etc/hosts"
 """Apache Kafka looks up the name of its address for each login, and the machines reach no name server."""
+_PATIENT_START = {"initial.broker.registration.timeout.ms": str(START_S * 1000)}
+"""On a busy machine, Apache Kafka's controllers start for longer than a broker waits by default."""
 _Result = TypeVar("_Result")
 
 
@@ -117,9 +119,8 @@ class Deployment:
         if node_id in BROKERS:
             listeners = production.broker_listeners(node, self._hosts[node_id])
         voters = ",".join(f"{voter}@{self._internal_address(voter)}" for voter in CONTROLLERS)
-        production.configure(
-            node, self._certificates, {"listeners": listeners, "controller.quorum.voters": voters}
-        )
+        settings = {"listeners": listeners, "controller.quorum.voters": voters, **_PATIENT_START}
+        production.configure(node, self._certificates, settings)
         node.environment["_JAVA_OPTIONS"] = _JAVA_OPTIONS
         self.cluster.format(node)
         if machine := self.machines.get(node_id):
