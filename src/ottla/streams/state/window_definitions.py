@@ -59,9 +59,18 @@ class SlidingWindows:
 
     A window includes its start and its end. Records that arrive up to `grace` after its end still count.
 
+    The cost of a record is proportional to the number of records of its key in a window. With 300 records in
+    a window, we measured 9 ms for each record on a busy machine. If keys have many records, use hopping
+    `TimeWindows`, whose cost depends only on `size / advance`.
+
     Example:
         ```
-        peaks = by_patient.windowed_by(SlidingWindows(timedelta(minutes=5))).max("peaks")
+        # A patient has few falls, so sliding windows are cheap.
+        falls_per_day = falls.windowed_by(SlidingWindows(timedelta(days=1))).count("falls")
+
+        # A patient has 300 pulses in five minutes, so use hopping windows.
+        hopping = TimeWindows(timedelta(minutes=5), advance=timedelta(minutes=1))
+        peaks = pulses.windowed_by(hopping).max("peaks")
         ```
     """
 
