@@ -2,9 +2,7 @@
 
 import json
 import subprocess
-import tarfile
 from collections.abc import Iterator
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -21,9 +19,8 @@ from tests.client.schemas.schema_registry import subjects
 from tests.schemas.test_avro import enum, record
 from tests.support.http_calls import call
 from tests.support.oracle.apache_kafka import apache_kafka
-from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
-from tests.support.waiting import wait_until
+from tests.system.registry.apicurio import apicurio_registry
 from tests.system.registry.registry_process import RegistryProcess
 
 AVRO = [
@@ -77,24 +74,8 @@ def test_the_registry_keeps_its_schemas_in_apache_kafka(tmp_path: Path) -> None:
 
 @pytest.fixture
 def apicurio(tmp_path: Path) -> Iterator[str]:
-    with tarfile.open(next((ROOT / "build/peers/apicurio").glob("*.tar.gz"))) as archive:
-        archive.extractall(tmp_path, filter="data")
-    (port,) = free_ports(1)
-    url = f"http://127.0.0.1:{port}/apis/ccompat/v6"
-    options = ["-XX:TieredStopAtLevel=1", "-Dquarkus.http.host=127.0.0.1", f"-Dquarkus.http.port={port}"]
-    command = ["java", *options, "-jar", str(next(tmp_path.glob("*-runner.jar")))]
-
-    def is_ready() -> bool:
-        with suppress(OSError):
-            return call(f"{url}/subjects").status == 200
-        return False
-
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
-        try:
-            wait_until(is_ready, timeout_s=600, interval_s=0.5)
-            yield url
-        finally:
-            process.kill()
+    with apicurio_registry(tmp_path) as apis:
+        yield f"{apis}/ccompat/v6"
 
 
 def answers(url: str) -> dict[str, Any]:
