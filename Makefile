@@ -144,9 +144,9 @@ buttons: $(VENV)/integration compiled
 fuzz: $(VENV)/integration compiled
 	$(RUN) -m tests.system.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
-# By default, the cases that users ask about. Only the other cases need more peers.
-OTHER_PEERS = $(if $(filter-out --docs --quick --again,$(ARGS)),build/peers/debezium/complete build/peers/aiven/complete)
-bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(FRAMEWORKS)/frameworks $(OTHER_PEERS)
+# By default, the cases that users ask about. Only the other cases need Aiven's plug-in.
+BENCH_PEERS = debezium avro-converter apicurio $(if $(filter-out --docs --quick --again,$(ARGS)),aiven)
+bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(FRAMEWORKS)/frameworks $(BENCH_PEERS:%=build/peers/%/complete)
 	@$(if $(findstring --before,$(ARGS)),$(INSTALL) compile)
 	@$(RUN) -m bench $(ARGS)
 
@@ -160,7 +160,7 @@ lock: $(VENV)/bin/uv
 	$(PIN) pyproject.toml --all-extras --group=run --group=integration -o constraints.txt
 	$(PIN) pyproject.toml --extra=all --constraints=constraints.txt --generate-hashes -o requirements/image.txt
 	$(PIN) --group=compile --constraints=constraints.txt --generate-hashes -o requirements/image-build.txt
-	$(PIN) pyproject.toml --extra=server --extra=streams --extra=parquet --group=frameworks -o requirements/frameworks.txt
+	$(PIN) pyproject.toml --extra=server --extra=streams --extra=parquet --extra=postgres --group=frameworks -o requirements/frameworks.txt
 
 $(VENV)/bin/uv:
 	@$(INSTALL) run

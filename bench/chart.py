@@ -5,9 +5,11 @@ from html import escape
 
 _WIDTH = 760
 _LABELS = 450
-_BARS = 260
+_BARS = 255
 _LINE = 20
 _MARGIN = 8
+_COST_MAX = 6
+"""Longer bars are cut, or the others would be too short to compare."""
 _GREY = "#7c858e"
 _BETTER = "#14998f"
 _WORSE = "#d9822b"
@@ -15,7 +17,7 @@ _WORSE = "#d9822b"
 
 def chart(costs: Sequence[tuple[str, float]]) -> str:
     """Return a bar for each label and cost. A cost is a multiple of the peer's, which is a line."""
-    unit = _BARS / max([1.0, *(cost for _, cost in costs)])
+    unit = _BARS / min(_COST_MAX, max([1.0, *(cost for _, cost in costs)]))
     height = _LINE * (len(costs) + 1) + 4
     peer = _LABELS + unit
     bars = [_bar(label, cost, unit, _LINE * number) for number, (label, cost) in enumerate(costs, 1)]
@@ -34,7 +36,7 @@ def chart(costs: Sequence[tuple[str, float]]) -> str:
 def _bar(label: str, cost: float, unit: float, top: int) -> str:
     return (
         f'<text x="{_LABELS - 10}" y="{top + 14}" text-anchor="end">{escape(label)}</text>'
-        f'<rect x="{_LABELS}" y="{top + 4}" width="{cost * unit:.1f}" height="12" rx="2" '
+        f'<rect x="{_LABELS}" y="{top + 4}" width="{min(cost, _COST_MAX) * unit:.1f}" height="12" rx="2" '
         f'fill="{_WORSE if cost > 1 else _BETTER}"/>'
         f'<text x="{_WIDTH - 4}" y="{top + 14}" text-anchor="end" font-weight="600">{cost:.2f}</text>'
     )

@@ -11,7 +11,7 @@ from unittest.mock import patch
 from bench.before import Before
 from bench.cases.case import Case
 from bench.contenders import Contender
-from bench.figures import SHARE_OF_LIBRARY, Figure, Figures, Unrepresentative
+from bench.figures import Figure, Figures, Unrepresentative
 from bench.nodes import Nodes
 from bench.results import OURS, Row, Summary
 from bench.warm_up import when_warm
@@ -52,17 +52,15 @@ class Comparison:
     """Measurements of several cases on several contenders."""
 
     def __init__(self, cases: Sequence[Case], contenders: Sequence[Contender], repetitions: int) -> None:
-        planned = (
-            Measurement(case, contender)
+        self.measurements = [
+            measurement
             for number in range(repetitions)
-            for case in cases
-            if number == 0 or not case.once
-            for contender in contenders
-        )
-        self.measurements = sorted(
-            (each for each in planned if each.is_possible),
-            key=lambda each: contenders.index(each.contender) if each.case.alone else 0,
-        )
+            for measurement in sorted(
+                (Measurement(case, each) for case in cases for each in contenders),
+                key=lambda each: contenders.index(each.contender) if each.case.alone else 0,
+            )
+            if measurement.is_possible and not (number and measurement.case.once)
+        ]
         self._contenders = contenders
         self._measured: dict[str, dict[str, list[_Result]]] = {}
         self._used: dict[Measurement, set[Nodes]] = {}
@@ -131,12 +129,11 @@ class Comparison:
 def _summaries(figure: Figure, by: Mapping[str, Sequence[_Result]]) -> dict[str, Summary]:
     """Summarize a peer's representative results. Without any, summarize all, and name the flaw.
 
-    Ottla's own results all count, unless the figure is a comparison with a peer.
+    Ottla's own results all count.
     """
     summaries = {}
     for title, measured in by.items():
-        is_own = title == OURS and figure != SHARE_OF_LIBRARY
-        results = [result._replace(flaw="") if is_own else result for result in measured]
+        results = [result._replace(flaw="") if title == OURS else result for result in measured]
         kept = [result for result in results if not result.flaw] or results
         if figure in kept[0].figures:
             summaries[title] = Summary.of([result.figures[figure] for result in kept], kept[0].flaw)

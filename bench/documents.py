@@ -1,7 +1,7 @@
 """Insert results into the documentation, between `<!-- make bench -->` and `<!-- end -->`."""
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from itertools import groupby
 from pathlib import Path
@@ -11,7 +11,7 @@ from bench import sizing
 from bench.before import without_before
 from bench.chart import chart
 from bench.figures import BUSIEST_BROKER, CPU_OF_NODES, MACHINE_IDLE, P50, P99, RESIDENT, shown
-from bench.highlights import ENGLISH, MEMORY, SPANISH, START, Language, found
+from bench.highlights import ENGLISH, HIGHLIGHTS, MEMORY, SPANISH, START, Language, found
 from bench.nodes import ROOT
 from bench.results import KAFKA, OURS, Results, Row, flaws_of, main_figures, titles_of
 from bench.standings import NOISE, standings
@@ -20,7 +20,7 @@ from ottla import KAFKA_VERSION
 _MARKED_SECTION = re.compile(r"(<!-- make bench -->).*?(?=<!-- end -->)", re.DOTALL)
 _WIDTH = 120
 _HOSPITAL = "A hospital"
-"""The section that the page shows first, in a table of its own."""
+"""The section that the page shows first, in a table of its own. Each measurement has new nodes."""
 _HOSPITAL_FIGURES = (CPU_OF_NODES, P50, P99, RESIDENT, BUSIEST_BROKER, MACHINE_IDLE)
 _SPANISH_NUMBERS = str.maketrans(",.", ".,")
 
@@ -37,7 +37,7 @@ def update(results: Results, root: Path = ROOT) -> None:
         _fill(root / "docs" / name, [f"\n\n{text}\n" for text in texts])
     costs = [(_cost_label(row), row.cost or 1) for row in standings(results.rows)]
     (root / "docs/images/performance.svg").write_text(chart(costs), encoding="utf-8")
-    if {START, MEMORY} <= {each for each, row in found(results) if row.cost}:
+    if {START, MEMORY} <= {each for each, row in found(results, (START, MEMORY)) if row.cost}:
         _fill(root / "README.md", ["\n" + _readme(results, ENGLISH)])
         _fill(root / "README.es.md", ["\n" + _readme(results, SPANISH)])
 
@@ -71,11 +71,11 @@ def _hospital(results: Results) -> str:
     for case, of_case in groupby(rows, lambda row: row.case):
         by_figure = {row.figure: row for row in of_case}
         titles = titles_of(by_figure.values())
-        *medians, ratios = zip(
+        *figures, ratios = zip(
             *(_cells(by_figure[figure], *titles) for figure in _HOSPITAL_FIGURES), strict=True
         )
         lines.append(_line(f"**{case}**", [""] * len(_HOSPITAL_FIGURES)))
-        lines += map(_line, titles, medians)
+        lines += map(_line, titles, figures)
         if any(ratios):
             lines.append(_line("Ottla / Kafka", ratios))
     return _paragraphs("".join(lines), _list("Without a ratio", flaws_of(rows)), _origin(results))
@@ -88,7 +88,7 @@ def _sizing(results: Results) -> str:
 
 
 def _home(results: Results, language: Language) -> str:
-    highlights = found(results)
+    highlights = found(results, HIGHLIGHTS)
     lines = [
         _line(
             each.spanish if language is SPANISH else each.english,
@@ -103,16 +103,18 @@ def _home(results: Results, language: Language) -> str:
 
 def _readme(results: Results, language: Language) -> str:
     """Return the sentence on start and memory, with the command and the date of its run."""
-    rows = dict(found(results))
+    rows = dict(found(results, (START, MEMORY)))
     figures = [_range(rows[each], title) for title in (OURS, KAFKA) for each in (START, MEMORY)]
     return language.readme.format(*_localized(figures, language), command=results.command, date=results.date)
 
 
 def _range(row: Row, title: str) -> str:
-    """Return the lowest and the highest measurement, or one figure if they are equal."""
-    values = row.by[title].values
-    limits = dict.fromkeys([shown(min(values)), shown(max(values))])
-    return "\N{EN DASH}".join(limits) + f" {row.figure.unit}"
+    return f"{_limits(row.by[title].values, shown)} {row.figure.unit}"
+
+
+def _limits(values: Sequence[float], format_: Callable[[float], str]) -> str:
+    """Return the lowest and the highest value, or one figure if they are equal."""
+    return "\N{EN DASH}".join(dict.fromkeys([format_(min(values)), format_(max(values))]))
 
 
 def _median(row: Row, title: str) -> str:
@@ -166,21 +168,26 @@ def _origin(results: Results) -> str:
 
 
 def _cells(row: Row, *titles: str) -> list[str]:
-    """Return each contender's figure, and the ratio of the medians. A time in seconds is shown as a range."""
+    """Return each contender's figure, and the ratio. Times in seconds and the hospital have ranges."""
     is_ratio = row.figure.unit == "x"
     known = {title for title, found in row.by.items() if not (is_ratio and found.flaw)}
-    describe = _range if row.figure.unit == "s" else _median
+    describe = _range if row.figure.unit == "s" or row.section == _HOSPITAL else _median
     return [*(describe(row, title) if title in known else "" for title in titles), _ratio(row)]
 
 
 def _ratio(row: Row) -> str:
-    """Return Ottla's figure divided by that of its peer, in bold if the peer is better."""
+    """Return Ottla's figure divided by that of its peer, in bold if the peer's median is better.
+
+    The hospital gets the range of this ratio over all pairs of measurements.
+    """
     exact = row.ratio(OURS, row.peer)
     if exact is None:
         return ""
     ratio = round(exact, 2)
     is_worse = ratio < 1 if row.figure.more_is_better else ratio > 1
-    return f"**{ratio:.2f}**" if is_worse else f"{ratio:.2f}"
+    pairs = [ours / theirs for ours in row.by[OURS].values for theirs in row.by[row.peer].values if theirs]
+    text = _limits(pairs if row.section == _HOSPITAL else [exact], "{:.2f}".format)
+    return f"**{text}**" if is_worse else text
 
 
 def _head(*titles: str) -> str:

@@ -51,11 +51,8 @@ P99 = Figure("latency p99", "ms")
 P99_RISE = Figure("p99 / p99 without the reader", "x")
 P999 = Figure("latency p99.9", "ms")
 COPIES = Figure("copies / lower bound", "x")
-CONNECTOR_RATE = Figure("connector", "/CPU s", more_is_better=True)
-LIBRARY_RATE = Figure("library alone", "/CPU s", more_is_better=True)
 SHARE_OF_READING = Figure("rate / librdkafka's", "x", more_is_better=True)
 SHARE_OF_BACKUP = Figure("rate / the backup's", "x", more_is_better=True)
-SHARE_OF_LIBRARY = Figure("connector / library", "x", more_is_better=True)
 
 
 def shown(value: float) -> str:

@@ -1,19 +1,9 @@
 """The most important results for small deployments, for the home page and the README."""
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
-from bench.figures import (
-    CPU_OF_NODES,
-    CPU_PER_RECORD,
-    CPU_PER_REQUEST,
-    MACHINE_IDLE,
-    P50,
-    P99,
-    RESIDENT,
-    THROUGHPUT,
-    TIME,
-    Figure,
-)
+from bench.figures import CPU_OF_NODES, CPU_PER_RECORD, CPU_PER_REQUEST, RESIDENT, TIME, Figure
 from bench.results import Results, Row
 
 
@@ -45,7 +35,7 @@ SPANISH = Language(
 
 
 class Highlight(NamedTuple):
-    """A row of the results, with a description that needs only the rows above it."""
+    """A row of the results, with its description."""
 
     case: str
     figure: Figure
@@ -53,8 +43,6 @@ class Highlight(NamedTuple):
     spanish: str
 
 
-_SYNCED = "a hospital of 200 beds, with fsync"
-_UNSYNCED = "a hospital of 200 beds, without fsync"
 START = Highlight(
     "start of a formatted node",
     TIME,
@@ -64,54 +52,29 @@ START = Highlight(
 MEMORY = Highlight("a node at rest", RESIDENT, "memory of an idle node", "memoria de un nodo en reposo")
 HIGHLIGHTS = [
     Highlight(
-        _SYNCED,
+        "a hospital of 200 beds, with fsync",
         CPU_OF_NODES,
-        "a hospital of 200 beds on six nodes, with TLS, ACLs and fsync: CPU",
-        "un hospital de 200 camas en seis nodos, con TLS, ACL y fsync: CPU",
+        "CPU for a hospital of 200 beds on six nodes, with TLS, ACLs and fsync",
+        "CPU para un hospital de 200 camas en seis nodos, con TLS, ACL y fsync",
     ),
-    Highlight(
-        _SYNCED,
-        P99,
-        "… latency from gateway to consumer, p99",
-        "… latencia de la pasarela al consumidor, p99",
-    ),
-    Highlight(_SYNCED, RESIDENT, "… memory", "… memoria"),
-    Highlight(_SYNCED, MACHINE_IDLE, "… idle time of the machine", "… tiempo libre de la máquina"),
-    Highlight(_UNSYNCED, CPU_OF_NODES, "the same without fsync: CPU", "lo mismo sin fsync: CPU"),
-    Highlight(_UNSYNCED, P99, "… latency, p99", "… latencia, p99"),
-    Highlight(_UNSYNCED, MACHINE_IDLE, "… idle time of the machine", "… tiempo libre de la máquina"),
-    START,
     MEMORY,
-    Highlight("kafka-topics --list", TIME, "`kafka-topics --list`", "`kafka-topics --list`"),
     Highlight(
-        "produce 100 B, 64 connections, with fsync",
+        "fetch 100 B, 64 connections",
         CPU_PER_REQUEST,
-        "CPU time per small write with fsync, 64 connections",
-        "tiempo de CPU por escritura pequeña con fsync, 64 conexiones",
+        "CPU time per small read, 64 connections",
+        "tiempo de CPU por lectura pequeña, 64 conexiones",
     ),
     Highlight(
-        "librdkafka produces 1 kB, with fsync",
-        THROUGHPUT,
-        "librdkafka produces 1 kB records, with fsync",
-        "librdkafka escribe registros de 1 kB, con fsync",
-    ),
-    Highlight("librdkafka consumes 1 kB", THROUGHPUT, "librdkafka consumes them", "librdkafka los lee"),
-    Highlight(
-        "librdkafka produces one after the other",
-        P50,
-        "time until a record is acknowledged, median",
-        "tiempo hasta que se confirma un registro, mediana",
-    ),
-    Highlight(
-        "Streams: count with default settings",
+        "Streams: group_by and a mean per minute",
         CPU_PER_RECORD,
-        "CPU time per record of a count in Streams, default settings",
-        "tiempo de CPU por registro de un recuento en Streams, ajustes por defecto",
+        "CPU time per record of a mean per minute in Streams",
+        "tiempo de CPU por registro de una media por minuto en Streams",
     ),
 ]
+"""The rows of the home page: two in which Ottla is usually better, and two in which Apache Kafka is."""
 
 
-def found(results: Results) -> list[tuple[Highlight, Row]]:
+def found(results: Results, highlights: Iterable[Highlight]) -> list[tuple[Highlight, Row]]:
     """Return the highlights for which the results have a row."""
     rows = {(row.case, row.figure): row for row in results.rows}
-    return [(each, rows[each[:2]]) for each in HIGHLIGHTS if each[:2] in rows]
+    return [(each, rows[each[:2]]) for each in highlights if each[:2] in rows]

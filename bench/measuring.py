@@ -12,13 +12,14 @@ from contextlib import ExitStack
 from datetime import UTC, datetime
 from pathlib import Path
 
+from tests.support import postgres
 from tests.support.paths import FRAMEWORKS
 
 from bench.before import Before
 from bench.cases.case import BOTH, Case
 from bench.comparison import Comparison
 from bench.contenders import Contender, build
-from bench.results import QUIX, Results
+from bench.results import FASTSTREAM, POSTGRES, QUIX, Results
 from bench.table import table
 from ottla.host.system_calls import raise_open_files_limit
 
@@ -54,9 +55,8 @@ def measure(
         for contender in present:
             stack.callback(contender.close)
         for section, cases in sections.items():
-            _section(
-                section, [case for case in cases if case.library not in results.absent], present, results
-            )
+            possible = [case for case in cases if not {case.library, case.needs} & results.absent.keys()]
+            _section(section, possible, present, results)
             results.duration_s = time.monotonic() - began_s
             results.write(keep)
     return results
@@ -66,7 +66,9 @@ def absent_peers() -> dict[str, str]:
     """Return why peers can't run on this machine, by title."""
     absent = {kind.title: reason for kind in BOTH if (reason := kind.prepare())}
     if not (FRAMEWORKS / "frameworks").exists():
-        absent[QUIX] = "it is not installed: run `make build/frameworks/frameworks`"
+        absent[QUIX] = absent[FASTSTREAM] = "it is not installed: run `make build/frameworks/frameworks`"
+    if postgres.programs() is None:
+        absent[POSTGRES] = "it is not installed"
     return absent
 
 

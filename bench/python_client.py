@@ -10,11 +10,12 @@ import json
 import sys
 import time
 from collections.abc import Awaitable, Callable, Iterator
+from functools import partial
 from importlib import import_module
 from typing import Any
 
 _KEYS = [b"patient-%d" % number for number in range(1_000)]
-_RECORDS_PER_POLL = 10_000
+RECORDS_PER_POLL = 10_000
 
 
 def _records(count: int) -> Iterator[tuple[bytes, bytes]]:
@@ -76,22 +77,23 @@ def _kafka_python_read(bootstrap: str, topic: str, count: int) -> None:
 
     consumer = KafkaConsumer(topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest")
     while count > 0:
-        for polled in consumer.poll(1_000, _RECORDS_PER_POLL).values():
+        for polled in consumer.poll(1_000, RECORDS_PER_POLL).values():
             count -= len(polled)
             for record in polled:
                 assert record.key != record.value
     consumer.close()
 
 
-def _confluent_producer(bootstrap: str, topic: str) -> Any:
+def confluent_producer(bootstrap: str, topic: str, *, is_idempotent: bool = False) -> Any:
     from confluent_kafka import Producer
 
-    producer = Producer({"bootstrap.servers": bootstrap, "queue.buffering.max.messages": 1_000_000})
+    settings = {"queue.buffering.max.messages": 1_000_000, "enable.idempotence": is_idempotent}
+    producer = Producer({"bootstrap.servers": bootstrap, **settings})
     producer.list_topics(topic)  # otherwise it waits up to a second for the topic
     return producer
 
 
-def _confluent_consumer(bootstrap: str, topic: str) -> Any:
+def confluent_consumer(bootstrap: str, topic: str) -> Any:
     """Return a consumer that joins no group, like the others. By default, a full queue pauses it for 1 s."""
     from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 
@@ -101,7 +103,7 @@ def _confluent_consumer(bootstrap: str, topic: str) -> Any:
     return consumer
 
 
-def _produce(producer: Any, topic: str, value: bytes, key: bytes) -> None:
+def produce(producer: Any, topic: str, value: bytes, key: bytes) -> None:
     while True:
         try:
             producer.produce(topic, value, key)
@@ -112,16 +114,16 @@ def _produce(producer: Any, topic: str, value: bytes, key: bytes) -> None:
 
 
 def _confluent_write(bootstrap: str, topic: str, count: int) -> None:
-    producer = _confluent_producer(bootstrap, topic)
+    producer = confluent_producer(bootstrap, topic)
     for key, value in _records(count):
-        _produce(producer, topic, value, key)
+        produce(producer, topic, value, key)
     producer.flush()
 
 
 def _confluent_read(bootstrap: str, topic: str, count: int) -> None:
-    consumer = _confluent_consumer(bootstrap, topic)
+    consumer = confluent_consumer(bootstrap, topic)
     while count > 0:
-        for message in consumer.consume(min(count, _RECORDS_PER_POLL), 1):
+        for message in consumer.consume(min(count, RECORDS_PER_POLL), 1):
             assert message.key() != message.value()
             count -= 1
     consumer.close()
@@ -143,13 +145,11 @@ _MODULES = {
 """What to import before the measurement, if this is not the name of the library."""
 
 
-def main() -> None:
-    library, verb, bootstrap, topic, count = sys.argv[1:]
-    work = WORK[library][verb]
-    import_module(_MODULES.get(library, library))  # not part of the measurement
+def print_times(work: Callable[[], Awaitable[None] | None]) -> None:
+    """Run the work, and print its elapsed seconds and its CPU seconds as JSON."""
 
     async def run() -> None:
-        running = work(bootstrap, topic, int(count))
+        running = work()
         if running is not None:
             await running
 
@@ -157,6 +157,12 @@ def main() -> None:
     cpu_before_s = time.process_time()
     asyncio.run(run())
     print(json.dumps([time.perf_counter() - started_s, time.process_time() - cpu_before_s]))
+
+
+def main() -> None:
+    library, verb, bootstrap, topic, count = sys.argv[1:]
+    import_module(_MODULES.get(library, library))  # not part of the measurement
+    print_times(partial(WORK[library][verb], bootstrap, topic, int(count)))
 
 
 if __name__ == "__main__":

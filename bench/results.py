@@ -15,6 +15,8 @@ KAFKA = "Apache Kafka"
 CONFLUENT = "confluent-kafka"
 """Titles of contenders that others are compared with."""
 QUIX = "Quix Streams"
+FASTSTREAM = "FastStream"
+POSTGRES = "PostgreSQL"
 _FURTHER_MAIN_FIGURES = {
     "three nodes, 20,000 partitions": (LOOP_PAUSE, RESTART),
     "read 2 GB of history": (P99, P99_RISE),

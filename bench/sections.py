@@ -26,7 +26,7 @@ from bench.cases import (
     transactions,
 )
 from bench.cases.case import Case
-from bench.results import CONFLUENT, KAFKA, OURS, QUIX
+from bench.results import CONFLUENT, FASTSTREAM, KAFKA, OURS, QUIX
 
 SECTIONS: dict[str, list[Case]] = {
     "A hospital": hospital.CASES,
@@ -36,7 +36,7 @@ SECTIONS: dict[str, list[Case]] = {
     "Python clients": python_clients.CASES,
     "Streams": streams.CASES,
     "Connect workers": connect.CASES,
-    "Connect": connect.COPYING,
+    "Connect": [*change_capture.CASES, *connect.COPYING],
     "Latency": latency.CASES,
     "Transactions": transactions.CASES,
     "Groups": [*groups.CASES, *group_loading.CASES],
@@ -46,12 +46,11 @@ SECTIONS: dict[str, list[Case]] = {
     "Three nodes": cluster.CASES,
     "Size": [*size.CASES, *planner.CASES],
     "Scale": scale.CASES,
-    "Change capture": change_capture.CASES,
 }
 WORKS = (
-    tuple(case.title for case in hospital.CASES),
+    ("a hospital of 200 beds, with fsync",),
     ("start of a formatted node",),
-    ("a node at rest", "three nodes, memory"),
+    ("a node at rest",),
     ("kafka-topics --list",),
     (
         "produce 100 B, 64 connections",
@@ -63,27 +62,30 @@ WORKS = (
         "offset commit, 8 connections, with fsync",
     ),
     (
-        "librdkafka produces 1 kB",
         "librdkafka produces 1 kB, with fsync",
-        "librdkafka produces 1 kB over TLS",
         "librdkafka produces 1 kB over TLS, with fsync",
         "three nodes, librdkafka produces 1 kB, acks=all",
     ),
     ("librdkafka consumes 1 kB",),
     ("a Python client writes 100 B",),
     ("a Python client reads 100 B",),
-    ("Streams: count with default settings",),
-    ("start of a worker",),
-    ("file to file, RegexRouter, text",),
-    ("librdkafka produces one after the other", "three nodes, produce 100 B, acks=all, 1 connection"),
+    ("a Python client writes Avro",),
+    ("a Python client reads Avro",),
+    tuple(case.title for case in python_clients.EMPTY_HANDLERS),
+    tuple(case.title for case in python_clients.INSERTING_HANDLERS),
+    ("Streams: group_by and a mean per minute",),
+    ("change data capture with Avro",),
+    ("three nodes, produce 100 B, acks=all, 1 connection",),
     (
         "50 producers commit transactions",
         "50 producers commit transactions, with fsync",
     ),
-    ("1,000 topics in one call",),
     ("back up 2 GB",),
 )
-"""The kinds of work that users ask about. The cases of one kind differ only in their set-up or size."""
+"""The kinds of work that users ask about. The cases of one kind differ only in their set-up or size.
+
+A case with fsync and small requests is too slow to warm a JVM, so the same case without fsync runs before it.
+"""
 DEFAULT = frozenset(title for titles in WORKS for title in titles)
 
 
@@ -94,7 +96,7 @@ def chosen(words: list[str], *, is_all: bool) -> dict[str, list[Case]]:
     """
 
     def is_chosen(section: str, case: Case) -> bool:
-        if not is_all and case.library not in (None, OURS, KAFKA, CONFLUENT, QUIX):
+        if not is_all and case.library not in (None, OURS, KAFKA, CONFLUENT, FASTSTREAM, QUIX):
             return False
         return _has(f"{section} {case.title}", words) if words else is_all or case.title in DEFAULT
 

@@ -9,6 +9,8 @@ and `wards` (a count per value and minute, which needs a repartition).
 `StreamsApp.java` does the same with Kafka Streams in Java. All applications process each record exactly
 once. Other settings are those that made the library fastest.
 
+The STEP `means` reads JSON (`bench.readings`), and writes the final mean pulse of each ward and minute.
+
 The exception is the STEP `defaults`, a count with the default settings of each library. Java and Quix Streams
 then process each record at least once, and Java has a record cache. Only their commit interval is changed,
 from 30 s and 5 s to 1 s, because progress is measured at commits.
@@ -20,6 +22,8 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
+from bench.readings import Reading
+
 
 def _ottla(step: str, bootstrap: str, name: str, directory: str, **settings: Any) -> None:
     from ottla.streams import App, TimeWindows, Topic, windowed
@@ -28,7 +32,7 @@ def _ottla(step: str, bootstrap: str, name: str, directory: str, **settings: Any
     if step == "cached":
         settings["statestore_cache_max_bytes"] = 10_485_760
     app = App(name, bootstrap_servers=bootstrap, state_dir=directory, **settings)
-    stream = app.stream(Topic(name, key=str, value=str))
+    stream: Any = app.stream(Topic(name, key=str, value=Reading if step == "means" else str))
     match step:
         case "map":
             stream.map_values(_exclaim).to(Topic(f"{name}-out", key=str, value=str))
@@ -41,6 +45,11 @@ def _ottla(step: str, bootstrap: str, name: str, directory: str, **settings: Any
             minutes = TimeWindows(minute, grace=timedelta(seconds=10 if step == "wards" else 10**6))
             counts = stream.group_by(str, key=str).windowed_by(minutes).count("counts")
             counts.to(Topic(f"{name}-out", key=windowed(str, minute), value=int))
+        case "means":
+            wards = stream.group_by(lambda value: value.ward, key=str)
+            windows = wards.windowed_by(TimeWindows(minute), emit="close")
+            means = windows.mean("means", lambda value: value.pulse)
+            means.map_values(str).to(Topic(f"{name}-out", key=windowed(str, minute), value=str))
         case "join":
             table = app.table(Topic(f"{name}-table", key=str, value=str))
             stream.join(table, _both).to(Topic(f"{name}-out", key=str, value=str))
@@ -51,6 +60,7 @@ def _ottla(step: str, bootstrap: str, name: str, directory: str, **settings: Any
 
 def _quix(step: str, bootstrap: str, name: str, directory: str) -> None:
     from quixstreams import Application, State
+    from quixstreams.dataframe.windows import Mean
 
     def count(value: str, state: State) -> int:
         counted: int = state.get("count", 0) + 1
@@ -70,7 +80,7 @@ def _quix(step: str, bootstrap: str, name: str, directory: str) -> None:
         commit_interval=1,
         **({} if step == "defaults" else tuning),
     )
-    text = {"key_deserializer": "str", "value_deserializer": "str"}
+    text = {"key_deserializer": "str", "value_deserializer": "json" if step == "means" else "str"}
     frame = app.dataframe(app.topic(name, **text))
     match step:
         case "map":
@@ -79,6 +89,9 @@ def _quix(step: str, bootstrap: str, name: str, directory: str) -> None:
             frame = frame.apply(count, stateful=True)
         case "windows":
             frame = frame.tumbling_window(timedelta(minutes=1)).count().current()
+        case "means":
+            windows = frame.group_by("ward").tumbling_window(timedelta(minutes=1))
+            frame = windows.agg(mean=Mean("pulse")).final().apply(lambda window: window["mean"])
         case "join":
             frame = frame.join_asof(app.dataframe(app.topic(f"{name}-table", **text)), on_merge=_both)
     written = "str" if step in ("map", "join") else "json"

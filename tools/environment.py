@@ -31,7 +31,7 @@ _EXTRAS = {
     "hospital": [*_PRODUCTS, "mqtt", "postgres"],
     "test": ["all", "rocksdb"],
     "integration": ["all", "rocksdb"],
-    "frameworks": [*_PRODUCTS, "parquet"],
+    "frameworks": [*_PRODUCTS, "parquet", "postgres"],
 }
 """The extras whose packages a dependency group needs. Ottla itself is not installed, but runs from src/."""
 _DEBIAN_PACKAGE = f"python3.{sys.version_info.minor}"

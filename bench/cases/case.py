@@ -23,7 +23,9 @@ class Case:
     library: str | None = None
     """The title of its figures, if the case measures a library instead of the contender."""
     alone: bool = False
-    """Measure one contender after the other, because idle nodes of another would change the figures."""
+    """Remove the other contenders' nodes first. So the contenders take turns, with new nodes in each turn."""
+    needs: str | None = None
+    """The title of a program without which the case is skipped."""
 
 
 def case(

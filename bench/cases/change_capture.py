@@ -1,72 +1,114 @@
-"""Change capture from PostgreSQL, beside Debezium in a warm worker of Apache Kafka."""
+"""Change data capture from PostgreSQL, beside Debezium in a warm worker of Apache Kafka."""
 
-import itertools
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import astuple
+from functools import partial
+from pathlib import Path
+from zipfile import ZipFile
 
+from confluent_kafka import Consumer, TopicPartition
 from tests.support.paths import ROOT
-from tests.support.postgres import Postgres, postgres_server
-from tests.system.connect.worker_process import distributed
+from tests.support.postgres import postgres_server
 from tests.system.connectors.debezium_cases import CONNECTOR
+from tests.system.registry.apicurio import apicurio_registry
+from tests.system.registry.registry_process import RegistryProcess
 
-from bench.cases.case import case
-from bench.cases.connect import TUNING, Worker, new_worker
+from bench.cases.case import Case
+from bench.cases.connect import Worker, new_worker
 from bench.contenders import Contender
-from bench.figures import CONNECTOR_RATE, LIBRARY_RATE, SHARE_OF_LIBRARY, Figures
+from bench.figures import CPU_PER_RECORD, Figures
+from bench.nodes import TIMEOUT_S
+from bench.readings import CREATE_TABLE, reading
+from bench.results import POSTGRES
 from bench.warm_up import when_warm
-from ottla.client.blocking import Consumer
 
-_ROWS = 100_000
-_NOTE = "7" * 80
-_PLAIN_JSON = {
-    "key.converter": "JsonConverter",
-    "key.converter.schemas.enable": "false",
-    "value.converter": "JsonConverter",
-    "value.converter.schemas.enable": "false",
-}
+_ROWS = 10_000
+_ROWS_OF_DEBEZIUM = 50_000
+_TOPIC = "ward.public.readings"
+_PARTITION = TopicPartition(_TOPIC, 0)
+_ROW = reading(0)
+_INSERT = f"insert into readings select generate_series(%s::int, %s::int){', %s' * (len(astuple(_ROW)) - 1)}"
+_JSON = {"": "JsonConverter", ".schemas.enable": "false"}
+_APICURIO = "io.apicurio.registry.utils.converter.AvroConverter"
+"""Debezium's documentation offers this converter and Confluent's, which is not on Maven Central."""
+_DEBEZIUM_TUNING = {"max.batch.size": "8192", "max.queue.size": "32768", "poll.interval.ms": "100"}
 
 
-def _cpu_s(worker: Worker, server: Postgres, scale: float) -> float:
-    """Return the CPU time that a warm worker needs to capture the rows of one measurement."""
-    database = server.database()
-    count = int(_ROWS * scale)
-    database.execute("create table results (id bigint primary key, bpm int, note text)")
+def _capture(contender: Contender, *, is_avro: bool) -> Figures:
+    return contender.enter_once(f"capture, Avro: {is_avro}", _capturing(contender, is_avro=is_avro))()
 
-    def capture_rows(first: int, last: int) -> None:
-        database.execute(f"insert into results select generate_series({first}, {last}), 72, '{_NOTE}'")
-        topic = f"{database.name}.public.results"
-        with Consumer(topic, bootstrap_servers=worker.bootstrap) as consumer:
-            next(record for record in consumer if record.offset == last)
 
-    settings = database.capture_keys() | _PLAIN_JSON | {"plugin.name": "pgoutput", "slot.name": database.name}
-    worker.put("capture", CONNECTOR, topic_prefix=database.name, **settings)
-    capture_rows(0, 0)
-    firsts = itertools.count(1, count)
+@contextmanager
+def _capturing(contender: Contender, *, is_avro: bool) -> Iterator[Callable[[], Figures]]:
+    """Start a database and a connector, and yield a function that measures the connector's worker."""
+    captured = 0
 
-    def measure() -> float:
-        first = next(firsts)
+    def measure(count: int) -> Figures:
+        nonlocal captured
         before_s = worker.cpu_s
-        capture_rows(first, first + count - 1)
-        return worker.cpu_s - before_s
+        database.execute(_INSERT, captured + 1, captured + count, *astuple(_ROW)[1:])
+        captured += count
+        worker.expect(lambda: consumer.get_watermark_offsets(_PARTITION, TIMEOUT_S)[1], equals=captured)
+        cpu_s = worker.cpu_s - before_s
+        consumer.assign([TopicPartition(_TOPIC, 0, captured - 1)])
+        last = consumer.poll(TIMEOUT_S)
+        assert last is not None, "the last record can be read"
+        assert _ROW.note.encode() in (last.value() or b""), "the last record has its row"
+        consumer.unassign()
+        return {CPU_PER_RECORD: cpu_s / count * 1e6}
 
-    return when_warm(measure, lambda: worker.pids, scale)
+    def measure_when_warm() -> Figures:
+        count = int((_ROWS_OF_DEBEZIUM if contender.apache else _ROWS) * contender.scale)
+        rows = partial(measure, count)
+        return when_warm(rows, lambda: worker.pids, contender.scale, is_first=captured == 1)
+
+    with ExitStack() as stack:
+        database = stack.enter_context(postgres_server()).database()
+        database.execute(CREATE_TABLE)
+        worker = stack.enter_context(new_worker(contender, [_TOPIC]))
+        settings = database.capture_keys() | {"plugin.name": "pgoutput", "topic.prefix": "ward"}
+        if worker.is_java:
+            _install_debezium(worker.directory / "plugins")
+            settings |= _DEBEZIUM_TUNING
+        converter = stack.enter_context(_avro(worker)) if is_avro else _JSON
+        for part in ("key", "value"):
+            settings |= {f"{part}.converter{suffix}": text for suffix, text in converter.items()}
+        worker.start().put("capture", CONNECTOR, **settings)
+        consumer = Consumer({"bootstrap.servers": worker.bootstrap, "group.id": "bench"})
+        stack.callback(consumer.close)
+        measure(1)  # includes the connector's start
+        yield measure_when_warm
 
 
-@case("change capture, beside Debezium", (Contender,))
-def capture(contender: Contender) -> Figures:
-    """Measure rows per second of CPU time. Debezium's figure is that of the library."""
-    count = int(_ROWS * contender.scale)
-    with postgres_server() as server, new_worker(contender) as worker:
-        connector_s = _cpu_s(worker.start(), server, contender.scale)
-        plugins = worker.directory / "plugins"
-        plugins.mkdir()
-        (plugins / "debezium").symlink_to(ROOT / "build/peers/debezium")
-        settings = distributed("java") | TUNING | {"plugin.path": str(plugins)}
-        with Worker(worker.directory, worker.bootstrap, settings, is_java=True) as java:
-            debezium_s = _cpu_s(java.start(), server, contender.scale)
-    return {
-        CONNECTOR_RATE: count / connector_s,
-        SHARE_OF_LIBRARY: debezium_s / connector_s,
-        LIBRARY_RATE: count / debezium_s,
-    }
+@contextmanager
+def _avro(worker: Worker) -> Iterator[dict[str, str]]:
+    """Run the registry that the worker's Avro converter needs, and yield the converter's settings."""
+    if worker.is_java:
+        with apicurio_registry(worker.directory / "apicurio", TIMEOUT_S) as apis:
+            yield {
+                "": _APICURIO,
+                ".apicurio.registry.url": f"{apis}/registry/v2",
+                ".apicurio.registry.auto-register": "true",
+                ".apicurio.registry.headers.enabled": "false",
+                ".apicurio.registry.check-period-ms": "3600000",
+            }
+    else:
+        with RegistryProcess(worker.directory, worker.bootstrap) as registry:
+            yield {"": "AvroConverter", ".schema.registry.url": registry.url}
 
 
-CASES = [capture]
+def _install_debezium(plugins: Path) -> None:
+    """Add Debezium and the converter as plug-ins. The converter lacks the manifest for a worker."""
+    (plugins / "avro").mkdir()
+    (plugins / "debezium").symlink_to(ROOT / "build/peers/debezium")
+    for jar in (ROOT / "build/peers/avro-converter").glob("*.jar"):
+        (plugins / "avro" / jar.name).symlink_to(jar)
+    with ZipFile(plugins / "avro/manifest.jar", "w") as manifest:
+        manifest.writestr("META-INF/services/org.apache.kafka.connect.storage.Converter", _APICURIO)
+
+
+CASES = [
+    Case("change data capture with Avro", partial(_capture, is_avro=True), needs=POSTGRES),
+    Case("change data capture with JSON", partial(_capture, is_avro=False), needs=POSTGRES),
+]

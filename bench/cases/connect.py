@@ -2,7 +2,7 @@
 
 import os
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -21,9 +21,9 @@ from bench.warm_up import when_warm
 _JVM_FLAGS = (*SERVER_FLAGS.split(), "-Xms256M", "-Xmx2G", "-XX:MaxInlineLevel=15")
 """Those of connect-distributed.sh. The later sizes of the heap replace the earlier ones."""
 _JSON = "org.apache.kafka.connect.json.JsonConverter"
-TUNING = {"offset.flush.interval.ms": "10000", "producer.batch.size": "262144"}
+_TUNING = {"offset.flush.interval.ms": "10000", "producer.batch.size": "262144"}
 """The interval is that of Kafka's connect-distributed.properties, and Java is faster with larger batches."""
-_PROPERTIES = {**distributed("bench"), "key.converter": _JSON, "value.converter": _JSON, **TUNING}
+_PROPERTIES = {**distributed("bench"), "key.converter": _JSON, "value.converter": _JSON, **_TUNING}
 _TRANSFORMS = "org.apache.kafka.connect.transforms"
 _HOIST = {
     "transforms": "t",
@@ -106,16 +106,21 @@ class _Copy:
 
 
 @contextmanager
-def new_worker(contender: Contender, topics: int = 0) -> Iterator[Worker]:
-    """Yield a worker that is not started yet. Its own topics exist, and `lines-0`, `lines-1` and so on."""
+def new_worker(contender: Contender, topics: Sequence[str] = ()) -> Iterator[Worker]:
+    """Yield a worker that is not started yet. Its own topics and `topics` exist.
+
+    Java's worker finds plug-ins in `plugins` below its directory.
+    """
     with TemporaryDirectory() as name:
         directory = Path(name)
         broker = Contender(directory, contender.scale).new(settings={"group.initial.rebalance.delay.ms": "0"})
-        with broker, Worker(directory, broker.bootstrap, _PROPERTIES, is_java=contender.apache) as worker:
+        (directory / "plugins").mkdir()
+        properties = _PROPERTIES | ({"plugin.path": str(directory / "plugins")} if contender.apache else {})
+        with broker, Worker(directory, broker.bootstrap, properties, is_java=contender.apache) as worker:
             broker.start()
             own = [topic for key, topic in _PROPERTIES.items() if key.endswith(".topic")]
             broker.create(own, configs={"cleanup.policy": "compact"})
-            broker.create([f"lines-{number}" for number in range(topics)])
+            broker.create(topics)
             broker.commit(own[0])  # creates the topic of the group coordinator
             yield worker
 
@@ -132,10 +137,11 @@ def start(contender: Contender) -> Figures:
 @case("ten idle connectors")
 def rest(contender: Contender) -> Figures:
     """Measure an idle worker whose connectors have copied one line each."""
-    with new_worker(contender, _IDLE_COPIES) as worker:
+    topics = [f"lines-{number}" for number in range(_IDLE_COPIES)]
+    with new_worker(contender, topics) as worker:
         worker.start()
-        for number in range(_IDLE_COPIES):
-            _Copy(worker, f"lines-{number}", _JSON, _HOIST)
+        for topic in topics:
+            _Copy(worker, topic, _JSON, _HOIST)
         time.sleep(_CALM_S)
         before_s = worker.cpu_s
         time.sleep(_IDLE_S)
@@ -149,7 +155,7 @@ def _file_to_file(contender: Contender, converter: str, transform: Mapping[str, 
 
     @contextmanager
     def copying() -> Iterator[tuple[Worker, _Copy]]:
-        with new_worker(contender, 1) as worker:
+        with new_worker(contender, ["lines-0"]) as worker:
             yield worker, _Copy(worker.start(), "lines-0", converter, transform)
 
     def measure() -> Figures:

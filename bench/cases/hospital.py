@@ -1,7 +1,8 @@
 """The load of a hospital on a cluster with the settings for production, with and without fsync.
 
 The CPU time follows the number of requests more than that of records. So the small hospital has fewer
-gateways and transactions, and leaves two cores some idle time. All cases share one cluster and its warm-up.
+gateways and transactions, and leaves two cores some idle time. Each repetition starts a new cluster,
+because the CPU time of a JVM differs from start to start. All its cases share that cluster and its warm-up.
 Six JVMs never stop compiling, so the time of their compilers is not counted, and `when_warm` is not used.
 """
 
@@ -58,6 +59,8 @@ _SENDS_PER_SECOND = 10
 """Of each gateway."""
 _SETTLING_S = 3
 _MEASURED_S = 10
+_FIRST_WRITES_S = 4
+"""With the time to settle, enough for a record in each quiet partition."""
 _BEHIND_MS = 1_000
 """If most of the last records take longer, they wait in a queue that grows."""
 _IDLE_PERCENT_MIN = 5
@@ -178,7 +181,7 @@ def _running(contender: Contender) -> Iterator[_Hospital]:
         billing = Producer(cluster.librdkafka | {"transactional.id": "bills"})
         billing.init_transactions(TIMEOUT_S)
         hospital = _Hospital(cluster, readers, billing)
-        hospital.run(_QUIET, _MEASURED_S, syncs=True)  # the first write to each partition creates files
+        hospital.run(_QUIET, _FIRST_WRITES_S, syncs=True)  # the first write to each partition creates files
         enough_s = nodes.cpu_s + contender.warm_up_cpu_s * _WARM_UP_FACTOR * contender.scale
         syncs = cycle((False, True))
         while nodes.cpu_s < enough_s:

@@ -3,45 +3,135 @@
 import json
 import subprocess
 import sys
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from confluent_kafka import Consumer, TopicPartition
+from tests.support.paths import FRAMEWORKS
+from tests.support.postgres import PASSWORD, USER, Database, postgres_server
+from tests.system.registry.registry_process import RegistryProcess
 
 from bench.cases.case import Case
+from bench.cases.streams import write_readings
 from bench.contenders import Contender
 from bench.figures import CPU_PER_RECORD, RECORDS, Figures
-from bench.nodes import ROOT
+from bench.nodes import ROOT, Nodes
 from bench.python_client import WORK
-from bench.results import OURS
+from bench.readings import CREATE_TABLE, PULSE
+from bench.results import CONFLUENT, FASTSTREAM, OURS, POSTGRES
 
 _RECORDS = {"aiokafka": 300_000, "kafka-python": 50_000}
 """By library, so that each runs for a few seconds."""
 _RECORDS_OF_OTHERS = 1_000_000
+_AVRO_RECORDS = 30_000
+_SINGLE_RECORDS = 5_000
+_BATCHED_RECORDS = 50_000
+"""Also for a loop with an empty handler. Both are multiples of the batch size, also with `--quick`."""
+_STYLES = {"async": "an async handler", "blocking": "a blocking handler", "batches": "a batch handler"}
+_TIMEOUT_S = 60
 
 
-def _run(contender: Contender, library: str, verb: str) -> Figures:
-    nodes = contender.shared()
+def _bytes(contender: Contender, library: str, verb: str) -> Figures:
     count = int(_RECORDS.get(library, _RECORDS_OF_OTHERS) * contender.scale)
+    return _transfer(contender.shared(), "bench.python_client", library, verb, count=count)
+
+
+def _avro(contender: Contender, library: str, verb: str) -> Figures:
+    nodes = contender.shared()
+    registry = contender.enter_once("registry", _registry(nodes))
+    count = int(_AVRO_RECORDS * contender.scale)
+    return _transfer(nodes, "bench.avro_client", library, verb, registry, count=count)
+
+
+def _transfer(nodes: Nodes, module: str, library: str, verb: str, *more: str, count: int) -> Figures:
+    """Let a client write or read a new topic."""
     with nodes.topic() as topic:
+        arguments = (nodes.bootstrap, topic, str(count), *more)
         if verb == "reads":
-            _measure(OURS, "writes", nodes.bootstrap, topic, count)
-        took_s, cpu_s = _measure(library, verb, nodes.bootstrap, topic, count)
+            _measure(module, OURS, "writes", *arguments, count=count)
+        figures = _measure(module, library, verb, *arguments, count=count)
+        with closing(Consumer({"bootstrap.servers": nodes.bootstrap, "group.id": topic})) as consumer:
+            offsets = consumer.get_watermark_offsets(TopicPartition(topic, 0), _TIMEOUT_S)
+    assert offsets == (0, count), "the topic has each record once"
+    return figures
+
+
+def _handle(contender: Contender, library: str, style: str, *, inserts: bool) -> Figures:
+    nodes = contender.shared()
+    is_fast = style == "batches" or (library == CONFLUENT and not inserts)
+    count = int((_BATCHED_RECORDS if is_fast else _SINGLE_RECORDS) * contender.scale)
+    topic = contender.enter_once(f"{count} readings", _readings(nodes, count))
+    measure = partial(_measure, "bench.handlers", library, style, nodes.bootstrap, topic, str(count))
+    if not inserts:
+        return measure("", count=count)
+    database = contender.enter_once("database", _database())
+    database.execute("truncate readings")
+    url = f"postgresql://{USER}:{PASSWORD}@127.0.0.1:{database.port}/{database.name}"
+    figures = measure(url, count=count)
+    inserted = database.execute("select count(*) from readings where pulse = %s", PULSE)
+    assert inserted == [(count,)], "the table has a row for each record"
+    return figures
+
+
+def _measure(module: str, library: str, *arguments: str, count: int) -> Figures:
+    """Run a client, which prints its elapsed seconds and its CPU seconds for `count` records."""
+    python = str(FRAMEWORKS / "bin/python") if library == FASTSTREAM else sys.executable
+    command = [python, "-m", module, library, *arguments]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=_TIMEOUT_S, check=False)
+    if done.returncode:
+        raise RuntimeError(f"the client failed: {done.stderr[-1_000:]}")
+    took_s, cpu_s = json.loads(done.stdout.splitlines()[-1])
     return {CPU_PER_RECORD: cpu_s / count * 1e6, RECORDS: count / took_s}
 
 
-def _measure(library: str, verb: str, bootstrap: str, topic: str, count: int) -> list[float]:
-    """Return the elapsed seconds and the CPU seconds of the client."""
-    command = [sys.executable, "-m", "bench.python_client", library, verb, bootstrap, topic, str(count)]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=300, check=True)
-    seconds: list[float] = json.loads(done.stdout.splitlines()[-1])
-    return seconds
+@contextmanager
+def _registry(nodes: Nodes) -> Iterator[str]:
+    with TemporaryDirectory() as directory, RegistryProcess(Path(directory), nodes.bootstrap) as registry:
+        yield registry.url
 
 
-CASES = [
+@contextmanager
+def _readings(nodes: Nodes, count: int) -> Iterator[str]:
+    with nodes.topic(configs={"retention.ms": "-1"}) as topic:
+        write_readings(nodes.bootstrap, topic, range(count))
+        yield topic
+
+
+@contextmanager
+def _database() -> Iterator[Database]:
+    with postgres_server() as server:
+        database = server.database()
+        database.execute(CREATE_TABLE)
+        yield database
+
+
+_BYTES = [
     Case(
-        f"a Python client {verb} 100 B",
-        partial(_run, library=library, verb=verb),
-        (Contender,),
-        library=library,
+        f"a Python client {verb} 100 B", partial(_bytes, library=each, verb=verb), (Contender,), library=each
     )
     for verb in ("writes", "reads")
-    for library in WORK
+    for each in WORK
 ]
+_AVRO = [
+    Case(f"a Python client {verb} Avro", partial(_avro, library=each, verb=verb), (Contender,), library=each)
+    for verb in ("writes", "reads")
+    for each in (OURS, CONFLUENT)
+]
+EMPTY_HANDLERS, INSERTING_HANDLERS = (
+    [
+        Case(
+            f"process with {handler}, {'one INSERT' if inserts else 'empty'}",
+            partial(_handle, library=each, style=style, inserts=inserts),
+            (Contender,),
+            library=each,
+            needs=POSTGRES if inserts else None,
+        )
+        for style, handler in _STYLES.items()
+        for each in (OURS, CONFLUENT, FASTSTREAM)
+    ]
+    for inserts in (False, True)
+)
+CASES = [*_BYTES, *_AVRO, *EMPTY_HANDLERS, *INSERTING_HANDLERS]

@@ -7,16 +7,17 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, nullcontext
 from functools import partial
 from itertools import cycle, islice, repeat
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Thread
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
+import msgspec
+from confluent_kafka import OFFSET_BEGINNING, Consumer, Message, Producer, TopicPartition
 from tests.support.oracle.apache_kafka import KAFKA_LIB, compiled
 from tests.support.paths import FRAMEWORKS
 
@@ -25,6 +26,7 @@ from bench.cases.latency import percentiles
 from bench.contenders import Contender
 from bench.figures import CPU_PER_RECORD, RECORDS, TIME, Figures
 from bench.nodes import ROOT
+from bench.readings import PULSE, WARDS, reading
 from bench.results import KAFKA, OURS, QUIX
 from bench.warm_up import when_warm
 from ottla import client
@@ -46,6 +48,10 @@ _BATCH_BYTES = 250_000
 _START_S = 60
 _MEASURED_S = 6
 _RESULT_S = 120
+_READINGS_APART_MS = 10
+_READINGS_PER_WINDOW = 60_000 // _READINGS_APART_MS
+_WINDOWS = {_OTTLA: 10, _JAVA: 50, QUIX: 5}
+"""For one measurement of means, by library, so that each runs for a few seconds."""
 _KEPT = {"retention.ms": "-1"}
 """Records have timestamps of 1970, so the broker would delete them during a measurement."""
 _SETTLE_S = 8
@@ -94,6 +100,53 @@ def _run(contender: Contender, library: str, step: str) -> Figures:
             return when_warm(measure, lambda: [pid], contender.scale)
 
 
+def _means(contender: Contender, library: str) -> Figures:
+    """Measure the CPU time until all results of a backlog are committed. The application stays warm.
+
+    Input offsets don't show the progress after a repartition. There is no rate, because it would include the
+    wait for the last commits.
+    """
+    return contender.enter_once(library, _running_means(contender, library))()
+
+
+@contextmanager
+def _running_means(contender: Contender, library: str) -> Iterator[Callable[[], Figures]]:
+    """Start the application, and yield a function that measures it.
+
+    The input has a second, empty partition, because Quix Streams skips the repartition if there is only one.
+    """
+    nodes = contender.shared()
+    written = 0
+
+    def measure(windows: int) -> Figures:
+        nonlocal written
+        count = windows * _READINGS_PER_WINDOW
+        end = (written or WARDS) + count  # one more record of each ward closes its last window
+        with _paused(pid):
+            write_readings(nodes.bootstrap, topic, range(written, end))
+        before_s = _cpu_s(pid)
+        means = {float(result.value() or b"") for result in islice(results, windows * WARDS)}
+        assert means == {PULSE}, "each mean is correct"
+        written = end
+        return {CPU_PER_RECORD: (_cpu_s(pid) - before_s) / count * 1e6}
+
+    def measure_when_warm() -> Figures:
+        is_first = written == _READINGS_PER_WINDOW + WARDS
+        backlog = partial(measure, int(_WINDOWS[library] * contender.scale))
+        return when_warm(backlog, lambda: [pid], contender.scale, is_first=is_first)
+
+    with nodes.topic(2, _KEPT) as topic, TemporaryDirectory() as directory:
+        nodes.create([f"{topic}-out"], configs=_KEPT)
+        results = _messages(nodes.bootstrap, topic)
+        with running_app(library, "means", nodes.bootstrap, topic, directory) as pid:
+            measure(1)  # includes its start
+            yield measure_when_warm
+
+
+def _cpu_s(pid: int) -> float:
+    return time.clock_gettime(~pid << 3 | 2)
+
+
 @contextmanager
 def _paused(pid: int) -> Iterator[None]:
     """Pause a process, so that it leaves a backlog. An open transaction might time out meanwhile."""
@@ -109,10 +162,21 @@ def _write(
 ) -> None:
     """Write records whose timestamps are 1 ms apart."""
     names = cycle(b"patient-%d" % number for number in range(keys))
-    records = zip(
-        repeat(topic), repeat(0), names, repeat(value), range(first_ms, first_ms + count), repeat(())
-    )
+    times_ms = range(first_ms, first_ms + count)
+    _send(bootstrap, zip(repeat(topic), repeat(0), names, repeat(value), times_ms, repeat(())))
 
+
+def write_readings(bootstrap: str, topic: str, numbers: range) -> None:
+    """Write these readings as JSON. The first one starts a minute, and each minute has 6,000."""
+    encode = msgspec.json.encode
+    records = (
+        (topic, 0, value.patient.encode(), encode(value), 60_000 + value.id * _READINGS_APART_MS, ())
+        for value in map(reading, numbers)
+    )
+    _send(bootstrap, records)
+
+
+def _send(bootstrap: str, records: Iterable[Any]) -> None:
     async def write() -> None:
         async with client.Producer(bootstrap_servers=bootstrap, batch_size=_BATCH_BYTES) as producer:
             await producer.enqueue_all(records)
@@ -157,7 +221,7 @@ def _samples(bootstrap: str, topic: str, pid: int, count: int) -> Iterator[_Samp
             if not last:
                 ends_s = time.monotonic() + _MEASURED_S
             last = offset
-            yield _Sample(time.monotonic(), time.clock_gettime(~pid << 3 | 2), offset)
+            yield _Sample(time.monotonic(), _cpu_s(pid), offset)
         time.sleep(0.01)
     consumer.close()
 
@@ -244,6 +308,11 @@ async def _add_standby(bootstrap: str, group_id: str) -> None:
 
 def _results(bootstrap: str, topic: str) -> Iterator[int]:
     """Yield the timestamps of committed results."""
+    return (message.timestamp()[1] for message in _messages(bootstrap, topic))
+
+
+def _messages(bootstrap: str, topic: str) -> Iterator[Message]:
+    """Yield committed results."""
     consumer = Consumer(
         {
             "bootstrap.servers": bootstrap,
@@ -257,7 +326,7 @@ def _results(bootstrap: str, topic: str) -> Iterator[int]:
         message = consumer.poll(_RESULT_S)
         if message is None:
             raise TimeoutError(f"no result within {_RESULT_S} s")
-        yield message.timestamp()[1]
+        yield message
 
 
 def _cases(title: str, measure: Callable[..., Figures], *libraries: str, once: bool = False) -> list[Case]:
@@ -270,6 +339,7 @@ def _cases(title: str, measure: Callable[..., Figures], *libraries: str, once: b
 
 
 CASES = [
+    *_cases("group_by and a mean per minute", _means, _OTTLA, _JAVA, QUIX),
     *_cases("count with default settings", partial(_run, step="defaults"), _OTTLA, _JAVA, QUIX),
     *_cases("map", partial(_run, step="map"), _OTTLA, _JAVA, QUIX),
     *_cases("count without a record cache", partial(_run, step="count"), _OTTLA, _JAVA, QUIX),

@@ -6,7 +6,7 @@ from functools import partial
 
 from confluent_kafka import Producer
 
-from bench.cases.case import case
+from bench.cases.case import Case
 from bench.contenders import Contender
 from bench.figures import COMMITS, CPU_PER_COMMIT, Figures
 from bench.nodes import Nodes
@@ -15,6 +15,8 @@ from bench.production import with_syncs
 _PARTITIONS = 3
 _PRODUCERS = 50
 _TRANSACTIONS = 3_000
+_SYNCED_TRANSACTIONS = 1_000
+"""Apache Kafka commits only about 100 a second with fsync. The case without fsync has warmed it."""
 
 
 def _start(nodes: Nodes, topic: str, number: int) -> Producer:
@@ -40,10 +42,9 @@ def _commit(producer: Producer, topic: str) -> None:
     producer.commit_transaction(60)
 
 
-@case("50 producers commit transactions")
-def at_once(contender: Contender) -> Figures:
+def _at_once(contender: Contender, transactions: int) -> Figures:
     nodes = contender.shared()
-    each = int(_TRANSACTIONS * contender.scale / _PRODUCERS)
+    each = int(transactions * contender.scale / _PRODUCERS)
 
     def commit_all(producer: Producer) -> None:
         for _ in range(each):
@@ -59,4 +60,8 @@ def at_once(contender: Contender) -> Figures:
     return {COMMITS: each * _PRODUCERS / took_s, CPU_PER_COMMIT: cpu_s / (each * _PRODUCERS) * 1e3}
 
 
-CASES = [at_once, with_syncs(at_once)]
+_TITLE = "50 producers commit transactions"
+CASES = [
+    Case(_TITLE, partial(_at_once, transactions=_TRANSACTIONS)),
+    with_syncs(Case(_TITLE, partial(_at_once, transactions=_SYNCED_TRANSACTIONS))),
+]

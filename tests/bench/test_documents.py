@@ -4,7 +4,17 @@ import shutil
 from pathlib import Path
 
 import pytest
-from bench.figures import BUSIEST_BROKER, CPU_OF_NODES, MACHINE_IDLE, P50, P99, RESIDENT, TIME, Figure
+from bench.figures import (
+    BUSIEST_BROKER,
+    CPU_OF_NODES,
+    CPU_PER_REQUEST,
+    MACHINE_IDLE,
+    P50,
+    P99,
+    RESIDENT,
+    TIME,
+    Figure,
+)
 from bench.results import KAFKA, OURS, QUIX, Results, Row, Summary
 
 from bench import documents
@@ -51,8 +61,21 @@ def test_a_peer_that_fell_behind_gets_no_ratio_and_the_pages_say_why(tmp_path: P
     assert "A ratio is left out if" in pages["docs/index.md"]
 
 
+def test_the_hospital_has_the_range_of_its_starts(tmp_path: Path) -> None:
+    results = results_of(hospital(SMALL, 30, 20))
+    results.rows[0].by.update({OURS: Summary.of([60, 66, 63]), KAFKA: Summary.of([100, 60, 80])})
+    pages = written(results, tmp_path)
+    for text in ("60.0\N{EN DASH}66.0 %", "60.0\N{EN DASH}100 %", "| 0.60\N{EN DASH}1.10 |"):
+        assert text in pages["docs/performance.md"]
+        assert text in pages["docs/index.md"]
+
+
 def test_the_variants_of_a_work_count_once_with_the_worst_for_ottla() -> None:
-    rows = [*hospital(SMALL, 10, 20), *hospital("a hospital of 200 beds, without fsync", 30, 20)]
+    commits = "offset commit, 8 connections"
+    rows = [
+        row("Single requests", commits, CPU_PER_REQUEST, 30, 20),
+        row("Single requests", f"{commits}, with fsync", CPU_PER_REQUEST, 10, 20),
+    ]
     assert "better in 2 of 3 workloads, and its peer in 1." in documents.summary(results_of(rows))
 
 
@@ -62,11 +85,12 @@ def test_the_readmes_have_their_figures_with_the_command_and_the_date(tmp_path: 
     assert "4,00 s y 1.200 MB\n(`make bench`, [2030-01-02]" in pages["README.es.md"]
 
 
-def test_each_page_gives_a_time_as_its_range(tmp_path: Path) -> None:
+def test_the_pages_give_a_time_as_its_range(tmp_path: Path) -> None:
     results = results_of([])
     results.rows[0].by[OURS] = Summary.of([0.4, 0.3, 0.5])
-    for page in written(results, tmp_path).values():
-        assert "0.300\N{EN DASH}0.500 s" in page.replace(",", ".")
+    pages = written(results, tmp_path)
+    for name in ("README.md", "README.es.md", "docs/performance.md"):
+        assert "0.300\N{EN DASH}0.500 s" in pages[name].replace(",", ".")
 
 
 def test_the_page_names_a_peer_that_was_skipped(tmp_path: Path) -> None:

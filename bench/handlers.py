@@ -1,0 +1,195 @@
+"""One consumer passes JSON records as objects to a handler, in a process of its own.
+
+Run as `python -m bench.handlers LIBRARY STYLE BOOTSTRAP TOPIC COUNT DATABASE`. STYLE is `async`, `blocking`
+or `batches`. Each call of the handler runs one INSERT in DATABASE, a connection string of PostgreSQL. If that
+is empty, the handler only counts. The output is that of `bench.python_client`.
+
+Each consumer is the only member of a new group, and commits only offsets of records that are handled.
+"""
+
+import asyncio
+import json
+import os
+import sys
+import time
+from collections.abc import Callable, Iterator
+from operator import attrgetter
+from typing import Any
+from uuid import uuid4
+
+import confluent_kafka
+import msgspec
+import psycopg
+
+from bench.readings import SQL_TYPES, Reading
+
+BATCH_SIZE = 500
+_INSERT = f"insert into readings values ({', '.join(['%s'] * len(SQL_TYPES))})"
+_ARRAYS = ", ".join(f"%b::{type_}[]" for type_ in SQL_TYPES.values())
+_INSERT_BATCH = f"insert into readings select * from unnest({_ARRAYS})"
+_GROUP = str(uuid4())
+_row = attrgetter(*SQL_TYPES)
+_decode = msgspec.json.Decoder(Reading).decode
+
+
+class _Handlers:
+    """A handler for each style. The process exits after `count` records."""
+
+    def __init__(self, count: int, database: str) -> None:
+        self._left = count
+        self._database = database
+        self._cursor = psycopg.connect(database, autocommit=True).cursor() if database else None
+        self._async_cursor: psycopg.AsyncCursor | None = None
+        self._cpu_before_s = self._first_s = 0.0
+
+    def start(self) -> None:
+        """Start to count CPU time. Call it after the imports of the library."""
+        self._cpu_before_s = time.process_time()
+
+    async def start_async(self) -> None:
+        if self._database:
+            connection = await psycopg.AsyncConnection.connect(self._database, autocommit=True)
+            self._async_cursor = connection.cursor()
+        self.start()
+
+    async def handle_async(self, value: Reading) -> None:
+        if self._async_cursor:
+            await self._async_cursor.execute(_INSERT, _row(value))
+        self._count(1)
+
+    def handle(self, value: Reading) -> None:
+        if self._cursor:
+            self._cursor.execute(_INSERT, _row(value))
+        self._count(1)
+
+    def handle_batch(self, values: list[Reading]) -> None:
+        if self._cursor:
+            self._cursor.execute(_INSERT_BATCH, [*map(list, zip(*map(_row, values), strict=True))])
+        self._count(len(values))
+
+    def _count(self, handled: int) -> None:
+        """The elapsed time starts at the first record, because a group may take a second to form."""
+        self._first_s = self._first_s or time.perf_counter()
+        self._left -= handled
+        if not self._left:
+            seconds = [time.perf_counter() - self._first_s, time.process_time() - self._cpu_before_s]
+            print(json.dumps(seconds), flush=True)
+            os._exit(0)
+
+
+def _ottla(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> None:
+    from ottla.client import Consumer, ConsumerRecord, Topic, blocking
+
+    readings = Topic(topic, key=bytes, value=Reading)
+
+    async def handle(record: ConsumerRecord[bytes, Reading]) -> None:
+        await handlers.handle_async(record.value)
+
+    async def run() -> None:
+        await handlers.start_async()
+        async with Consumer(readings, bootstrap_servers=bootstrap, group_id=_GROUP) as consumer:
+            await consumer.process(handle)
+
+    if style == "async":
+        asyncio.run(run())
+    handlers.start()
+    with blocking.Consumer(readings, bootstrap_servers=bootstrap, group_id=_GROUP) as consumer:
+        if style == "blocking":
+            consumer.process(lambda record: handlers.handle(record.value))
+        else:
+            consumer.process(
+                lambda records: handlers.handle_batch([record.value for record in records]),
+                batch_size=BATCH_SIZE,
+            )
+
+
+def _confluent_batches(bootstrap: str, topic: str) -> Iterator[list[Reading]]:
+    settings = {
+        "group.id": _GROUP,
+        "group.protocol": "consumer",
+        "auto.offset.reset": "earliest",
+        "enable.auto.offset.store": False,
+        "fetch.queue.backoff.ms": 5,
+    }
+    consumer: Any = confluent_kafka.Consumer({"bootstrap.servers": bootstrap, **settings})
+    consumer.subscribe([topic])
+    while True:
+        if messages := consumer.consume(BATCH_SIZE, 1):
+            yield [_decode(message.value()) for message in messages]
+            consumer.store_offsets(messages[-1])  # the topic has one partition
+
+
+def _confluent(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> None:
+    async def run() -> None:
+        await handlers.start_async()
+        for values in _confluent_batches(bootstrap, topic):
+            for value in values:
+                await handlers.handle_async(value)
+
+    if style == "async":
+        asyncio.run(run())
+    handlers.start()
+    for values in _confluent_batches(bootstrap, topic):
+        if style == "batches":
+            handlers.handle_batch(values)
+        else:
+            for value in values:
+                handlers.handle(value)
+
+
+def _faststream(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> None:
+    """Run without logs and dependency injection. Its own policies commit each record, or too early."""
+    from faststream import AckPolicy
+    from faststream.confluent import KafkaBroker
+
+    async def decode(message: Any) -> Reading | list[Reading]:
+        return [*map(_decode, message.body)] if style == "batches" else _decode(message.body)
+
+    broker = KafkaBroker(bootstrap, logger=None, apply_types=False, decoder=decode)
+    subscriber = broker.subscriber(
+        topic,
+        group_id=_GROUP,
+        auto_offset_reset="earliest",
+        ack_policy=AckPolicy.MANUAL,
+        **({"batch": True, "max_records": BATCH_SIZE} if style == "batches" else {}),
+    )
+
+    def commit_after(value: Reading) -> None:
+        if (value.id + 1) % BATCH_SIZE == 0:
+            subscriber.consumer.consumer.commit(asynchronous=True)
+
+    async def handle_async(value: Reading) -> None:
+        await handlers.handle_async(value)
+        commit_after(value)
+
+    def handle(value: Reading) -> None:
+        handlers.handle(value)
+        commit_after(value)
+
+    def handle_batch(values: list[Reading]) -> None:
+        handlers.handle_batch(values)
+        subscriber.consumer.consumer.commit(asynchronous=True)
+
+    async def run() -> None:
+        await handlers.start_async()
+        await broker.start()
+        await asyncio.Event().wait()
+
+    subscriber({"async": handle_async, "blocking": handle, "batches": handle_batch}[style])
+    asyncio.run(run())
+
+
+LIBRARIES: dict[str, Callable[[str, str, str, _Handlers], None]] = {
+    "Ottla": _ottla,
+    "confluent-kafka": _confluent,
+    "FastStream": _faststream,
+}
+
+
+def main() -> None:
+    library, style, bootstrap, topic, count, database = sys.argv[1:]
+    LIBRARIES[library](style, bootstrap, topic, _Handlers(int(count), database))
+
+
+if __name__ == "__main__":
+    main()

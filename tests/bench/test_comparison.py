@@ -1,0 +1,29 @@
+"""The order of measurements is fair."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from bench.cases.case import Case
+from bench.comparison import Comparison
+from bench.contenders import ApacheKafka, Contender
+from bench.figures import TIME, Figures
+from bench.results import KAFKA, OURS
+
+
+def test_cases_that_run_alone_share_a_set_up_only_within_a_repetition(tmp_path: Path) -> None:
+    starts = []
+
+    @contextmanager
+    def cluster(contender: Contender) -> Iterator[None]:
+        starts.append(contender.title)
+        yield
+
+    def measure(contender: Contender) -> Figures:
+        contender.enter_once("cluster", cluster(contender))
+        return {TIME: 1}
+
+    cases = [Case(title, measure, alone=True) for title in ("small", "large")]
+    contenders = [Contender(tmp_path / "ours", 1), ApacheKafka(tmp_path / "theirs", 1)]
+    Comparison(cases, contenders, repetitions=3).run(print)
+    assert starts == [OURS, KAFKA] * 3
