@@ -9,7 +9,7 @@ from zipfile import ZipFile
 
 from confluent_kafka import Consumer, TopicPartition
 from tests.support.paths import ROOT
-from tests.support.postgres import postgres_server
+from tests.support.postgres import Database, postgres_server
 from tests.system.connectors.debezium_cases import CONNECTOR
 from tests.system.registry.apicurio import apicurio_registry
 from tests.system.registry.registry_process import RegistryProcess
@@ -26,7 +26,6 @@ from bench.warm_up import when_warm
 _ROWS = 10_000
 _ROWS_OF_DEBEZIUM = 50_000
 _TOPIC = "ward.public.readings"
-_PARTITION = TopicPartition(_TOPIC, 0)
 _ROW = reading(0)
 _INSERT = f"insert into readings select generate_series(%s::int, %s::int){', %s' * (len(astuple(_ROW)) - 1)}"
 _JSON = {"": "JsonConverter", ".schemas.enable": "false"}
@@ -49,7 +48,7 @@ def _capturing(contender: Contender, *, is_avro: bool) -> Iterator[Callable[[], 
         before_s = worker.cpu_s
         database.execute(_INSERT, captured + 1, captured + count, *astuple(_ROW)[1:])
         captured += count
-        worker.expect(lambda: consumer.get_watermark_offsets(_PARTITION, TIMEOUT_S)[1], equals=captured)
+        worker.expect(partial(_end_offset, consumer), equals=captured)
         cpu_s = worker.cpu_s - before_s
         consumer.assign([TopicPartition(_TOPIC, 0, captured - 1)])
         last = consumer.poll(TIMEOUT_S)
@@ -61,7 +60,7 @@ def _capturing(contender: Contender, *, is_avro: bool) -> Iterator[Callable[[], 
     def measure_when_warm() -> Figures:
         count = int((_ROWS_OF_DEBEZIUM if contender.apache else _ROWS) * contender.scale)
         rows = partial(measure, count)
-        return when_warm(rows, lambda: worker.pids, contender.scale, is_first=captured == 1)
+        return when_warm(rows, lambda: worker.pids, contender.scale, is_first=captured < count)
 
     with ExitStack() as stack:
         database = stack.enter_context(postgres_server()).database()
@@ -74,9 +73,13 @@ def _capturing(contender: Contender, *, is_avro: bool) -> Iterator[Callable[[], 
         converter = stack.enter_context(_avro(worker)) if is_avro else _JSON
         for part in ("key", "value"):
             settings |= {f"{part}.converter{suffix}": text for suffix, text in converter.items()}
-        worker.start().put("capture", CONNECTOR, **settings)
+        worker.start()
         consumer = Consumer({"bootstrap.servers": worker.bootstrap, "group.id": "bench"})
         stack.callback(consumer.close)
+        if is_avro and worker.is_java:
+            settings |= _register_schemas(worker, database, settings, consumer)
+            captured = 1
+        worker.put("capture", CONNECTOR, **settings)
         measure(1)  # includes the connector's start
         yield measure_when_warm
 
@@ -96,6 +99,29 @@ def _avro(worker: Worker) -> Iterator[dict[str, str]]:
     else:
         with RegistryProcess(worker.directory, worker.bootstrap) as registry:
             yield {"": "AvroConverter", ".schema.registry.url": registry.url}
+
+
+def _register_schemas(
+    worker: Worker, database: Database, settings: dict[str, str], consumer: Consumer
+) -> dict[str, str]:
+    """Capture one row with another connector. Return the settings that use the schemas that it registered.
+
+    While Apicurio's converter may register schemas, it converts the schema to a string for each record.
+    """
+    database.execute(_INSERT, 1, 1, *astuple(_ROW)[1:])
+    worker.put("register", CONNECTOR, **settings, snapshot_mode="initial_only", slot_name="register")
+    worker.expect(partial(_end_offset, consumer), equals=1)
+    worker.request("DELETE", "/connectors/register")
+    database.execute("truncate readings")
+    return {
+        f"{part}.converter.apicurio.registry.{name}": text
+        for part in ("key", "value")
+        for name, text in (("auto-register", "false"), ("find-latest", "true"))
+    }
+
+
+def _end_offset(consumer: Consumer) -> int:
+    return consumer.get_watermark_offsets(TopicPartition(_TOPIC, 0), TIMEOUT_S)[1]
 
 
 def _install_debezium(plugins: Path) -> None:
