@@ -207,6 +207,33 @@ def test_a_segment_that_the_cluster_has_lost_is_named_and_holds_up_no_base(lost:
     check()
 
 
+@pytest.mark.parametrize("remedy", [None, "the right store", "delete-records"])
+def test_a_full_copy_waits_while_the_store_of_the_tier_has_nothing_of_a_topic(remedy: str | None) -> None:
+    @with_history
+    async def check(site: TieredSite) -> None:
+        await site.back_up()
+        await site.write("Rosa".ljust(2_000))
+        await site.back_up()  # which copies this record from the broker's disk
+        await site.admit("Juan")
+        wrong = MirrorStores(site.settings, SimStore(), site.mirror)
+        with suppress(TimeoutError):
+            await asyncio.wait_for(site.back_up(follows=True, needs_new_base=True, mirror=wrong), 12)
+        point = await find_point(await site.repository())
+        assert point.series == 1
+        assert "Full copies wait, because the store of --tier has no" in point.restore_point.omissions[1]
+        if remedy == "delete-records":
+            await site.admin.delete_records({VITALS: len(_NAMES) + 2})
+            await asyncio.sleep(5)
+            assert (await site.back_up(mirror=wrong)).series == 2
+        elif remedy:
+            assert (await site.back_up()).series == 2
+        names = await site.names()
+        await site.lose_and_restore()
+        assert await site.names() == names
+
+    check()
+
+
 @pytest.mark.parametrize("lost", [["Zacarias"], ["Zacarias", "Ana"], _NAMES])
 def test_history_that_a_point_lacks_is_not_taken_for_expired_after_its_restore(lost: list[str]) -> None:
     @with_history

@@ -131,10 +131,13 @@ class SeriesHistory:
         ]
         self._listed.update((remote.id, remote) for remote in mirrored)
         is_first_base = self._is_only_series and not self._manifest.point_count
+        # Only a later base replaces a series that may have read the missing records from a broker's disk.
+        is_later_base = not (self._is_only_series or self._manifest.point_count)
+        waits_for_store = is_later_base and self._mirror.misses_topic(partition_id)
         if prefix and ((is_behind and is_first_base) or not _holes(mirrored, prefix, copy.start_offset)):
             self._start_after(copy, prefix, last_epoch=prefix.epochs[-1].epoch if prefix.epochs else -1)
             copy.lacks_producers = False
-        elif is_behind and not self._mirror.expects_more(partition_id):
+        elif is_behind and not (waits_for_store or self._mirror.expects_more(partition_id)):
             # The cluster has lost the missing segments, so there is nothing to wait for.
             self._start_after(copy, prefix or _prefix_without_producers(mirrored, local_start), last_epoch=-1)
             copy.lacks_producers = prefix is None

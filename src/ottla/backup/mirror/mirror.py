@@ -13,7 +13,7 @@ from ottla.backup.errors import BackupError
 from ottla.backup.gathering import gather_all
 from ottla.backup.mirror.claims import CLAIMS, Claimant
 from ottla.backup.mirror.cluster_catalog import ClusterCatalog
-from ottla.backup.mirror.stores import delete_all, keys_of, open_tier, segment_keys
+from ottla.backup.mirror.stores import delete_all, has_topic, keys_of, open_tier, segment_keys
 from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.repository import Repository
 from ottla.client.connecting.cluster import Cluster
@@ -69,6 +69,7 @@ class Mirror:
         self._cluster_id = repository.cluster_id
         self._claimant = Claimant(stores.target, repository, keep_ms, takes_over=stores.takes_over)
         self._excluded = excluded
+        self._stores = stores
         self._store = stores.target
         self._source = open_tier(stores.settings, stores.source)
         self._target = open_tier(stores.settings._replace(key_prefix=""), stores.target)
@@ -77,6 +78,8 @@ class Mirror:
         self._failures: dict[SegmentCopy, str] = {}
         self._undecryptable: set[SegmentCopy] = set()
         """The copies in `pending` and `_failures` whose key pair this process lacks."""
+        self._absent: set[PartitionId] = set()
+        """The partitions whose topic had no object in the cluster's store at their last failure."""
         self._unverified: list[SegmentCopy] = []
         self._verified_blocks = 0
         """How much of the last copy in `_unverified` was read."""
@@ -100,7 +103,16 @@ class Mirror:
             found.append(
                 "Full copies wait for a key pair. Add it to the file of --tier, and restart the backup."
             )
+        if any(copy.partition in self._absent for copy in self._failures):
+            found.append(
+                "Full copies wait, because the store of --tier has no segment of a tiered topic. Check its "
+                "URL, prefix and mount. If the segments are lost for good, delete their records."
+            )
         return found
+
+    def misses_topic(self, partition: PartitionId) -> bool:
+        """Return whether a transfer has failed in a store without the topic, which may be the wrong store."""
+        return partition in self._absent and any(copy.partition == partition for copy in self._failures)
 
     def expects_more(self, partition: PartitionId) -> bool:
         """Return whether the mirror may lack segments of a partition that the cluster has not lost."""
@@ -253,6 +265,10 @@ class Mirror:
         try:
             await self._source.mirror(copy, self._store)
         except RemoteDamage as damage:
+            if await has_topic(self._stores.source, self._stores.settings.key_prefix, copy):
+                self._absent.discard(copy.partition)
+            else:
+                self._absent.add(copy.partition)
             await self.catalog.catch_up()
             self._failures.pop(copy, None)  # so that the failures take turns
             if not self.catalog.is_finished(copy):  # it has expired

@@ -34,6 +34,12 @@ def keys_of(copy: SegmentCopy) -> list[str]:
     return [stem + suffix for suffix in (MANIFEST, INDEXES, LOG)]
 
 
+async def has_topic(store: ObjectStore, key_prefix: str, copy: SegmentCopy) -> bool:
+    """Return whether a store has anything in the directory of a copy's topic."""
+    directory, _partition, _name = object_key(key_prefix, copy, "").rsplit("/", 2)
+    return bool(await store.names(directory))
+
+
 async def segment_keys(store: ObjectStore) -> set[str]:
     """Return the keys of all objects of remote segments."""
     return {
