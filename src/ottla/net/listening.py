@@ -1,6 +1,8 @@
 """Chooses the addresses of an asyncio server, and closes it without leaking sockets."""
 
 import asyncio
+from functools import lru_cache
+from ipaddress import ip_address
 
 
 async def stop_listening(server: asyncio.Server) -> None:
@@ -23,6 +25,15 @@ def bind_hosts(host: str) -> str | list[str] | None:
     if host != "localhost":
         return host or None
     return ["127.0.0.1", "::1"] if _has_ipv6_loopback() else ["127.0.0.1"]
+
+
+@lru_cache(maxsize=16)
+def is_loopback(host: str) -> bool:
+    """Return whether a host is `localhost` or a loopback address. Other names are not resolved."""
+    try:
+        return ip_address(host).is_loopback
+    except ValueError:
+        return host.lower() == "localhost"
 
 
 def _has_ipv6_loopback() -> bool:

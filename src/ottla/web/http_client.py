@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from ottla.client.core.settings import ClientSettings
+from ottla.net.listening import is_loopback
 from ottla.net.tls.settings import TlsError
-from ottla.web.listeners import is_loopback
 from ottla.web.messages import Response
 from ottla.web.users import Credentials
 

@@ -4,12 +4,11 @@ import asyncio
 import errno
 import socket
 from contextlib import ExitStack
-from functools import lru_cache
-from ipaddress import ip_address
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
 from ottla.config.config_exception import ConfigException, invalid
+from ottla.net.listening import is_loopback
 
 _NO_SUCH_FAMILY = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT)
 """The errors of a machine that resolves `localhost` to `::1`, but has no IPv6."""
@@ -55,15 +54,6 @@ def parse_listeners(key: str, urls: list[str]) -> list[Listener]:
         return [parse_listener(url) for url in urls]
     except ValueError as error:
         raise invalid(key, ",".join(urls), str(error)) from None
-
-
-@lru_cache(maxsize=16)
-def is_loopback(host: str) -> bool:
-    """Return whether a host is `localhost` or a loopback address. Other names are not resolved."""
-    try:
-        return ip_address(host).is_loopback
-    except ValueError:
-        return host.lower() == "localhost"
 
 
 async def bind(listener: Listener, sockets: ExitStack) -> list[socket.socket]:

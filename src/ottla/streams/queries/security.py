@@ -10,6 +10,7 @@ from ssl import SSLContext
 from typing import Final
 
 from ottla.client.connecting.security import tls_settings_of
+from ottla.net.listening import is_loopback
 from ottla.net.tls.settings import TlsError, TlsSettings
 from ottla.streams.group.tasks import HostInfo
 from ottla.streams.settings import StreamsSettings, UnusableSetting
@@ -19,7 +20,7 @@ from ottla.web.cluster_authenticator import (
     requires_authentication,
 )
 from ottla.web.http_client import HttpClient, own_authorization
-from ottla.web.listeners import Listener, is_loopback
+from ottla.web.listeners import Listener
 from ottla.web.local_authenticators import CertificateAuthenticator
 from ottla.web.service import Service
 
