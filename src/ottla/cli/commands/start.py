@@ -12,8 +12,11 @@ from ottla.extras import check_server_is_installed
 from ottla.server.node.system.garbage_collection import frozen_objects
 
 if TYPE_CHECKING:
+    from ottla.server.node.configuration.node_config import NodeConfig
     from ottla.server.node.first_start.quick_start import Ports
     from ottla.server.node.node import Node
+
+_LISTENERS = ("listeners", "advertised.listeners")
 
 
 class StartArguments(SimpleNamespace):
@@ -111,6 +114,12 @@ def _check(given: StartArguments) -> None:
         raise click.UsageError("--secure is for a single node without FILE.")
     if given.nodes > 1 and (given.properties_file is not None or given.environment):
         raise click.UsageError("--nodes can't be combined with FILE or --env.")
+    if given.nodes > 1 and any(pair.partition("=")[0].strip() in _LISTENERS for pair in given.overrides):
+        raise click.UsageError(
+            "The nodes of a cluster can't share their listeners. Start it once without them, and stop it. "
+            "Then set listeners and advertised.listeners in each DIRECTORY/node-*/server.properties, but "
+            "keep the listener CONTROLLER. Start each node with its file."
+        )
 
 
 def _start(given: StartArguments) -> None:
@@ -124,10 +133,11 @@ def _start(given: StartArguments) -> None:
 
     def on_started(node: "Node") -> None:
         services = _open_services(given, _addresses(node), node.config.log_dirs[0])
+        _warn_about_open_listeners(node.config)
         if on_terminal:
             (_print_secure_welcome if given.secure else _print_welcome)(node, services)
         else:
-            (_print_address if given.port == 0 else _log_ready)(node)
+            (_print_address if given.port == 0 else _log_ready)(node, services)
 
     environment = environment_properties(os.environ) if given.environment else {}
     if given.properties_file is not None:
@@ -163,12 +173,46 @@ def _start(given: StartArguments) -> None:
         properties = alone_properties(directory, ports) | metrics_properties(_metrics_port(given))
         if given.secure:
             properties |= _secure(directory, ports)
-        properties |= environment
-        config = node_config(with_overrides(properties, given.overrides))
+        config = node_config(_with_users_settings(properties, with_overrides(environment, given.overrides)))
         run_node(config, prepare=format_on_first_use, on_started=on_started)
     finally:
         if given.temporary:
             _remove(directory)
+
+
+def _with_users_settings(defaults: dict[str, str], own: dict[str, str]) -> dict[str, str]:
+    """Return the properties of a single node. Unless the user sets its roles, it keeps its controller."""
+    if "listeners" not in own or "process.roles" in own:
+        return defaults | own
+    from shlex import quote
+
+    from ottla.server.node.first_start.lone_controller import MissingControllerListener, controller_settings
+
+    try:
+        return defaults | own | controller_settings(defaults, own)
+    except MissingControllerListener as error:
+        options = " ".join(f"--override {quote(f'{key}={value}')}" for key, value in error.settings.items())
+        raise click.ClickException(f"{error} Add these options: {options}") from None
+
+
+def _warn_about_open_listeners(config: "NodeConfig") -> None:
+    """Warn of each listener that other machines may reach, and that needs no login."""
+    from ottla.net.listening import is_loopback
+
+    for listener in config.listeners:
+        if not is_loopback(listener.host):
+            import logging
+
+            from ottla.server.node.first_start.lone_controller import needs_login
+
+            if not needs_login(config.values, listener.name, listener.security_protocol):
+                logging.getLogger("kafka.server.KafkaRaftServer").warning(
+                    "The listener %s at %s:%d needs no login, so each machine that reaches it can connect. "
+                    "Keep it in a network that you trust, or see docs/operations/security.md.",
+                    listener.name,
+                    listener.host or "0.0.0.0",
+                    listener.port,
+                )
 
 
 def _open_services(given: StartArguments, brokers: list[str], directory: str) -> str:
@@ -245,18 +289,19 @@ def _remove(directory: str) -> None:
     rmtree(directory, ignore_errors=True)
 
 
-def _print_address(node: "Node") -> None:
+def _print_address(node: "Node", services: str) -> None:
     """Print the address for programs that started the node on any free port."""
-    _log_ready(node)
+    _log_ready(node, services)
     _print(f"bootstrap.servers={','.join(_addresses(node))}\n")
 
 
-def _log_ready(node: "Node") -> None:
-    """Log that the node is ready, in the same words as on a terminal."""
+def _log_ready(node: "Node", services: str) -> None:
+    """Log that the node is ready, with the same words and addresses as on a terminal, but in one line."""
     import logging
 
     if "broker" in node.config.roles:
-        logging.getLogger("kafka.server.KafkaRaftServer").info("%s", _ready_line(node))
+        parts = [_ready_line(node), *(" ".join(line.split()) for line in services.splitlines())]
+        logging.getLogger("kafka.server.KafkaRaftServer").info("%s", "; ".join(parts))
 
 
 def _ready_line(node: "Node") -> str:

@@ -44,20 +44,21 @@ def environment_properties(environment: Mapping[str, str]) -> dict[str, str]:
 
 def environment_lines(environment: Mapping[str, str]) -> bytes:
     """Convert `KAFKA_*` variables to a properties file: `_` is a dot, `__` an underscore, `___` a hyphen."""
-    return "".join(f"{key}={environment[name]}\n" for key, name in _variables(environment).items()).encode()
+    variables = variable_names(environment)
+    return "".join(f"{key}={environment[name]}\n" for key, name in variables.items()).encode()
 
 
 def misspelt_variables(environment: Mapping[str, str]) -> dict[str, str]:
     """Return the misspelt variables, each with the right name."""
-    variables = _variables(environment)
+    variables = variable_names(environment)
     return {
-        variables[key]: _variable(meant)
+        variables[key]: variable_name(meant)
         for key, meant in unknown_names(variables).items()
         if meant is not None
     }
 
 
-def _variables(environment: Mapping[str, str]) -> dict[str, str]:
+def variable_names(environment: Mapping[str, str]) -> dict[str, str]:
     """Return the name of the variable for each property."""
     return {
         _property(name): name
@@ -66,7 +67,8 @@ def _variables(environment: Mapping[str, str]) -> dict[str, str]:
     }
 
 
-def _variable(key: str) -> str:
+def variable_name(key: str) -> str:
+    """Return the variable that sets a property."""
     return "KAFKA_" + key.replace("_", "__").replace("-", "___").replace(".", "_").upper()
 
 

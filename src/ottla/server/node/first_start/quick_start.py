@@ -15,12 +15,16 @@ from ottla.server.node.system.ports import free_port, is_free
 
 _log = logging.getLogger("kafka.server.KafkaRaftServer")
 _NEAR: Final = 100
-ALONE: Final = {
+ONE_REPLICA: Final = {
     "offsets.topic.replication.factor": "1",
     "transaction.state.log.replication.factor": "1",
     "transaction.state.log.min.isr": "1",
     "share.coordinator.state.topic.replication.factor": "1",
     "share.coordinator.state.topic.min.isr": "1",
+}
+"""The settings without which a single broker can't create the topics of its coordinators."""
+ALONE: Final = {
+    **ONE_REPLICA,
     "group.initial.rebalance.delay.ms": "0",
     "group.consumer.assignment.interval.ms": "0",
     "group.streams.assignment.interval.ms": "0",

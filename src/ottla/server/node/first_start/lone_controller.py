@@ -1,0 +1,143 @@
+"""The controller of a node whose roles Ottla has chosen, when the user sets the listeners for clients."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final
+
+from ottla.config.config_exception import ConfigException
+from ottla.config.quorum_addresses import quorum_voters
+from ottla.protocol.security_protocol import SecurityProtocol
+from ottla.server.config.broker_values import BrokerValues
+from ottla.server.config.listeners import PROTOCOL_MAP, ConfiguredEndpoint, Listeners, read_listeners
+from ottla.server.node.system.ports import free_port, is_free
+
+_VOTERS: Final = "controller.quorum.voters"
+_BOOTSTRAP_SERVERS: Final = "controller.quorum.bootstrap.servers"
+_INTER_BROKER: Final = "inter.broker.listener.name"
+_INTER_BROKER_PROTOCOL: Final = "security.inter.broker.protocol"
+
+
+class MissingControllerListener(ConfigException):
+    """The user must configure the controller's listener. `settings` are those to add."""
+
+    def __init__(self, text: str, settings: Mapping[str, str]) -> None:
+        super().__init__(text)
+        self.settings = settings
+
+
+def controller_settings(defaults: Mapping[str, str], given: Mapping[str, str]) -> dict[str, str]:
+    """Return the settings that fit the controller of a single node to the user's settings.
+
+    If the user's listeners lack that of the controller, it is added on a free port of loopback. It needs no
+    login, so it is added only if no other listener needs one.
+
+    Args:
+        defaults: A complete configuration of a node that is broker and controller.
+        given: The user's settings, which override the defaults. The result overrides both.
+
+    Raises:
+        MissingControllerListener: A listener needs a login, or the user has named a quorum.
+        ConfigException: The listeners are invalid.
+    """
+    node_id = given.get("node.id") or given.get("broker.id") or defaults["node.id"]
+    values = BrokerValues({**defaults, **given, "node.id": node_id})
+    listeners = read_listeners(values)
+    if not (listeners.bound and listeners.controller_names):
+        return {}  # the checks of the whole configuration name the missing setting
+    has_quorum = bool(given.keys() & {_VOTERS, _BOOTSTRAP_SERVERS})
+    settings = {"node.id": node_id}
+    if listeners.controllers:
+        controller = listeners.controllers[0]
+    elif has_quorum:
+        raise _quorum_error(values, listeners)
+    else:
+        [usual] = read_listeners(BrokerValues(defaults)).controllers
+        port = _controller_port(usual.port, listeners)
+        if any(needs_login(values, listener.listener, listener.protocol) for listener in listeners.bound):
+            raise _login_error(values, listeners, port)
+        name = listeners.controller_names[0]
+        controller = ConfiguredEndpoint(name, SecurityProtocol.PLAINTEXT, "127.0.0.1", port)
+        settings |= listener_settings([*listeners.bound, controller])
+    if not has_quorum:
+        address = _address(_reachable(controller))
+        if _VOTERS in defaults:
+            settings[_VOTERS] = f"{node_id}@{address}"
+        else:
+            settings[_BOOTSTRAP_SERVERS] = address
+    if brokers := [listener for listener in listeners.bound if listener not in listeners.controllers]:
+        if not values.is_given(_INTER_BROKER_PROTOCOL) and _INTER_BROKER not in given:
+            settings[_INTER_BROKER] = _inter_broker(values, brokers).listener
+        if "advertised.listeners" in defaults and "advertised.listeners" not in given:
+            settings["advertised.listeners"] = _urls(map(_reachable, brokers))
+    return settings
+
+
+def needs_login(values: BrokerValues, name: str, protocol: SecurityProtocol) -> bool:
+    """Return whether a listener asks its clients for a password or a certificate."""
+    if protocol is SecurityProtocol.SSL:
+        own = values.given.get(f"listener.name.{name.lower()}.ssl.client.auth")
+        return (own or values.text("ssl.client.auth")).strip().lower() != "none"
+    return protocol is not SecurityProtocol.PLAINTEXT
+
+
+def listener_settings(listeners: Sequence[ConfiguredEndpoint]) -> dict[str, str]:
+    """Return `listeners` and their protocol map."""
+    protocols = ",".join(f"{listener.listener}:{listener.protocol.name}" for listener in listeners)
+    return {"listeners": _urls(listeners), PROTOCOL_MAP: protocols}
+
+
+def _controller_port(usual: int, listeners: Listeners) -> int:
+    port = usual
+    while port in [listener.port for listener in listeners.bound] or not is_free(port):
+        port = free_port()
+    return port
+
+
+def _inter_broker(values: BrokerValues, brokers: Sequence[ConfiguredEndpoint]) -> ConfiguredEndpoint:
+    """Return the configured listener for connections between brokers if it exists, or else the first one."""
+    name = values.optional_text(_INTER_BROKER) or values.text(_INTER_BROKER_PROTOCOL)
+    return next((listener for listener in brokers if listener.listener == name.upper()), brokers[0])
+
+
+def _login_error(values: BrokerValues, listeners: Listeners, port: int) -> MissingControllerListener:
+    """Propose a controller that is protected like the listener between brokers, whose credentials exist."""
+    model = _inter_broker(values, listeners.bound)
+    name = listeners.controller_names[0]
+    controller = ConfiguredEndpoint(name, model.protocol, "localhost", port)
+    settings = listener_settings([*listeners.bound, controller])
+    if model.protocol.name.startswith("SASL"):
+        settings["sasl.mechanism.controller.protocol"] = values.text("sasl.mechanism.inter.broker.protocol")
+    elif needs_login(values, model.listener, model.protocol):
+        settings[f"listener.name.{name.lower()}.ssl.client.auth"] = "required"
+    text = "A listener needs a login, so Ottla does not add the controller's listener, which would have none."
+    prefix = f"listener.name.{model.listener.lower()}."
+    if any(key.startswith(prefix) for key in values.given):
+        text += f" Copy each setting {prefix}* to listener.name.{name.lower()}.*."
+    return MissingControllerListener(text, settings)
+
+
+def _quorum_error(values: BrokerValues, listeners: Listeners) -> MissingControllerListener:
+    name = listeners.controller_names[0]
+    voter = quorum_voters(values.words(_VOTERS)).get(values.number("node.id"))
+    text = "The node is given a quorum, so Ottla does not add the controller's listener."
+    protocol = listeners.protocols.get(name, _inter_broker(values, listeners.bound).protocol)
+    if voter is None:
+        roles = {"process.roles": "broker", "controller.listener.names": name}
+        protocols = listener_settings(listeners.bound)[PROTOCOL_MAP] + f",{name}:{protocol.name}"
+        settings = roles | {"node.id": values.given["node.id"], PROTOCOL_MAP: protocols}
+        return MissingControllerListener(f"{text} It can join that quorum as a broker.", settings)
+    controller = ConfiguredEndpoint(name, protocol, voter.host, voter.port)
+    return MissingControllerListener(text, listener_settings([*listeners.bound, controller]))
+
+
+def _reachable(listener: ConfiguredEndpoint) -> ConfiguredEndpoint:
+    """Return a listener with the host at which this machine reaches it."""
+    return listener._replace(host="localhost") if listener.host in (None, "0.0.0.0", "::") else listener
+
+
+def _urls(listeners: Iterable[ConfiguredEndpoint]) -> str:
+    return ",".join(f"{listener.listener}://{_address(listener)}" for listener in listeners)
+
+
+def _address(listener: ConfiguredEndpoint) -> str:
+    host = listener.host or ""
+    return f"[{host}]:{listener.port}" if ":" in host else f"{host}:{listener.port}"
