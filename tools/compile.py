@@ -1,5 +1,6 @@
-"""Compiles the modules of `ottla.compiled` with mypyc: `python -m tools.compile FOLDER`.
+"""Compiles the modules of `ottla.compiled` with mypyc: `python -m tools.compile FOLDER [CACHE]`.
 
+If the folder CACHE has the result for these sources and this Python, it is copied instead.
 Needs a C compiler, Python's header files and the dependency group `compile`.
 """
 
@@ -7,6 +8,7 @@ import os
 import shutil
 import subprocess
 import sys
+import sysconfig
 from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -21,9 +23,12 @@ _MYPY_FLAGS = ["--config-file=", "--follow-imports=silent", "--no-site-packages"
 """The result must not depend on the packages that are installed."""
 
 
-def compile_into(folder: Path) -> None:
+def compile_into(folder: Path, cache: Path | None = None) -> None:
     """Put the compiled modules into `folder`, unless they are there. Raises CalledProcessError."""
     if (folder / build_name()).exists():
+        return
+    if cache and any((cache / build_name()).glob(f"*{sysconfig.get_config_var('EXT_SUFFIX')}")):
+        shutil.copytree(cache / build_name(), folder / build_name())
         return
     folder.mkdir(parents=True, exist_ok=True)
     with TemporaryDirectory(dir=folder) as scratch:
@@ -47,6 +52,6 @@ def compile_into(folder: Path) -> None:
 
 if __name__ == "__main__":
     try:
-        compile_into(Path(sys.argv[1]).resolve())
+        compile_into(*(Path(path).resolve() for path in sys.argv[1:]))
     except subprocess.CalledProcessError as failure:
         sys.exit("\n".join(failure.output.splitlines()[-10:]))

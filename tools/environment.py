@@ -34,6 +34,7 @@ _EXTRAS = {
     "frameworks": [*_PRODUCTS, "parquet", "postgres"],
 }
 """The extras whose packages a dependency group needs. Ottla itself is not installed, but runs from src/."""
+_SOURCES = ("src", "examples/hospital")
 _DEBIAN_PACKAGE = f"python3.{sys.version_info.minor}"
 
 
@@ -48,7 +49,8 @@ def install(group: str, venv: Path = _VENV, extras: Sequence[str] = ()) -> None:
     declared = _PROJECT.read_bytes() + constraints.read_bytes()
 
     def is_installed() -> bool:
-        return _has_this_python(venv) and stamp.exists() and stamp.read_bytes() == declared
+        is_current = _has_this_python(venv) and _path_file(venv).exists()
+        return is_current and stamp.exists() and stamp.read_bytes() == declared
 
     if is_installed():
         return
@@ -61,7 +63,18 @@ def install(group: str, venv: Path = _VENV, extras: Sequence[str] = ()) -> None:
         arguments += [f"--extra={extra}" for extra in (*_EXTRAS.get(group, ()), *extras)]
         if uv.run_pip_command("install", arguments, venv):
             sys.exit(f"uv could not install `{group}`. Fix the cause above, and try again.")
+        _add_sources(venv)
         stamp.write_bytes(declared)
+
+
+def _path_file(venv: Path) -> Path:
+    return Path(sysconfig.get_path("purelib", "venv", {"base": str(venv)}), "ottla.pth")
+
+
+def _add_sources(venv: Path) -> None:
+    """Let the environment's Python import Ottla and the hospital, also after the checkout has moved."""
+    file = _path_file(venv)
+    file.write_text("".join(f"{os.path.relpath(source, file.parent)}\n" for source in _SOURCES))
 
 
 def _has_this_python(venv: Path) -> bool:

@@ -16,10 +16,11 @@ class CompileHook(BuildHookInterface):
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         self._scratch = TemporaryDirectory()
         # An editable installation runs the files of the checkout, and so looks where these do.
-        folder = Path(self.root, "build/compiled") if version == "editable" else Path(self._scratch.name)
+        built = Path(self.root, "build/compiled")
+        folder = built if version == "editable" else Path(self._scratch.name)
         paths = [str(Path(self.root, "src")), *os.environ.get("PYTHONPATH", "").split(os.pathsep)]
         environment = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, paths))}
-        command = [sys.executable, "-m", "tools.compile", str(folder)]
+        command = [sys.executable, "-m", "tools.compile", str(folder), str(built)]
         if subprocess.run(command, cwd=self.root, env=environment, check=False).returncode:
             self.app.display_warning("Nothing was compiled: records are processed more slowly")
         elif version != "editable":

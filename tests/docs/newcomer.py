@@ -22,6 +22,7 @@ from tests.support.waiting import wait_until
 
 _READY_WITHIN_S = 600
 _ROUND_TRIP = """
+import ottla.client.blocking, ottla.streams  # as the README's examples do
 from confluent_kafka import Consumer, Producer
 
 servers = {"bootstrap.servers": "localhost:9092"}
@@ -90,7 +91,7 @@ def main() -> None:
     if Path(".venv").exists() or Path("data").exists():
         sys.exit("This is not a new clone: it has .venv or data.")
     signal.signal(signal.SIGINT, signal.default_int_handler)  # the commands would inherit an ignored signal
-    with _make("start", "is ready") as node:
+    with _make("start", "localhost:9092; console http://localhost:9021") as node:
         if not options.at_once:
             node.wait_for_output()
         with _make("test", " passed") as tests:

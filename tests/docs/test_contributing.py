@@ -18,7 +18,7 @@ _SHORTEST_FORMS = {
     "make chaos": ("--fault pause --seconds 0 --seed 1", "acknowledged"),
     "make endurance": ("--seconds 0 --round 0", "in each quarter of 4 rounds"),
     "make fuzz": ("--only broker:fetch:12: --frames 2 --seed 1", " 0 findings"),
-    "PYTHONPATH=src .venv/bin/python -m bench.failover": ("restart --only ottla", "librdkafka: "),
+    ".venv/bin/python -m bench.failover": ("restart --only ottla", "librdkafka: "),
 }
 """By the start of a command: the arguments to add, and a part of the result."""
 _NEED_A_PEER = ("make nightly",)

@@ -42,7 +42,7 @@ def test_every_block_of_the_guide_works_in_a_running_hospital(tmp_path: Path) ->
     with running_hospital(tmp_path) as hospital:
 
         def adapt(text: str) -> str:
-            command = f"PYTHONPATH=src:examples/hospital {sys.executable} -m hospital --port {FIRST_PORT} "
+            command = f"{sys.executable} -m hospital --port {FIRST_PORT} "
             text = text.replace("make hospital ARGS=", command)
             return re.sub(r"\b84[01]\d\b", lambda port: str(hospital.ports[int(port[0]) - FIRST_PORT]), text)
 
