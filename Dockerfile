@@ -17,6 +17,8 @@ COPY tools/compile.py /opt/kafka/tools/
 RUN cd /opt/kafka && PYTHONPATH=src python3 -m tools.compile build/compiled
 
 FROM base
+# Many health checks of compose files run `nc -z`.
+RUN apt-get update && apt-get install -y --no-install-recommends netcat-openbsd && rm -rf /var/lib/apt/lists/*
 COPY --from=compiler /opt/kafka/build/compiled /opt/kafka/build/compiled
 COPY LICENSE NOTICE pyproject.toml /opt/kafka/
 COPY bin /opt/kafka/bin
@@ -25,16 +27,20 @@ COPY deploy/docker/run deploy/docker/bash-config deploy/docker/server.properties
 COPY deploy/docker/production /etc/kafka/production
 COPY deploy/docker/confluent deploy/docker/bash-config /etc/confluent/docker/
 
-# Put Kafka's tools on the PATH without the suffix .sh, as in Confluent's images.
-# Any user id may write the data, and Connect's /files. With a read-only root, Python falls back to /usr/tmp.
+# Kafka's tools are in /usr/bin without the suffix .sh, as in Confluent's image, and with it, as on Bitnami's PATH.
+# Any user id may write the data, also on a new volume at another image's path, and Connect's /files.
+# With a read-only root, Python falls back to /usr/tmp.
 RUN python3 -m compileall -q /opt/kafka/src \
- && for tool in /opt/kafka/bin/* /etc/kafka/production/ottla-admin; do ln -s "$tool" "/usr/local/bin/$(basename "$tool" .sh)"; done \
+ && ln -s /opt/kafka/bin/* /etc/kafka/production/ottla-admin /usr/bin/ \
+ && for tool in /opt/kafka/bin/*.sh; do ln -s "$tool" "/usr/bin/$(basename "$tool" .sh)"; done \
+ && mkdir -p /opt/bitnami/kafka /bitnami/kafka /kafka \
+ && ln -s /opt/kafka/bin /opt/bitnami/kafka/bin \
  && useradd --create-home --uid 1000 --shell /bin/bash appuser \
  && mkdir -p /opt/kafka/config /opt/kafka/logs /var/lib/kafka/data /etc/kafka/secrets /mnt/shared/config /files \
  && chown -R appuser:appuser /opt/kafka/config /opt/kafka/logs /mnt/shared/config \
  && chown -R appuser:root /var/lib/kafka /etc/kafka /etc/confluent \
  && chmod -R ug+w /var/lib/kafka /etc/kafka /etc/confluent \
- && chmod 1777 /var/lib/kafka /var/lib/kafka/data /files \
+ && chmod 1777 /var/lib/kafka /var/lib/kafka/data /files /bitnami /bitnami/kafka /kafka \
  && ln -s /dev/shm /usr/tmp
 
 ENV OTTLA_CONTAINER=ottla

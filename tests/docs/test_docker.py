@@ -126,6 +126,23 @@ def test_a_controller_that_listens_on_all_interfaces_founds_a_dynamic_quorum() -
 
 
 @pytest.mark.usefixtures("image")
+def test_the_usual_health_checks_of_compose_files_work() -> None:
+    directories = ("/usr/bin/", "/opt/bitnami/kafka/bin/", "")
+    with container("ottla") as name:
+        expect_healthy(name)
+        run("docker", "exec", name, "nc", "-z", "localhost", "9092")
+        for tool in ("/usr/bin/kafka-topics", *(f"{directory}kafka-topics.sh" for directory in directories)):
+            run("docker", "exec", name, tool, "--bootstrap-server", "localhost:9092", "--list")
+
+
+@pytest.mark.usefixtures("image")
+@pytest.mark.parametrize("volume", ["/bitnami", "/bitnami/kafka"])
+def test_the_node_can_write_to_a_new_volume_at_bitnamis_path(volume: str) -> None:
+    with container(f"--volume={volume}", "--env=KAFKA_LOG_DIRS=/bitnami/kafka/data", "ottla") as name:
+        expect_healthy(name)
+
+
+@pytest.mark.usefixtures("image")
 def test_the_image_has_the_libraries_of_all_connectors() -> None:
     libraries = "Crypto, botocore, obstore, paho.mqtt.client, psycopg, pyarrow.parquet, pymysql, sqlalchemy"
     run("docker", "run", "--rm", "ottla", "python3", "-c", f"import {libraries}")
