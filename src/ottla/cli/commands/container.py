@@ -13,14 +13,22 @@ from typing import NamedTuple
 import click
 
 from ottla.backup.errors import BackupError
-from ottla.cli.toolkit.container_node import config_path
+from ottla.cli.toolkit.container_node import config_path, volume_of
+from ottla.cli.toolkit.migration.advice import compose_lines, migration_advice
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.host.entropy import SystemEntropy
 from ottla.host.ports import StoreUnavailable
-from ottla.server.node.configuration.files import environment_lines, file_properties, misspelt_variables
+from ottla.server.node.configuration.files import (
+    environment_lines,
+    file_properties,
+    misspelt_variables,
+    variable_name,
+)
 from ottla.server.node.configuration.node_config import NodeConfig, node_config
 from ottla.server.node.first_start.formatting import format_node
+from ottla.server.node.first_start.lone_controller import MissingControllerListener, controller_settings
+from ottla.server.node.first_start.quick_start import ONE_REPLICA
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.server.node.storage.meta_properties import META_PROPERTIES_FILE
@@ -29,6 +37,7 @@ from ottla.server.runtime.loop.clock import Clock
 
 _CLUSTER_ID = "5L6g3nShT-eMCtK--X86sw"
 _ASSIGNMENT = re.compile(r"[A-Za-z_][A-Za-z0-9_]*=")
+_FOREIGN = re.compile(r"KAFKA_CFG_|KAFKA_ZOOKEEPER_CONNECT$")
 _SECRETS = Path("/etc/kafka/secrets")
 """The directory of the files that KAFKA_SSL_* variables name, as in Kafka's image."""
 _DATA = Path("/var/lib/kafka/data")
@@ -101,6 +110,7 @@ def _environment(assignments: dict[str, str]) -> dict[str, str]:
 
 def _configure(files: PropertiesFiles, environment: dict[str, str]) -> None:
     """Write server.properties, after the same checks of the variables as Kafka's image."""
+    _check_variables_of_other_images(files, environment)
     roles = environment.get("KAFKA_PROCESS_ROLES")
     advertised = environment.get("KAFKA_ADVERTISED_LISTENERS")
     for variable, meant in misspelt_variables(environment).items():
@@ -121,8 +131,35 @@ def _configure(files: PropertiesFiles, environment: dict[str, str]) -> None:
     use_secrets(environment)
     try:
         _write_server_properties(files, environment)
+    except MissingControllerListener as error:
+        raise CannotSetUp(f"{error} Set these variables:\n\n{_as_variables(error.settings)}") from error
+    except ConfigException as error:
+        raise CannotSetUp(error.sentence) from error
     except (OSError, ValueError) as error:
         raise CannotSetUp(f"error while preparing configs: {error}") from error
+
+
+def _check_variables_of_other_images(files: PropertiesFiles, environment: dict[str, str]) -> None:
+    """Refuse the variables of Bitnami's image and of ZooKeeper. If the roles are set, only drop them."""
+    foreign = [name for name, value in environment.items() if _FOREIGN.match(name) and value]
+    if not foreign:
+        return
+    try:
+        mounted = file_properties(str(files.mounted)) if files.mounted.exists() else {}
+    except ConfigException as error:
+        raise CannotSetUp(error.sentence) from error
+    if not (environment.get("KAFKA_PROCESS_ROLES") or "process.roles" in mounted):
+        raise CannotSetUp(migration_advice(environment, mounted))
+    click.echo(
+        f"WARNING: These variables have no effect: {', '.join(sorted(foreign))}. "
+        "Ottla does not use ZooKeeper, and reads KAFKA_* instead of Bitnami's KAFKA_CFG_*."
+    )
+    for name in foreign:
+        del environment[name]
+
+
+def _as_variables(settings: Mapping[str, str]) -> str:
+    return compose_lines({variable_name(key): value for key, value in settings.items()})
 
 
 def _launch(properties: Path, environment: dict[str, str]) -> None:
@@ -140,6 +177,7 @@ def _prepare(properties: Path, environment: Mapping[str, str]) -> list[str]:
     try:
         config = node_config(file_properties(str(properties)))
         _warn_about_data_without_volume(config)
+        _warn_about_missing_replicas(config)
         _check_quorum(config)
         cluster_id = environment["CLUSTER_ID"]
         if any(value for name, value in environment.items() if name.startswith("OTTLA_RESTORE_")):
@@ -194,12 +232,22 @@ def _format_options(config: NodeConfig, cluster_id: str) -> FormatOptions:
 
 def _warn_about_data_without_volume(config: NodeConfig) -> None:
     for directory in map(Path, dict.fromkeys((*config.log_dirs, config.metadata_log_dir))):
-        mounts = {path for path in (directory, *directory.parents) if os.path.ismount(path)}
-        if mounts <= {Path("/"), _TMP}:
+        if volume_of(directory) is None:
             click.echo(
                 f"WARNING: {directory} has no volume, so its data is deleted with the container. "
                 f"A volume at {_DATA} is used only with KAFKA_LOG_DIRS={_DATA}."
             )
+
+
+def _warn_about_missing_replicas(config: NodeConfig) -> None:
+    """Warn a broker that is the only voter of its default of three replicas. Other brokers may yet join."""
+    unset = {key: value for key, value in ONE_REPLICA.items() if not config.values.is_given(key)}
+    is_only_voter = list(config.voters) == [config.node_id]
+    if "broker" in config.roles and is_only_voter and "offsets.topic.replication.factor" in unset:
+        click.echo(
+            "WARNING: Consumer groups and transactions will need three brokers. "
+            f"If this is the only broker, set these variables:\n\n{_as_variables(unset)}\n"
+        )
 
 
 def _write_server_properties(files: PropertiesFiles, environment: Mapping[str, str]) -> None:
@@ -211,7 +259,11 @@ def _write_server_properties(files: PropertiesFiles, environment: Mapping[str, s
     mounted = files.mounted.read_bytes() + b"\n" if files.mounted.exists() else b""
     content = mounted + environment_lines(environment)
     given = parse_properties(content)
-    defaults = b"" if "process.roles" in given else files.defaults.read_bytes() + b"\n"
+    defaults = b""
+    if "process.roles" not in given:
+        defaults = files.defaults.read_bytes() + b"\n"
+        fitted = controller_settings(parse_properties(defaults), given)
+        content += "".join(f"{key}={value}\n" for key, value in fitted.items()).encode()
     if not given.keys() & {"log.dirs", "log.dir"} and not os.access(_TMP, os.W_OK):
         defaults += f"log.dirs={_DATA}\n".encode()
     files.config.write_bytes(_WAIT_FOR_CONTROLLERS + defaults + content)

@@ -1,0 +1,104 @@
+"""With a compose file's variables, the image serves clients, says what to paste, or exits with a reason."""
+
+import re
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from tests.support.paths import ROOT
+from tests.support.waiting import wait_for_output
+from tests.system.e2e.containers.isolated import (
+    NAMESPACES,
+    TOOLS,
+    following_the_advice,
+    isolated_container,
+    pasted_lines,
+)
+
+pytestmark = pytest.mark.needs(*TOOLS)
+
+CASES: dict[str, dict[str, Any]] = yaml.safe_load(Path(__file__).with_name("environments.yaml").read_text())
+SECRET = "the-secret"
+VOLUME = {"KAFKA_LOG_DIRS": "/var/lib/kafka/data"}
+"""Keeps the node out of this machine's /tmp."""
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _namespaces() -> None:
+    if subprocess.run([*NAMESPACES, "true"]).returncode:
+        pytest.skip("this user may not create namespaces")
+
+
+def after_one_paste(directory: Path, variables: dict[str, str]) -> dict[str, str]:
+    with isolated_container(directory, variables) as container:
+        assert SECRET not in container.output
+        assert pasted_lines(container.output), container.output
+        return following_the_advice(container.output, variables)
+
+
+@pytest.mark.parametrize("name", [name for name in CASES if "serves" in CASES[name]])
+def test_a_producer_and_a_group_are_served(name: str, tmp_path: Path) -> None:
+    variables = VOLUME | CASES[name]["environment"]
+    if CASES[name].get("pastes"):
+        variables = after_one_paste(tmp_path, variables)
+    with isolated_container(tmp_path, variables) as container:
+        container.serve_a_producer_and_a_group(CASES[name]["serves"])
+        assert not pasted_lines(container.output)
+
+
+@pytest.mark.parametrize("name", [name for name in CASES if "exits" in CASES[name]])
+def test_variables_without_a_safe_translation_get_a_reason_but_no_paste(name: str, tmp_path: Path) -> None:
+    with isolated_container(tmp_path, CASES[name]["environment"]) as container:
+        assert container.process.poll() == 1
+        assert CASES[name]["exits"] in " ".join(container.output.split())
+        assert (pasted_lines(container.output), SECRET in container.output) == ({}, False)
+
+
+def test_the_data_of_a_kraft_node_stays_on_its_volume(tmp_path: Path) -> None:
+    variables = CASES["bitnami with KRaft"]["environment"]
+    before = after_one_paste(tmp_path, variables) | {"CLUSTER_ID": "MkU3OEVBNTcwNTJENDM2Qg"}
+    with isolated_container(tmp_path, before) as container:
+        container.serve_a_producer_and_a_group(["kafka:9092"])
+    assert (tmp_path / "volume/admissions-0-0").is_dir()
+    assert after_one_paste(tmp_path, variables) == before
+
+
+def test_the_data_of_zookeepers_broker_stays_beside_the_new_data(tmp_path: Path) -> None:
+    (tmp_path / "volume").mkdir()
+    (tmp_path / "volume/meta.properties").write_text(old := "version=0\nbroker.id=1\ncluster.id=old\n")
+    variables = after_one_paste(tmp_path, CASES["confluent with ZooKeeper"]["environment"])
+    with isolated_container(tmp_path, variables) as container:
+        container.serve_a_producer_and_a_group(["localhost:9092"])
+    assert (tmp_path / "volume/kraft/meta.properties").exists()
+    assert (tmp_path / "volume/meta.properties").read_text() == old
+
+
+def test_a_node_with_roles_is_warned_of_the_variables_that_have_no_effect(tmp_path: Path) -> None:
+    variables = VOLUME | CASES["confluent with KRaft and leftover variables"]["environment"]
+    with isolated_container(tmp_path, variables) as container:
+        assert "no effect: KAFKA_CFG_NUM_PARTITIONS, KAFKA_ZOOKEEPER_CONNECT" in container.output
+
+
+def test_the_nodes_of_a_cluster_keep_their_quorum(tmp_path: Path) -> None:
+    voters = "0@kafka-0:9093,1@kafka-1:9093,2@kafka-2:9093"
+    variables = {"KAFKA_CFG_NODE_ID": "1", "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS": voters}
+    assert after_one_paste(tmp_path, variables)["KAFKA_CONTROLLER_QUORUM_VOTERS"] == voters
+
+
+def test_ottla_start_warns_of_a_listener_beyond_loopback_without_a_login(tmp_path: Path) -> None:
+    command = [*NAMESPACES, "sh", "-ec", 'ip link set lo up; exec "$@"', "sh", f"{ROOT}/bin/ottla", "start"]
+    command += [
+        "--override=listeners=PLAINTEXT://:9092",
+        "--override=advertised.listeners=PLAINTEXT://a:9092",
+    ]
+    with (log := tmp_path / "log").open("wb") as output:
+        process = subprocess.Popen(command, cwd=tmp_path, stdout=output, stderr=output)
+    try:
+        wait_for_output(process, log, "clients connect to a:9092; console http://localhost:9021")
+    finally:
+        process.kill()
+        process.wait()
+    assert re.findall(r"The listener (.*) needs no login", log.read_text()) == ["PLAINTEXT at 0.0.0.0:9092"]
