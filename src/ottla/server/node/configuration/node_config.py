@@ -63,7 +63,7 @@ def node_config(properties: Mapping[str, str]) -> NodeConfig:
 
 
 def _node_config(properties: Mapping[str, str]) -> NodeConfig:
-    given = _with_synonyms(_resolved(properties))
+    given = _with_synonyms(with_resolved_variables(properties))
     BROKER.check(given)
     OWN_BROKER.check(given)
     values = BrokerValues(given)
@@ -99,7 +99,8 @@ def with_overrides(properties: Mapping[str, str], overrides: Iterable[str]) -> d
     return found
 
 
-def _resolved(properties: Mapping[str, str]) -> Mapping[str, str]:
+def with_resolved_variables(properties: Mapping[str, str]) -> Mapping[str, str]:
+    """Return `properties` with the values from their config providers. Raises ConfigException."""
     if "config.providers" not in properties:
         return properties
     from ottla.config.providers import resolve_variables  # most nodes start without its imports

@@ -4,10 +4,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from ottla.config.config_exception import ConfigException
-from ottla.config.quorum_addresses import quorum_voters
+from ottla.config.quorum_addresses import HostPort, quorum_voters
 from ottla.protocol.security_protocol import SecurityProtocol
 from ottla.server.config.broker_values import BrokerValues
 from ottla.server.config.listeners import PROTOCOL_MAP, ConfiguredEndpoint, Listeners, read_listeners
+from ottla.server.node.configuration.node_config import with_resolved_variables
 from ottla.server.node.system.ports import free_port, is_free
 
 _VOTERS: Final = "controller.quorum.voters"
@@ -38,6 +39,7 @@ def controller_settings(defaults: Mapping[str, str], given: Mapping[str, str]) -
         MissingControllerListener: A listener needs a login, or the user has named a quorum.
         ConfigException: The listeners are invalid.
     """
+    given = with_resolved_variables(given)
     node_id = given.get("node.id") or given.get("broker.id") or defaults["node.id"]
     values = BrokerValues({**defaults, **given, "node.id": node_id})
     listeners = read_listeners(values)
@@ -58,7 +60,7 @@ def controller_settings(defaults: Mapping[str, str], given: Mapping[str, str]) -
         controller = ConfiguredEndpoint(name, SecurityProtocol.PLAINTEXT, "127.0.0.1", port)
         settings |= listener_settings([*listeners.bound, controller])
     if not has_quorum:
-        address = _address(_reachable(controller))
+        address = local_address(controller)
         if _VOTERS in defaults:
             settings[_VOTERS] = f"{node_id}@{address}"
         else:
@@ -85,6 +87,11 @@ def listener_settings(listeners: Sequence[ConfiguredEndpoint]) -> dict[str, str]
     return {"listeners": _urls(listeners), PROTOCOL_MAP: protocols}
 
 
+def local_address(listener: ConfiguredEndpoint) -> str:
+    """Return the `host:port` at which this machine reaches a listener."""
+    return _address(_reachable(listener))
+
+
 def _controller_port(usual: int, listeners: Listeners) -> int:
     port = usual
     while port in [listener.port for listener in listeners.bound] or not is_free(port):
@@ -99,34 +106,44 @@ def _inter_broker(values: BrokerValues, brokers: Sequence[ConfiguredEndpoint]) -
 
 
 def _login_error(values: BrokerValues, listeners: Listeners, port: int) -> MissingControllerListener:
-    """Propose a controller that is protected like the listener between brokers, whose credentials exist."""
-    model = _inter_broker(values, listeners.bound)
+    text = "A listener needs a login, so Ottla does not add the controller's listener, which would have none."
+    return _propose_controller(text, values, listeners, HostPort("localhost", port))
+
+
+def _quorum_error(values: BrokerValues, listeners: Listeners) -> MissingControllerListener:
+    text = "The node is given a quorum, so Ottla does not add the controller's listener."
+    if voter := quorum_voters(values.words(_VOTERS)).get(values.number("node.id")):
+        return _propose_controller(text, values, listeners, voter)
     name = listeners.controller_names[0]
-    controller = ConfiguredEndpoint(name, model.protocol, "localhost", port)
+    protocol = listeners.protocols.get(name, _inter_broker(values, listeners.bound).protocol)
+    settings = {
+        "process.roles": "broker",
+        "controller.listener.names": name,
+        "node.id": values.given["node.id"],
+        PROTOCOL_MAP: listener_settings(listeners.bound)[PROTOCOL_MAP] + f",{name}:{protocol.name}",
+    }
+    return MissingControllerListener(f"{text} It can join that quorum as a broker.", settings)
+
+
+def _propose_controller(
+    text: str, values: BrokerValues, listeners: Listeners, address: HostPort
+) -> MissingControllerListener:
+    """Propose a controller that is protected like the listener between brokers, whose credentials exist."""
+    name = listeners.controller_names[0]
+    model = _inter_broker(values, listeners.bound)
+    protocol = model.protocol
+    if protocol is SecurityProtocol.PLAINTEXT:  # the user's protocol map may ask for more
+        protocol = listeners.protocols.get(name, protocol)
+    controller = ConfiguredEndpoint(name, protocol, address.host, address.port)
     settings = listener_settings([*listeners.bound, controller])
     if model.protocol.name.startswith("SASL"):
         settings["sasl.mechanism.controller.protocol"] = values.text("sasl.mechanism.inter.broker.protocol")
     elif needs_login(values, model.listener, model.protocol):
         settings[f"listener.name.{name.lower()}.ssl.client.auth"] = "required"
-    text = "A listener needs a login, so Ottla does not add the controller's listener, which would have none."
     prefix = f"listener.name.{model.listener.lower()}."
     if any(key.startswith(prefix) for key in values.given):
         text += f" Copy each setting {prefix}* to listener.name.{name.lower()}.*."
     return MissingControllerListener(text, settings)
-
-
-def _quorum_error(values: BrokerValues, listeners: Listeners) -> MissingControllerListener:
-    name = listeners.controller_names[0]
-    voter = quorum_voters(values.words(_VOTERS)).get(values.number("node.id"))
-    text = "The node is given a quorum, so Ottla does not add the controller's listener."
-    protocol = listeners.protocols.get(name, _inter_broker(values, listeners.bound).protocol)
-    if voter is None:
-        roles = {"process.roles": "broker", "controller.listener.names": name}
-        protocols = listener_settings(listeners.bound)[PROTOCOL_MAP] + f",{name}:{protocol.name}"
-        settings = roles | {"node.id": values.given["node.id"], PROTOCOL_MAP: protocols}
-        return MissingControllerListener(f"{text} It can join that quorum as a broker.", settings)
-    controller = ConfiguredEndpoint(name, protocol, voter.host, voter.port)
-    return MissingControllerListener(text, listener_settings([*listeners.bound, controller]))
 
 
 def _reachable(listener: ConfiguredEndpoint) -> ConfiguredEndpoint:
