@@ -14,7 +14,7 @@ import click
 
 from ottla.backup.errors import BackupError
 from ottla.cli.toolkit.container_node import config_path, volume_of
-from ottla.cli.toolkit.migration.advice import compose_lines, migration_advice
+from ottla.cli.toolkit.migration.advice import compose_lines, migration_advice, unused_data_advice
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.host.entropy import SystemEntropy
@@ -132,7 +132,7 @@ def _configure(files: PropertiesFiles, environment: dict[str, str]) -> None:
     try:
         _write_server_properties(files, environment)
     except MissingControllerListener as error:
-        raise CannotSetUp(f"{error} Set these variables:\n\n{_as_variables(error.settings)}") from error
+        raise CannotSetUp(f"{error}\n\n{_as_variables(error.settings)}") from error
     except ConfigException as error:
         raise CannotSetUp(error.sentence) from error
     except (OSError, ValueError) as error:
@@ -246,15 +246,16 @@ def _warn_about_missing_replicas(config: NodeConfig) -> None:
     if "broker" in config.roles and is_only_voter and "offsets.topic.replication.factor" in unset:
         click.echo(
             "WARNING: Consumer groups and transactions will need three brokers. "
-            f"If this is the only broker, set these variables:\n\n{_as_variables(unset)}\n"
+            f"If this is the only broker, give their topics one replica.\n\n{_as_variables(unset)}\n"
         )
 
 
 def _write_server_properties(files: PropertiesFiles, environment: Mapping[str, str]) -> None:
-    """Write the configuration file. Variables override the mounted file. Raises OSError, ValueError.
+    """Write the configuration file. Variables override the mounted file.
 
     The defaults are used unless `process.roles` is set, which every node needs. A container that sets only
     KAFKA_LOG_RETENTION_HOURS, for example, therefore has the defaults for all other settings.
+    Raises CannotSetUp, ConfigException, OSError, ValueError.
     """
     mounted = files.mounted.read_bytes() + b"\n" if files.mounted.exists() else b""
     content = mounted + environment_lines(environment)
@@ -264,8 +265,11 @@ def _write_server_properties(files: PropertiesFiles, environment: Mapping[str, s
         defaults = files.defaults.read_bytes() + b"\n"
         fitted = controller_settings(parse_properties(defaults), given)
         content += "".join(f"{key}={value}\n" for key, value in fitted.items()).encode()
-    if not given.keys() & {"log.dirs", "log.dir"} and not os.access(_TMP, os.W_OK):
-        defaults += f"log.dirs={_DATA}\n".encode()
+    if not given.keys() & {"log.dirs", "log.dir"}:
+        if not os.access(_TMP, os.W_OK):
+            defaults += f"log.dirs={_DATA}\n".encode()
+        elif advice := unused_data_advice():  # Confluent's and Bitnami's images use their volume by default
+            raise CannotSetUp(advice)
     files.config.write_bytes(_WAIT_FOR_CONTROLLERS + defaults + content)
 
 

@@ -52,6 +52,15 @@ apache with a quorum, but without roles and the controller's listener:
     KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kafka:9092
     KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka:9093
 
+apache without roles, whose address comes from a config provider:
+  serves: [kafka:9092]
+  environment:
+    KAFKA_CONFIG_PROVIDERS: env
+    KAFKA_CONFIG_PROVIDERS_ENV_CLASS: org.apache.kafka.common.config.provider.EnvVarConfigProvider
+    KAFKA_LISTENERS: PLAINTEXT://:9092,CONTROLLER://:9093
+    KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://${env:SERVICE}:9092
+    SERVICE: kafka
+
 confluent with KRaft:
   serves: [broker:19092]
   environment:
@@ -119,6 +128,12 @@ ZooKeeper and a host name instead of listeners:
     KAFKA_BROKER_ID: "-1"
     KAFKA_CREATE_TOPICS: admissions:1:1
 
+ZooKeeper and a command that finds the host name:
+  exits: Ottla does not run HOSTNAME_COMMAND
+  environment:
+    KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
+    HOSTNAME_COMMAND: hostname -i
+
 bitnami with KRaft:
   serves: [kafka:9092]
   pastes: true
@@ -151,6 +166,24 @@ bitnami with a dynamic quorum:
     KAFKA_CFG_NODE_ID: "0"
     KAFKA_CFG_PROCESS_ROLES: controller,broker
     KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: kafka:9093
+
+bitnami without voters, on all interfaces:
+  serves: [kafka:9092]
+  pastes: true
+  environment:
+    KAFKA_CFG_NODE_ID: "0"
+    KAFKA_CFG_PROCESS_ROLES: controller,broker
+    KAFKA_CFG_LISTENERS: PLAINTEXT://0.0.0.0:9092,CONTROLLER://0.0.0.0:9093
+    KAFKA_CFG_ADVERTISED_LISTENERS: PLAINTEXT://kafka:9092
+
+bitnami with ZooKeeper and its default listener between brokers:
+  serves: [localhost:9093]
+  pastes: true
+  environment:
+    KAFKA_CFG_ZOOKEEPER_CONNECT: zookeeper:2181
+    KAFKA_CFG_LISTENERS: CLIENT://:9093,INTERNAL://:9092
+    KAFKA_CFG_ADVERTISED_LISTENERS: CLIENT://localhost:9093,INTERNAL://kafka:9092
+    KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:PLAINTEXT,CLIENT:PLAINTEXT
 
 bitnami with only an advertised name:
   serves: [broker:9092]

@@ -80,9 +80,12 @@ def isolated_container(directory: Path, variables: Mapping[str, str]) -> Iterato
 
 
 def pasted_lines(output: str) -> dict[str, str]:
-    """Return the variables that an output offers for a compose file."""
-    found = yaml.safe_load("\n".join(re.findall(r"^      \S.*", output, re.MULTILINE))) or {}
-    return dict(line.split("=", 1) for line in found) if isinstance(found, list) else found
+    """Return the variables that an output offers, as a mapping and as a list, for a compose file."""
+    as_mapping = yaml.safe_load("\n".join(re.findall(r"^      \w.*", output, re.MULTILINE))) or {}
+    as_list = yaml.safe_load("\n".join(re.findall(r"^      - .*", output, re.MULTILINE))) or []
+    variables = dict(line.split("=", 1) for line in as_list)
+    assert variables == as_mapping
+    return variables
 
 
 def following_the_advice(output: str, variables: Mapping[str, str]) -> dict[str, str]:

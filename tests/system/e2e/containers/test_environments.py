@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
+from ottla.cli.toolkit.migration.advice import migration_advice
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_for_output
 from tests.system.e2e.containers.isolated import (
@@ -74,6 +75,51 @@ def test_the_data_of_zookeepers_broker_stays_beside_the_new_data(tmp_path: Path)
         container.serve_a_producer_and_a_group(["localhost:9092"])
     assert (tmp_path / "volume/kraft/meta.properties").exists()
     assert (tmp_path / "volume/meta.properties").read_text() == old
+
+
+def test_a_node_does_not_start_empty_beside_the_data_on_its_volume(tmp_path: Path) -> None:
+    (tmp_path / "volume").mkdir()
+    cluster_id = "MkU3OEVBNTcwNTJENDM2Qg"
+    (tmp_path / "volume/meta.properties").write_text(f"version=1\nnode.id=1\ncluster.id={cluster_id}\n")
+    invalid = {"KAFKA_LOG_RETENTION_HOURS": "invalid"}  # so that a failure writes nothing to /tmp
+    variables = CASES["apache combined node"]["environment"] | invalid
+    assert after_one_paste(tmp_path, variables) == variables | VOLUME | {"CLUSTER_ID": cluster_id}
+
+
+def test_a_directory_without_a_volume_is_replaced_because_only_root_may_create_it(tmp_path: Path) -> None:
+    variables = CASES["confluent with ZooKeeper"]["environment"] | {"KAFKA_LOG_DIRS": "/no-volume/logs"}
+    assert after_one_paste(tmp_path, variables).items() >= VOLUME.items()
+
+
+def test_a_node_with_a_login_and_a_quorum_gets_a_controller_with_a_login(tmp_path: Path) -> None:
+    variables = {
+        "KAFKA_ADVERTISED_LISTENERS": "SASL_PLAINTEXT://kafka:9092",
+        "KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL": "PLAIN",
+        "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@kafka:9093",
+    }
+    pasted = after_one_paste(tmp_path, variables)
+    assert "CONTROLLER:SASL_PLAINTEXT" in pasted["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"]
+    assert pasted["KAFKA_SASL_MECHANISM_CONTROLLER_PROTOCOL"] == "PLAIN"
+
+
+def test_a_controller_of_a_static_quorum_loses_the_advertised_listener_that_the_image_refuses(
+    tmp_path: Path,
+) -> None:
+    variables = CASES["bitnami with KRaft"]["environment"] | {
+        "KAFKA_CFG_PROCESS_ROLES": "controller",
+        "KAFKA_CFG_LISTENERS": "CONTROLLER://:9093",
+        "KAFKA_CFG_ADVERTISED_LISTENERS": "CONTROLLER://kafka:9093",
+    }
+    assert "KAFKA_ADVERTISED_LISTENERS" not in after_one_paste(tmp_path, variables)
+
+
+def test_a_properties_file_of_the_old_image_prevents_a_paste_because_it_may_set_up_logins(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (file := tmp_path / "server.properties").write_text("listeners=SASL_SSL://:9092")
+    monkeypatch.setattr("ottla.cli.toolkit.migration.advice._OLD_PROPERTIES_FILES", [str(file)])
+    advice = migration_advice(CASES["bitnami with KRaft"]["environment"], mounted={})
+    assert (pasted_lines(advice), "/mnt/shared/config" in advice) == ({}, True)
 
 
 def test_a_node_with_roles_is_warned_of_the_variables_that_have_no_effect(tmp_path: Path) -> None:

@@ -1,11 +1,12 @@
 """The text for a container that has the variables of Bitnami's image, or of a broker with ZooKeeper."""
 
 import json
+import os
 import textwrap
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Final
 
-from ottla.cli.toolkit.migration.data import find_data
+from ottla.cli.toolkit.migration.data import Data, find_data
 from ottla.cli.toolkit.migration.settings import (
     SEVERAL_BROKERS,
     TRANSLATED,
@@ -19,6 +20,12 @@ from ottla.server.node.configuration.files import variable_name, variable_names
 _BITNAMI_PREFIX: Final = "cfg."
 """The start of the setting that a variable KAFKA_CFG_* names in Ottla's image."""
 _BITNAMI_CLUSTER_ID: Final = "kraft.cluster.id"
+_OLD_PROPERTIES_FILES: Final = (
+    "/bitnami/kafka/config/server.properties",
+    "/opt/bitnami/kafka/config/server.properties",
+    "/opt/kafka/config/server.properties",
+)
+"""Where users mount their settings for Bitnami's and Wurstmeister's images."""
 _BITNAMI: Final = "This container has variables of Bitnami's image, KAFKA_CFG_*, which Ottla does not read."
 _ZOOKEEPER: Final = (
     "This container is set up for ZooKeeper, which Ottla, like Apache Kafka 4, does not use. "
@@ -26,61 +33,119 @@ _ZOOKEEPER: Final = (
 )
 
 
+class _OldContainer:
+    """The configuration of a container that is set up for another image."""
+
+    def __init__(self, environment: Mapping[str, str], mounted: Mapping[str, str]) -> None:
+        self.environment = environment
+        names = variable_names(environment)
+        bitnami_names = {
+            key.removeprefix(_BITNAMI_PREFIX): name
+            for key, name in names.items()
+            if key.startswith(_BITNAMI_PREFIX)
+        }
+        self.names = {key: name for key, name in names.items() if not key.startswith(_BITNAMI_PREFIX)}
+        """The variable of each setting. KAFKA_CFG_* takes precedence over KAFKA_*."""
+        self.names |= bitnami_names
+        given = {key: environment[name].strip() for key, name in self.names.items()}
+        self.settings = {key: value for key, value in {**mounted, **given}.items() if value}
+        self.is_bitnami = bool(bitnami_names)
+        self.has_zookeeper = "zookeeper.connect" in self.settings
+
+    def translate(self) -> dict[str, str]:
+        """Return the settings for Ottla's image. Raises Untranslatable."""
+        if path := next(filter(os.path.exists, _OLD_PROPERTIES_FILES), None):
+            raise Untranslatable(
+                f"Ottla does not read {path}, which may set up TLS or logins. "
+                "Mount that file into /mnt/shared/config instead."
+            )
+        if self.environment.get("HOSTNAME_COMMAND"):
+            raise Untranslatable(
+                "Ottla does not run HOSTNAME_COMMAND. Remove it, and put the host name that clients use "
+                "into KAFKA_ADVERTISED_LISTENERS."
+            )
+        return kraft_settings(self.settings, is_bitnami=self.is_bitnami)
+
+    def log_dirs(self) -> list[str]:
+        text = self.settings.get("log.dirs") or self.settings.get("log.dir", "")
+        return [path.strip() for path in text.split(",") if path.strip()]
+
+    def valid_variables(self, new: Mapping[str, str]) -> dict[str, str]:
+        """Return the variables that already set a new setting to its value, by setting."""
+        variables = variable_names(self.environment).items()
+        return {key: name for key, name in variables if new.get(key) == self.environment[name].strip()}
+
+    def variables_without_equivalent(self) -> list[str]:
+        replaced = (*TRANSLATED, _BITNAMI_CLUSTER_ID)
+        return sorted(
+            name
+            for key, name in self.names.items()
+            if key not in replaced and not has_equivalent(key, self.environment[name].strip())
+        )
+
+
 def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str]) -> str:
     """Return which variables to remove and to add, or why there is no translation. It has no secret.
 
     `mounted` has the settings of the user's properties file.
     """
-    variables = variable_names(environment)
-    own = {key: name for key, name in variables.items() if not key.startswith(_BITNAMI_PREFIX)}
-    of_bitnami = {key.removeprefix(_BITNAMI_PREFIX): variables[key] for key in variables if key not in own}
-    given = {key: environment[name].strip() for key, name in (own | of_bitnami).items()}
-    old = {key: value for key, value in {**mounted, **given}.items() if value}
-    has_zookeeper = "zookeeper.connect" in old
-    paragraphs = [_BITNAMI] * bool(of_bitnami) + [_ZOOKEEPER] * has_zookeeper
+    old = _OldContainer(environment, mounted)
+    causes = []
+    if old.is_bitnami:
+        causes.append(_BITNAMI)
+    if old.has_zookeeper:
+        causes.append(_ZOOKEEPER)
     try:
-        new = kraft_settings(old, is_bitnami=bool(of_bitnami))
+        new = old.translate()
     except Untranslatable as reason:
-        return _wrapped(*paragraphs, f"Ottla can't translate this broker's variables. {reason}")
-    data = find_data(_words(old.get("log.dirs") or old.get("log.dir", "")))
-    new |= {"log.dirs": ",".join(data.log_dirs)} if data.log_dirs else {}
+        return _wrapped(*causes, f"Ottla can't translate this broker's variables. {reason}")
+    data = find_data(old.log_dirs())
+    if data.log_dirs:
+        new["log.dirs"] = ",".join(data.log_dirs)
 
-    kept = {key for key, name in own.items() if new.get(key) == environment[name].strip()}
-    changed = {key: value for key, value in new.items() if key not in kept and mounted.get(key) != value}
-    added = {variable_name(key): value for key, value in sorted(changed.items()) if not is_secret(key)}
-    cluster_id = data.cluster_id or old.get(_BITNAMI_CLUSTER_ID)
+    valid = old.valid_variables(new)
+    missing = {key: value for key, value in new.items() if key not in valid and mounted.get(key) != value}
+    added = {variable_name(key): value for key, value in sorted(missing.items()) if not is_secret(key)}
+    cluster_id = data.cluster_id or old.settings.get(_BITNAMI_CLUSTER_ID)
     if cluster_id and cluster_id != environment.get("CLUSTER_ID"):
-        added = {"CLUSTER_ID": cluster_id, **added}
-    lost = [
-        name
-        for key, name in (own | of_bitnami).items()
-        if key not in (*TRANSLATED, _BITNAMI_CLUSTER_ID) and not has_equivalent(key, given[key])
-    ]
-    removed = [name for key, name in variables.items() if key not in kept]
-    notes = [f"Remove these variables: {', '.join(sorted(removed))}"]
-    notes += [f"Of these, the following have no equivalent: {', '.join(sorted(lost))}"] * bool(lost)
-    for key in filter(is_secret, changed):
-        notes.append(f"Give the value of {of_bitnami.get(key) or own[key]} to {variable_name(key)}.")
-    if has_zookeeper:
-        notes.append(f"The new variables are for a single broker. {SEVERAL_BROKERS}")
-    if data.owner is not None:
-        notes.append(f'The volume belongs to another user, so give the service `user: "{data.owner}"`.')
-    # Bitnami's examples write the environment as a list, and Confluent's as a mapping.
-    lines = compose_lines(added, is_list=bool(of_bitnami))
-    return f"{_wrapped(*paragraphs, *notes, 'Add these variables to its environment:')}\n\n{lines}"
+        added["CLUSTER_ID"] = cluster_id
+
+    removed = set(variable_names(environment).values()) - set(valid.values())
+    steps = [f"Remove these variables: {', '.join(sorted(removed))}"]
+    if lost := old.variables_without_equivalent():
+        steps.append(f"Of these, the following have no equivalent: {', '.join(lost)}")
+    secrets = filter(is_secret, missing)
+    steps.extend(f"Give the value of {old.names[key]} to {variable_name(key)}." for key in secrets)
+    if old.has_zookeeper:
+        steps.append(f"The new variables are for a single broker. {SEVERAL_BROKERS}")
+    return f"{_wrapped(*causes, *steps, *_owner_advice(data))}\n\n{compose_lines(added)}"
 
 
-def compose_lines(variables: Mapping[str, str], *, is_list: bool = False) -> str:
-    """Return variables as the lines of a service's `environment` in a compose file."""
-    lines = (
-        f"- {json.dumps(f'{name}={value}')}" if is_list else f"{name}: {json.dumps(value)}"
-        for name, value in variables.items()
+def unused_data_advice() -> str | None:
+    """Return how to use the data of a KRaft node on one of the usual volumes, or None if there is none."""
+    data = find_data([])
+    if data.cluster_id is None:
+        return None
+    [directory] = data.log_dirs
+    cause = f"{directory} has the data of a cluster, but without KAFKA_LOG_DIRS the node would start empty."
+    added = {"KAFKA_LOG_DIRS": directory, "CLUSTER_ID": data.cluster_id}
+    return f"{_wrapped(cause, *_owner_advice(data))}\n\n{compose_lines(added)}"
+
+
+def compose_lines(variables: Mapping[str, str]) -> str:
+    """Return variables to paste, in both forms that `environment` can have in a compose file."""
+    escaped = {name: value.replace("$", "$$") for name, value in variables.items()}
+    mapping = "\n".join(f"      {name}: {json.dumps(value)}" for name, value in escaped.items())
+    items = "\n".join(f"      - {json.dumps(f'{name}={value}')}" for name, value in escaped.items())
+    return (
+        f"Set these variables in the service's environment:\n\n{mapping}\n\n"
+        f"If that environment is a list, paste these lines instead:\n\n{items}"
     )
-    return "\n".join(" " * 6 + line.replace("$", "$$") for line in lines)
 
 
-def _words(text: str) -> list[str]:
-    return [word.strip() for word in text.split(",") if word.strip()]
+def _owner_advice(data: Data) -> Iterator[str]:
+    if data.owner is not None:
+        yield f'The volume belongs to another user, so give the service `user: "{data.owner}"`.'
 
 
 def _wrapped(*paragraphs: str) -> str:

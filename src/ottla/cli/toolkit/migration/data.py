@@ -30,12 +30,14 @@ class Data(NamedTuple):
 
 
 def find_data(log_dirs: Sequence[str]) -> Data:
-    """Return the data of the configured directories, or by default that of the first usual volume.
+    """Return the data of the configured directories. If they have no volume, use the first usual one.
 
     KRaft can't use a directory with ZooKeeper's data. That data stays as it is, beside a new directory.
     """
     usual = [directory for directory in _USUAL_DIRECTORIES if volume_of(Path(directory))]
-    directories = [_usable(Path(directory)) for directory in log_dirs or usual[:1]]
+    if usual and not any(volume_of(Path(directory)) for directory in log_dirs):
+        log_dirs = usual[:1]
+    directories = [_usable(Path(directory)) for directory in log_dirs]
     ids = (meta.cluster_id for meta in map(_meta_properties, directories) if meta is not None)
     existing = map(_nearest_existing, filter(volume_of, directories))
     owners = (path.stat().st_uid for path in existing if not os.access(path, os.W_OK))

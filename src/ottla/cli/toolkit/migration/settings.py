@@ -15,7 +15,7 @@ from ottla.server.config.synonyms import without_listener
 from ottla.server.node.configuration.files import variable_name
 from ottla.server.node.configuration.node_config import node_config
 from ottla.server.node.configuration.support import check_node_supported
-from ottla.server.node.first_start.lone_controller import listener_settings
+from ottla.server.node.first_start.lone_controller import listener_settings, local_address
 from ottla.server.node.first_start.quick_start import ONE_REPLICA
 
 SEVERAL_BROKERS: Final = (
@@ -72,6 +72,10 @@ def kraft_settings(old: Mapping[str, str], *, is_bitnami: bool) -> dict[str, str
         if "broker" in new["process.roles"]:
             new = ONE_REPLICA | new  # Kafka's default of three replicas would need three brokers
         _check_plaintext(new)
+        if is_bitnami:
+            new = _bitnami_inter_broker(new) | new
+        if new["process.roles"] == "controller" and _BOOTSTRAP_SERVERS not in new:
+            new.pop("advertised.listeners", None)  # the image refuses it, and the voters have the address
         check_node_supported(node_config(new))
     except ConfigException as error:
         raise Untranslatable(f"Its settings would not work under their new names: {error.sentence}") from None
@@ -91,6 +95,14 @@ def _client_listeners(old: Mapping[str, str], *, is_bitnami: bool) -> dict[str, 
         return {"listeners": re.sub("://[^:]*:", "://:", old["advertised.listeners"])}
     controller = f",{_CONTROLLER}://:9093" if "controller" in old.get("process.roles", "") else ""
     return found | {"listeners": f"PLAINTEXT://:{port}{controller}"}
+
+
+def _bitnami_inter_broker(settings: Mapping[str, str]) -> dict[str, str]:
+    """Return Bitnami's default for the listener between brokers, if the node has that listener."""
+    has_listener = "INTERNAL" in read_listeners(BrokerValues(settings)).names
+    if has_listener and "security.inter.broker.protocol" not in settings:
+        return {"inter.broker.listener.name": "INTERNAL"}
+    return {}
 
 
 def _single_node(settings: Mapping[str, str]) -> dict[str, str]:
@@ -122,7 +134,7 @@ def _quorum(settings: Mapping[str, str]) -> dict[str, str]:
     if len(servers) > 1:
         return found | {"controller.quorum.auto.join.enable": "true"}
     controllers = read_listeners(BrokerValues({**settings, **found})).controllers
-    addresses = servers or [f"{listener.host or 'localhost'}:{listener.port}" for listener in controllers]
+    addresses = servers or [local_address(listener) for listener in controllers]
     return found | {_VOTERS: f"{settings['node.id']}@{addresses[0]}"} if addresses else found
 
 
