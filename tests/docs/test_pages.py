@@ -24,7 +24,7 @@ RUN_PAGES = [
     "README.md",
     "docs/index.md",
     "docs/quickstart.md",
-    "docs/operations/listeners.md",
+    "docs/clients/connecting.md",
     "docs/operations/scaling.md",
     "docs/operations/gitops.md",
     "docs/operations/topics-and-groups.md",
