@@ -47,7 +47,7 @@ nightly: export OTTLA_EFFORT = $(EFFORT)
 nightly: export OTTLA_ENGINE = $(ENGINE)
 nightly: export OTTLA_KUBERNETES = $(KUBERNETES)
 nightly: export OTTLA_IMAGES = $(if $(ENGINE)$(KUBERNETES),$(or $(IMAGES),of unknown origin))
-nightly: $(VENV)/integration $(VENV)/release compiled $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS)
+nightly: $(VENV)/integration $(VENV)/release compiled $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS) build/peers/nestjs/complete
 ifdef ARGS
 	$(RUN) $(PYTEST) --slow $(ARGS)
 else
@@ -199,11 +199,16 @@ build/kafka/%/complete: tools/kafka/pom.xml
 	    && touch $@; \
 	else echo "Maven or Java is missing: tests with Apache Kafka are skipped"; fi
 
-# The Java programs that connectors are compared with.
+# Other Java programs that tests run.
 build/peers/%/complete: tools/peers/%/pom.xml
 	@if command -v mvn >/dev/null 2>&1 && command -v java >/dev/null 2>&1; then \
 	  rm -rf $(@D) && echo "Downloading $(@D) …" && mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory="$(CURDIR)/$(@D)" && touch $@; \
 	else echo "Maven or Java is missing: tests with $* are skipped"; fi
+
+build/peers/nestjs/complete: tools/peers/nestjs/package-lock.json
+	@if command -v npm >/dev/null 2>&1; then \
+	  rm -rf $(@D) && mkdir -p $(@D) && cp -R $(<D)/. $(@D) && (cd $(@D) && npm ci --silent) && touch $@; \
+	else echo "npm is missing: tests with NestJS are skipped"; fi
 
 # The test driver of Kafka Streams, to compare topologies with.
 build/kafka/streams-test-utils/complete: $(KAFKA)/complete
