@@ -12,6 +12,7 @@ import pytest
 from tests.docs.deployment import shell
 from tests.docs.page import Block, blocks
 from tests.docs.page_runner import PageRunner
+from tests.docs.test_connecting import ON_THE_BRIDGE, ROUND_TRIP
 from tests.support.oracle.apache_kafka import KAFKA_LIB
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import FRAMEWORKS, ROOT
@@ -19,7 +20,9 @@ from tests.support.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.alone, pytest.mark.needs("docker")]
 
+README = list(blocks(ROOT / "README.md"))
 IMAGE_PAGE = list(blocks(ROOT / "docs/operations/image.md"))
+IMAGE_SOURCES = "PYTHONPATH=/opt/kafka/src"
 IN_JAVA = """
 import java.util.Map;
 import org.apache.kafka.clients.admin.Admin;
@@ -186,8 +189,37 @@ def test_the_compose_commands_work_when_pasted_although_two_brokers_start_late(c
     late = "{command: [sh, -c, 'sleep 25; exec /etc/kafka/docker/run']}"
     (composed / "compose.override.yaml").write_text(f"services: {{broker-2: {late}, broker-3: {late}}}")
     runner = PageRunner(composed, lambda text: text, timeout_s=600)
-    run_docker_blocks(blocks(ROOT / "docs/operations/starting.md"), runner)
+    run_docker_blocks([*README, *blocks(ROOT / "docs/operations/starting.md")], runner)
     wait_until(lambda: run("docker-compose", "ps", within=composed).count("(healthy)"), equals=6)
+
+
+@pytest.mark.needs("docker-compose")
+@pytest.mark.usefixtures("image")
+def test_a_service_of_another_compose_file_joins_the_cluster(composed: Path) -> None:
+    [text] = [block.text for block in README if block.language == "yaml"]
+    (project := composed / f"own-service-{os.getpid()}").mkdir()
+    text = text.replace("ottla_default", f"{composed.name}_default").replace("build: .", "image: ottla")
+    (project / "compose.yaml").write_text(text)
+    run("docker-compose", "up", "-d", within=composed)
+    program = ROUND_TRIP.format("$KAFKA_BOOTSTRAP_SERVERS")
+    command = ("sh", "-c", f"{IMAGE_SOURCES} python3 <<END{program}END")
+    try:
+        assert "bed 7" in run("docker-compose", "run", "--rm", "-T", "app", *command, within=project)
+    finally:
+        run("docker-compose", "down", within=project)
+
+
+@pytest.mark.usefixtures("image")
+def test_a_container_connects_to_a_node_in_the_network_of_the_host() -> None:
+    bridge = run("docker", "network", "inspect", "bridge", "--format={{(index .IPAM.Config 0).Gateway}}")
+    local_port, bridge_port = free_ports(2)
+    address = f"{bridge.strip()}:{bridge_port}"
+    start = ON_THE_BRIDGE.replace("bin/ottla start", f"ottla start --temporary --port {local_port}")
+    start = start.replace("localhost:9092", f"localhost:{local_port}").replace("172.17.0.1:9094", address)
+    with container("--network=host", "ottla", "sh", "-c", start) as name:
+        wait_until(lambda: "is ready" in shell(f"docker logs {name} 2>&1", ROOT), interval_s=1)
+        client = ("docker", "run", "--rm", f"--env={IMAGE_SOURCES}", "ottla")
+        assert "bed 7" in run(*client, "python3", "-c", ROUND_TRIP.format(address))
 
 
 @pytest.mark.needs("docker-compose")

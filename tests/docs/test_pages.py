@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -116,7 +117,8 @@ def test_all_commands_of_the_documentation_are_tested() -> None:
             block.language not in LANGUAGES_NOT_RUN and block.note != "takes long" for block in blocks(page)
         )
     }
-    assert pages_with_commands == {*RUN_PAGES, *TRANSLATED.values(), *RUN_BY_OTHER_TESTS, *WITH_FRAGMENTS}
+    originals = pages_with_commands - set(TRANSLATED.values())
+    assert originals == {*RUN_PAGES, *RUN_BY_OTHER_TESTS, *WITH_FRAGMENTS}
 
 
 def test_commands_inside_sentences_can_be_copied() -> None:
@@ -134,8 +136,13 @@ def test_a_translated_page_has_the_same_blocks(page: str) -> None:
     assert commands(TRANSLATED[page]) == commands(page)
 
 
-def test_the_docker_commands_of_the_readme_are_those_of_a_tested_page() -> None:
-    def with_docker(name: str) -> set[str]:
-        return {block.text for block in blocks(ROOT / name) if block.note == "needs docker"}
-
-    assert set() < with_docker("README.md") <= with_docker("docs/operations/starting.md")
+@pytest.mark.slow
+def test_the_walk_through_of_the_readme_works_without_docker(tmp_path: Path) -> None:
+    readme = ROOT / "README.md"
+    [start] = re.findall("Without Docker, run `(.*?)`", readme.read_text())
+    [in_containers] = [block for block in blocks(readme) if block.note == "needs docker"]
+    tools = re.sub(r"broker-1:\S+", "localhost:9192", in_containers.text.partition("\n\n")[2])
+    with closing(PageRunner(checkout(tmp_path), with_free_ports())) as runner:
+        runner.run_block(Block(0, "sh", f"{start}\n", "stays open"))
+        runner.run_block(Block(0, "", "3 nodes are ready: Kafka clients connect to localhost:9192…\n", ""))
+        runner.run_block(in_containers._replace(text=f"$ cd bin\n{tools}"))
