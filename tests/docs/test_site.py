@@ -5,18 +5,22 @@ import shutil
 import subprocess
 import sys
 import tomllib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from itertools import groupby
 from pathlib import Path
 from threading import Thread
 from typing import Any
+from urllib.parse import unquote
 
 import pytest
 from playwright.sync_api import Page, expect
 from tools.docs.diagrams import PICTURES, sources
+from tools.docs.pages import pages as generated_pages
 
 from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
 from tests.system.console.browser import WIDTHS, chromium, new_page
 
 PROJECT = tomllib.loads((ROOT / "zensical.toml").read_text(encoding="utf-8"))["project"]
@@ -52,6 +56,42 @@ TERMS_BY_PAGE = {
     "streams/event-time": ["watermark", "late records"],
     "streams/interactive-queries": ["interactive queries"],
 }
+TASKS = "operations/topics-and-groups"
+ANSWERS = {
+    "": {
+        "reset offsets": f"{TASKS}#reset-offsets-to-replay-messages-or-skip-them",
+        "replay messages": f"{TASKS}#reset-offsets-to-replay-messages-or-skip-them",
+        "create a topic": f"{TASKS}#create-a-topic",
+        "delete a topic": f"{TASKS}#delete-a-topic",
+        "list topics": f"{TASKS}#list-topics-and-describe-a-topic",
+        "change retention": f"{TASKS}#change-the-retention",
+        "add partitions": f"{TASKS}#add-partitions",
+        "purge a topic": f"{TASKS}#empty-purge-a-topic",
+        "read messages": f"{TASKS}#read-messages-or-search-them",
+        "send a message": f"{TASKS}#send-a-message",
+        "delete a consumer group": f"{TASKS}#delete-a-consumer-group",
+        "message too large": "troubleshooting#message-too-large",
+        "connection refused": "troubleshooting#connection-refused",
+        "duplicate messages": "troubleshooting#duplicate-messages",
+        "connect from another container": "clients/connecting#connect-from-another-container",
+        "connect from another machine": "clients/connecting#connect-from-another-machine",
+        "advertised listeners": "clients/connecting#advertised-listeners",
+        "Spring Boot": "clients/connecting#spring-boot",
+        "NestJS": "clients/connecting#nestjs",
+        "FastAPI": "clients/connecting#fastapi",
+        "disk full": "server/log#full-disks",
+        "change replication factor": "operations/scaling#change-the-replication-factor",
+    },
+    "es/": {
+        "restablecer offsets": f"es/{TASKS}#restablecer-offsets-para-releer-u-omitir-mensajes",
+        "crear un topic": f"es/{TASKS}#crear-un-topic",
+        "mensaje demasiado grande": "es/troubleshooting#mensaje-demasiado-grande",
+        "conectar desde un contenedor": "es/clients/connecting#conectar-desde-otro-contenedor",
+        "Spring Boot": "es/clients/connecting#spring-boot",
+    },
+}
+"""For the home page of each language: queries, and the section that answers each."""
+RESULTS = "ol a[href*='?h=']"
 
 
 @pytest.fixture(scope="module")
@@ -150,22 +190,74 @@ def test_the_language_switch_leads_to_the_same_page_or_else_to_the_home_page(
     expect(page).to_have_url(f"{address}es/")
 
 
+def open_search(page: Page, url: str) -> Callable[[str], list[str]]:
+    """Return a function that searches, and returns the addresses of the results within the site."""
+    page.goto(url, wait_until="networkidle")
+    page.locator(".md-search__button").click()
+    field, results = page.get_by_role("combobox"), page.locator(RESULTS)
+
+    def search(query: str) -> list[str]:
+        field.fill("")
+        expect(results).to_have_count(0)
+        field.fill(query)
+        expect(results.first, f"No result for {query!r}").to_be_visible()
+        return shown_results(page)
+
+    return search
+
+
+def shown_results(page: Page) -> list[str]:
+    links = page.locator(RESULTS).evaluate_all("links => links.map(link => link.pathname + link.hash)")
+    return [unquote(link).strip("/").replace("/#", "#") for link in links]
+
+
 @pytest.mark.slow
 @pytest.mark.needs("chromium")
 def test_a_search_for_a_standard_term_shows_its_page_among_the_first_three_results(
     address: str, page: Page
 ) -> None:
-    page.goto(address, wait_until="networkidle")
-    page.locator(".md-search__button").click()
-    field, results = page.get_by_role("combobox"), page.locator("ol a[href*='?h=']")
+    search = open_search(page, address)
     missed = {}
     for name, terms in TERMS_BY_PAGE.items():
         for term in terms:
-            field.fill("")
-            expect(results).to_have_count(0)
-            field.fill(term)
-            expect(results.first).to_be_visible()
-            found = [link.evaluate("link => link.pathname").strip("/") for link in results.all()[:3]]
+            found = [result.partition("#")[0] for result in search(term)[:3]]
             if name not in found:
                 missed[term] = found
     assert not missed, str(missed)
+
+
+@pytest.mark.slow
+@pytest.mark.needs("chromium")
+@pytest.mark.parametrize("home", ANSWERS)
+def test_a_search_for_an_everyday_task_shows_its_answer_first(home: str, address: str, page: Page) -> None:
+    search = open_search(page, address + home)
+    assert {query: search(query)[0] for query in ANSWERS[home]} == ANSWERS[home]
+
+
+@pytest.mark.slow
+@pytest.mark.needs("chromium")
+@pytest.mark.parametrize(
+    ("home", "order"),
+    [("", ["English", "reference", "Spanish"]), ("es/", ["Spanish", "English", "reference"])],
+)
+def test_a_search_shows_references_and_the_other_language_last(
+    home: str, order: list[str], address: str, page: Page
+) -> None:
+    def kind(result: str) -> str:
+        if result.partition("#")[0] in PROJECT["extra"]["references"]:
+            return "reference"
+        return "Spanish" if result.startswith("es/") else "English"
+
+    def kinds_after_scrolling() -> list[str]:
+        page.locator(RESULTS).last.scroll_into_view_if_needed()
+        return [name for name, _ in groupby(map(kind, shown_results(page)))]
+
+    open_search(page, address + home)("tombstone")
+    wait_until(kinds_after_scrolling, equals=order, interval_s=0.2, timeout_s=20)
+    results = shown_results(page)
+    assert len(set(results)) == len(results) > 10, "More results load, and none is repeated."
+
+
+@pytest.mark.slow
+def test_the_search_knows_all_generated_pages() -> None:
+    assert {ROOT / f"docs/{name}.md" for name in PROJECT["extra"]["references"]} == set(generated_pages())
