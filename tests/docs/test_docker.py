@@ -155,7 +155,7 @@ def test_the_commands_of_the_image_page_build_and_start_the_image() -> None:
     name = f"ottla-docs-{os.getpid()}"
 
     def with_unique_name_and_port(text: str) -> str:
-        return re.sub(r"(--name|exec) kafka ", rf"\1 {name} ", text).replace("-p 9092:9092", "-p 9092")
+        return re.sub(r"(--name|exec) kafka ", rf"\1 {name} ", text).replace(":9092:9092", "::9092")
 
     try:
         run_docker_blocks(IMAGE_PAGE, PageRunner(ROOT, with_unique_name_and_port, timeout_s=600))
