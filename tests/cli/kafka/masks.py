@@ -51,6 +51,7 @@ _ALWAYS = (
 )
 _MASKS = (
     (re.compile(r"\b20\d\d-\d\d-\d\d \d\d:\d\d:\d\d[,:]\d{3}"), "TIME"),
+    (re.compile(r"^20\d\d, 20\d\d,", re.MULTILINE), "YEAR, YEAR,"),
     (re.compile(r"\b\d+ ms ago *"), "N ms ago"),
     # Speeds and latencies.
     (re.compile(r"\b\d+(\.\d+)?(?= (records/sec|MB/sec|ms)\b)"), "N"),
