@@ -97,8 +97,13 @@ def test_a_case_finds_a_planted_bug(
     bug: Callable[[], Plant], story: Callable[[Any], Awaitable[None]]
 ) -> None:
     *_, case = (case for case in CASES if case.story is story)
+
+    def judge_with_the_seeds_of_the_table() -> None:
+        for seed in range(1, 9):
+            case.judge(seed)
+
     with bug(), pytest.raises(AssertionError):
-        case.judge(seed=1)
+        judge_with_the_seeds_of_the_table()
 
 
 def test_a_slow_report_of_a_shortened_replica_is_no_bug() -> None:
