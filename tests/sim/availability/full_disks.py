@@ -133,6 +133,7 @@ async def _produce(cluster: BusyCluster, producer_id: int, *, sequence: int, epo
     batch = build_batch([record], producer_id=producer_id, producer_epoch=epoch, base_sequence=sequence)
     topic = TopicProduceData(name=_BULK.topic, partition_data=[PartitionProduceData(index=0, records=batch)])
     request = ProduceRequest(transactional_id=None, acks=-1, timeout_ms=5_000, topic_data=[topic])
+    await cluster_of(cluster.admin).refresh([])  # its first view may be older than the broker
     channel = await cluster_of(cluster.admin).channel(Node(1))
     response = await channel.request(request, version=11)
     return ErrorCode(response.responses[0].partition_responses[0].error_code)
