@@ -17,6 +17,9 @@ async def both_followers_lose_power(cluster: BusyCluster) -> None:
         follower.cut_power()
     await asyncio.sleep(15)
     seen = await cluster.observe()
+    assert "acks1-0" not in seen.paused(), seen
+    # A write to `triple-0` may have waited for the followers until its timeout, and so held up its producer.
+    seen = await cluster.observe()
     assert not {"acks1-0", "single-0", "double-0"} & seen.paused(), seen
     assert not {"acks1-0", "single-0", "double-0", "triple-0"} & seen.unreadable
 
