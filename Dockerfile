@@ -33,14 +33,15 @@ COPY deploy/docker/confluent deploy/docker/bash-config /etc/confluent/docker/
 RUN python3 -m compileall -q /opt/kafka/src \
  && ln -s /opt/kafka/bin/* /etc/kafka/production/ottla-admin /usr/bin/ \
  && for tool in /opt/kafka/bin/*.sh; do ln -s "$tool" "/usr/bin/$(basename "$tool" .sh)"; done \
- && mkdir -p /opt/bitnami/kafka /bitnami/kafka /kafka \
+ && mkdir -p /opt/bitnami/kafka \
  && ln -s /opt/kafka/bin /opt/bitnami/kafka/bin \
  && useradd --create-home --uid 1000 --shell /bin/bash appuser \
  && mkdir -p /opt/kafka/config /opt/kafka/logs /var/lib/kafka/data /etc/kafka/secrets /mnt/shared/config /files \
  && chown -R appuser:appuser /opt/kafka/config /opt/kafka/logs /mnt/shared/config \
  && chown -R appuser:root /var/lib/kafka /etc/kafka /etc/confluent \
  && chmod -R ug+w /var/lib/kafka /etc/kafka /etc/confluent \
- && chmod 1777 /var/lib/kafka /var/lib/kafka/data /files /bitnami /bitnami/kafka /kafka \
+ && chmod 1777 /var/lib/kafka /var/lib/kafka/data /files \
+ && mkdir -m 1777 /bitnami /bitnami/kafka /bitnami/kafka/data /kafka /tmp/kafka-logs /tmp/kraft-combined-logs \
  && ln -s /dev/shm /usr/tmp
 
 ENV OTTLA_CONTAINER=ottla

@@ -23,6 +23,10 @@ pytestmark = [pytest.mark.slow, pytest.mark.alone, pytest.mark.needs("docker")]
 README = list(blocks(ROOT / "README.md"))
 IMAGE_PAGE = list(blocks(ROOT / "docs/operations/image.md"))
 IMAGE_SOURCES = "PYTHONPATH=/opt/kafka/src"
+VOLUME_PATHS = (
+    *("/bitnami", "/bitnami/kafka", "/bitnami/kafka/data", "/kafka"),
+    *("/var/lib/kafka", "/var/lib/kafka/data", "/tmp/kafka-logs", "/tmp/kraft-combined-logs"),
+)
 IN_JAVA = """
 import java.util.Map;
 import org.apache.kafka.clients.admin.Admin;
@@ -104,13 +108,11 @@ def test_all_roles_start_in_any_order_as_any_user(root: str) -> None:
 
 
 @pytest.mark.usefixtures("image")
-@pytest.mark.parametrize(
-    ("variable", "warns"), [("A=b", True), ("KAFKA_LOG_DIRS=/var/lib/kafka/data", False)]
-)
-def test_a_node_warns_unless_its_data_is_on_a_volume(variable: str, warns: bool) -> None:
+@pytest.mark.parametrize("variable", ["A=b", "KAFKA_LOG_DIRS=/var/lib/kafka/data"])
+def test_a_node_without_a_named_volume_warns(variable: str) -> None:
     with container(f"--env={variable}", "ottla") as name:
         expect_healthy(name)
-        assert ("has no volume" in run("docker", "logs", name)) == warns
+        assert "has no volume" in run("docker", "logs", name)
 
 
 @pytest.mark.usefixtures("image")
@@ -139,10 +141,24 @@ def test_the_usual_health_checks_of_compose_files_work() -> None:
 
 
 @pytest.mark.usefixtures("image")
-@pytest.mark.parametrize("volume", ["/bitnami", "/bitnami/kafka"])
-def test_the_node_can_write_to_a_new_volume_at_bitnamis_path(volume: str) -> None:
-    with container(f"--volume={volume}", "--env=KAFKA_LOG_DIRS=/bitnami/kafka/data", "ottla") as name:
-        expect_healthy(name)
+@pytest.mark.parametrize("path", VOLUME_PATHS)
+def test_a_new_container_finds_the_topics_on_a_volume_at_a_usual_path(path: str) -> None:
+    volume = f"ottla-test-{os.getpid()}"
+    topics = ("kafka-topics", "--bootstrap-server=localhost:9092", "--topic=vitals")
+    try:
+        for action in ("--create", "--describe"):
+            with container(f"--volume={volume}:{path}", "ottla") as name:
+                expect_healthy(name)
+                run("docker", "exec", name, *topics, action)
+                assert "has no volume" not in run("docker", "logs", name)
+    finally:
+        run("docker", "volume", "rm", volume)
+
+
+@pytest.mark.usefixtures("image")
+def test_a_node_names_the_owner_of_a_volume_to_which_it_may_not_write() -> None:
+    command = "docker run --rm --tmpfs=/var/lib/kafka/data:uid=1001,mode=755 ottla"
+    assert 'user: "1001"' in shell(command, ROOT, succeeds=False)
 
 
 @pytest.mark.usefixtures("image")

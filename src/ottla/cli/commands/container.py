@@ -13,8 +13,9 @@ from typing import NamedTuple
 import click
 
 from ottla.backup.errors import BackupError
-from ottla.cli.toolkit.container_node import config_path, volume_of
-from ottla.cli.toolkit.migration.advice import compose_lines, migration_advice, unused_data_advice
+from ottla.cli.toolkit.container_node import config_path
+from ottla.cli.toolkit.migration.advice import compose_lines, migration_advice
+from ottla.cli.toolkit.migration.data import IMAGE_VOLUME, find_log_dirs, has_volume, owner_advice
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.host.entropy import SystemEntropy
@@ -40,8 +41,6 @@ _ASSIGNMENT = re.compile(r"[A-Za-z_][A-Za-z0-9_]*=")
 _FOREIGN = re.compile(r"KAFKA_CFG_|KAFKA_ZOOKEEPER_CONNECT$")
 _SECRETS = Path("/etc/kafka/secrets")
 """The directory of the files that KAFKA_SSL_* variables name, as in Kafka's image."""
-_DATA = Path("/var/lib/kafka/data")
-"""The image's volume for data. As in Kafka's image, the default of `log.dirs` is in /tmp instead."""
 _TMP = Path("/tmp")  # noqa: S108
 _WAIT_FOR_CONTROLLERS = b"initial.broker.registration.timeout.ms=2147483647\n"
 
@@ -176,7 +175,7 @@ def _prepare(properties: Path, environment: Mapping[str, str]) -> list[str]:
     now_ms = Clock().now().wall_ms
     try:
         config = node_config(file_properties(str(properties)))
-        _warn_about_data_without_volume(config)
+        _warn_about_volumes(config)
         _warn_about_missing_replicas(config)
         _check_quorum(config)
         cluster_id = environment["CLUSTER_ID"]
@@ -230,13 +229,16 @@ def _format_options(config: NodeConfig, cluster_id: str) -> FormatOptions:
     )
 
 
-def _warn_about_data_without_volume(config: NodeConfig) -> None:
-    for directory in map(Path, dict.fromkeys((*config.log_dirs, config.metadata_log_dir))):
-        if volume_of(directory) is None:
+def _warn_about_volumes(config: NodeConfig) -> None:
+    directories = dict.fromkeys((*config.log_dirs, config.metadata_log_dir))
+    for directory in directories:
+        if not has_volume(directory):
             click.echo(
-                f"WARNING: {directory} has no volume, so its data is deleted with the container. "
-                f"A volume at {_DATA} is used only with KAFKA_LOG_DIRS={_DATA}."
+                f"WARNING: {directory} has no volume, so its data is lost when the container is removed. "
+                "To keep the data, mount a named volume there."
             )
+    for advice in owner_advice(directories):
+        click.echo(f"WARNING: {advice}")
 
 
 def _warn_about_missing_replicas(config: NodeConfig) -> None:
@@ -266,10 +268,8 @@ def _write_server_properties(files: PropertiesFiles, environment: Mapping[str, s
         fitted = controller_settings(parse_properties(defaults), given)
         content += "".join(f"{key}={value}\n" for key, value in fitted.items()).encode()
     if not given.keys() & {"log.dirs", "log.dir"}:
-        if not os.access(_TMP, os.W_OK):
-            defaults += f"log.dirs={_DATA}\n".encode()
-        elif advice := unused_data_advice():  # Confluent's and Bitnami's images use their volume by default
-            raise CannotSetUp(advice)
+        for directory in find_log_dirs([], fallback=None if os.access(_TMP, os.W_OK) else IMAGE_VOLUME):
+            defaults += f"log.dirs={directory}\n".encode()
     files.config.write_bytes(_WAIT_FOR_CONTROLLERS + defaults + content)
 
 

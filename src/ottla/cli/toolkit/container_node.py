@@ -1,4 +1,4 @@
-"""The node that runs in this container: its properties file, its volumes, and its address for commands."""
+"""The node that runs in this container: its properties file, and its address for commands."""
 
 import os
 import tempfile
@@ -15,12 +15,6 @@ _CONFIG: Final = Path("/opt/kafka/config/server.properties")
 def config_path() -> Path:
     """Return Kafka's path, or a temporary one if the root is read-only or the user is not the image's."""
     return _CONFIG if os.access(_CONFIG.parent, os.W_OK) else Path(tempfile.gettempdir(), _CONFIG.name)
-
-
-def volume_of(directory: Path) -> Path | None:
-    """Return the mount point of the volume that keeps a directory when the container is deleted, or None."""
-    mounts = (path for path in (directory, *directory.parents) if os.path.ismount(path))
-    return next((path for path in mounts if str(path) not in ("/", "/tmp")), None)  # noqa: S108
 
 
 def inter_broker_address() -> str | None:

@@ -20,8 +20,11 @@ ip link set lo up
 hostname kafka
 mount --bind hosts /etc/hosts
 mount -t tmpfs none /var/lib
-mkdir -p /var/lib/kafka/data
-mount --bind volume /var/lib/kafka/data
+mkdir -p "$0" && mount --bind volume "$0"
+if [ "$0" != /var/lib/kafka/data ]; then
+  anonymous=$(printf %064d 0)/_data
+  mkdir -p $anonymous /var/lib/kafka/data && mount --bind $anonymous /var/lib/kafka/data
+fi
 exec "$@"
 """
 _ROUND_TRIP = """
@@ -57,12 +60,15 @@ class IsolatedContainer:
 
 
 @contextmanager
-def isolated_container(directory: Path, variables: Mapping[str, str]) -> Iterator[IsolatedContainer]:
-    """Run a container whose /var/lib/kafka/data is `directory`/volume. It is known as kafka and broker."""
+def isolated_container(
+    directory: Path, variables: Mapping[str, str], *, volume_at: str = "/var/lib/kafka/data"
+) -> Iterator[IsolatedContainer]:
+    """Run a container that mounts `directory`/volume below /var/lib. It is known as kafka and broker."""
     (directory / "volume").mkdir(exist_ok=True)
     (directory / "hosts").write_text("127.0.0.1 localhost kafka broker\n")
     files = [f"--defaults={ROOT / 'deploy/docker/server.properties'}", "--mounted=none", "--config=config"]
-    command = [*NAMESPACES, "sh", "-ec", _SET_UP, "sh", sys.executable, "-m", "ottla", "container", *files]
+    command = [*NAMESPACES, "sh", "-ec", _SET_UP, volume_at]
+    command += [sys.executable, "-m", "ottla", "container", *files]
     with (log := directory / "log").open("wb") as output:
         process = subprocess.Popen(
             command, cwd=directory, env={**_BASIC_VARIABLES, **variables}, stdout=output, stderr=output

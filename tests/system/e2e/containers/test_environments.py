@@ -24,7 +24,6 @@ pytestmark = pytest.mark.needs(*TOOLS)
 CASES: dict[str, dict[str, Any]] = yaml.safe_load(Path(__file__).with_name("environments.yaml").read_text())
 SECRET = "the-secret"
 VOLUME = {"KAFKA_LOG_DIRS": "/var/lib/kafka/data"}
-"""Keeps the node out of this machine's /tmp."""
 
 
 @pytest.fixture(autouse=True, scope="module")
@@ -42,7 +41,7 @@ def after_one_paste(directory: Path, variables: dict[str, str]) -> dict[str, str
 
 @pytest.mark.parametrize("name", [name for name in CASES if "serves" in CASES[name]])
 def test_a_producer_and_a_group_are_served(name: str, tmp_path: Path) -> None:
-    variables = VOLUME | CASES[name]["environment"]
+    variables = CASES[name]["environment"]
     if CASES[name].get("pastes"):
         variables = after_one_paste(tmp_path, variables)
     with isolated_container(tmp_path, variables) as container:
@@ -77,13 +76,27 @@ def test_the_data_of_zookeepers_broker_stays_beside_the_new_data(tmp_path: Path)
     assert (tmp_path / "volume/meta.properties").read_text() == old
 
 
-def test_a_node_does_not_start_empty_beside_the_data_on_its_volume(tmp_path: Path) -> None:
-    (tmp_path / "volume").mkdir()
-    cluster_id = "MkU3OEVBNTcwNTJENDM2Qg"
-    (tmp_path / "volume/meta.properties").write_text(f"version=1\nnode.id=1\ncluster.id={cluster_id}\n")
-    invalid = {"KAFKA_LOG_RETENTION_HOURS": "invalid"}  # so that a failure writes nothing to /tmp
-    variables = CASES["apache combined node"]["environment"] | invalid
-    assert after_one_paste(tmp_path, variables) == variables | VOLUME | {"CLUSTER_ID": cluster_id}
+@pytest.mark.parametrize("path", ["/var/lib/kafka/data", "/var/lib/kafka"])
+def test_a_node_without_log_dirs_keeps_its_data_on_the_users_volume(path: str, tmp_path: Path) -> None:
+    variables = CASES["confluent with KRaft"]["environment"]
+    for _start in range(2):
+        with isolated_container(tmp_path, variables, volume_at=path) as container:
+            assert container.process.poll() is None, container.output
+    assert len(list(tmp_path.glob("volume/**/meta.properties"))) == 1
+
+
+def test_a_paste_names_the_users_volume_and_not_the_anonymous_one(tmp_path: Path) -> None:
+    variables = CASES["confluent with ZooKeeper"]["environment"]
+    with isolated_container(tmp_path, variables, volume_at="/var/lib/kafka") as container:
+        assert pasted_lines(container.output)["KAFKA_LOG_DIRS"] == "/var/lib/kafka/kafka-logs"
+
+
+def test_data_on_an_anonymous_volume_stays_in_use_with_a_warning(tmp_path: Path) -> None:
+    variables = CASES["confluent with KRaft"]["environment"]
+    for log_dirs in (VOLUME, {}):
+        with isolated_container(tmp_path, variables | log_dirs, volume_at="/var/lib/kafka") as container:
+            assert "/var/lib/kafka/data has no volume" in container.output
+    assert not list(tmp_path.glob("volume/**/meta.properties"))
 
 
 def test_a_directory_without_a_volume_is_replaced_because_only_root_may_create_it(tmp_path: Path) -> None:
@@ -123,7 +136,7 @@ def test_a_properties_file_of_the_old_image_prevents_a_paste_because_it_may_set_
 
 
 def test_a_node_with_roles_is_warned_of_the_variables_that_have_no_effect(tmp_path: Path) -> None:
-    variables = VOLUME | CASES["confluent with KRaft and leftover variables"]["environment"]
+    variables = CASES["confluent with KRaft and leftover variables"]["environment"]
     with isolated_container(tmp_path, variables) as container:
         assert "no effect: KAFKA_CFG_NUM_PARTITIONS, KAFKA_ZOOKEEPER_CONNECT" in container.output
 

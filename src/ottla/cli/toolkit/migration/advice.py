@@ -3,10 +3,10 @@
 import json
 import os
 import textwrap
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Final
 
-from ottla.cli.toolkit.migration.data import Data, find_data
+from ottla.cli.toolkit.migration.data import IMAGE_VOLUME, cluster_id_in, find_log_dirs, owner_advice
 from ottla.cli.toolkit.migration.settings import (
     SEVERAL_BROKERS,
     TRANSLATED,
@@ -99,14 +99,13 @@ def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str])
         new = old.translate()
     except Untranslatable as reason:
         return _wrapped(*causes, f"Ottla can't translate this broker's variables. {reason}")
-    data = find_data(old.log_dirs())
-    if data.log_dirs:
-        new["log.dirs"] = ",".join(data.log_dirs)
+    log_dirs = find_log_dirs(old.log_dirs(), fallback=IMAGE_VOLUME)
+    new["log.dirs"] = ",".join(log_dirs)
 
     valid = old.valid_variables(new)
     missing = {key: value for key, value in new.items() if key not in valid and mounted.get(key) != value}
     added = {variable_name(key): value for key, value in sorted(missing.items()) if not is_secret(key)}
-    cluster_id = data.cluster_id or old.settings.get(_BITNAMI_CLUSTER_ID)
+    cluster_id = cluster_id_in(log_dirs) or old.settings.get(_BITNAMI_CLUSTER_ID)
     if cluster_id and cluster_id != environment.get("CLUSTER_ID"):
         added["CLUSTER_ID"] = cluster_id
 
@@ -118,18 +117,7 @@ def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str])
     steps.extend(f"Give the value of {old.names[key]} to {variable_name(key)}." for key in secrets)
     if old.has_zookeeper:
         steps.append(f"The new variables are for a single broker. {SEVERAL_BROKERS}")
-    return f"{_wrapped(*causes, *steps, *_owner_advice(data))}\n\n{compose_lines(added)}"
-
-
-def unused_data_advice() -> str | None:
-    """Return how to use the data of a KRaft node on one of the usual volumes, or None if there is none."""
-    data = find_data([])
-    if data.cluster_id is None:
-        return None
-    [directory] = data.log_dirs
-    cause = f"{directory} has the data of a cluster, but without KAFKA_LOG_DIRS the node would start empty."
-    added = {"KAFKA_LOG_DIRS": directory, "CLUSTER_ID": data.cluster_id}
-    return f"{_wrapped(cause, *_owner_advice(data))}\n\n{compose_lines(added)}"
+    return f"{_wrapped(*causes, *steps, *owner_advice(log_dirs))}\n\n{compose_lines(added)}"
 
 
 def compose_lines(variables: Mapping[str, str]) -> str:
@@ -141,11 +129,6 @@ def compose_lines(variables: Mapping[str, str]) -> str:
         f"Set these variables in the service's environment:\n\n{mapping}\n\n"
         f"If that environment is a list, paste these lines instead:\n\n{items}"
     )
-
-
-def _owner_advice(data: Data) -> Iterator[str]:
-    if data.owner is not None:
-        yield f'The volume belongs to another user, so give the service `user: "{data.owner}"`.'
 
 
 def _wrapped(*paragraphs: str) -> str:
