@@ -9,6 +9,7 @@ import pytest
 import yaml
 
 from ottla.cli.toolkit.migration.advice import migration_advice
+from ottla.server.node.configuration.files import file_properties
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_for_output
 from tests.system.e2e.containers.isolated import (
@@ -113,6 +114,19 @@ def test_a_node_with_a_login_and_a_quorum_gets_a_controller_with_a_login(tmp_pat
     pasted = after_one_paste(tmp_path, variables)
     assert "CONTROLLER:SASL_PLAINTEXT" in pasted["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"]
     assert pasted["KAFKA_SASL_MECHANISM_CONTROLLER_PROTOCOL"] == "PLAIN"
+
+
+def test_a_login_on_the_default_listener_also_protects_the_controller(tmp_path: Path) -> None:
+    variables = {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT"}
+    pasted = after_one_paste(tmp_path, variables)
+    assert "CONTROLLER:SASL_PLAINTEXT" in pasted["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"]
+
+
+def test_the_default_controller_listens_only_on_loopback(tmp_path: Path) -> None:
+    with isolated_container(tmp_path, {}) as container:
+        assert container.process.poll() is None, container.output
+    listeners = file_properties(str(tmp_path / "config"))["listeners"]
+    assert listeners == "PLAINTEXT://:9092,CONTROLLER://127.0.0.1:9093"
 
 
 def test_a_controller_of_a_static_quorum_loses_the_advertised_listener_that_the_image_refuses(

@@ -1,4 +1,4 @@
-"""The controller of a node whose roles Ottla has chosen, when the user sets the listeners for clients."""
+"""The controller of a node whose roles Ottla has chosen, beside the user's listeners for clients."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
@@ -39,7 +39,8 @@ def controller_settings(defaults: Mapping[str, str], given: Mapping[str, str]) -
         MissingControllerListener: A listener needs a login, or the user has named a quorum.
         ConfigException: The listeners are invalid.
     """
-    given = with_resolved_variables(given)
+    usual = read_listeners(BrokerValues(defaults))
+    given = {"listeners": _urls(_brokers(usual)), **with_resolved_variables(given)}
     node_id = given.get("node.id") or given.get("broker.id") or defaults["node.id"]
     values = BrokerValues({**defaults, **given, "node.id": node_id})
     listeners = read_listeners(values)
@@ -52,8 +53,7 @@ def controller_settings(defaults: Mapping[str, str], given: Mapping[str, str]) -
     elif has_quorum:
         raise _quorum_error(values, listeners)
     else:
-        [usual] = read_listeners(BrokerValues(defaults)).controllers
-        port = _controller_port(usual.port, listeners)
+        port = _controller_port(usual.controllers[0].port, listeners)
         if any(needs_login(values, listener.listener, listener.protocol) for listener in listeners.bound):
             raise _login_error(values, listeners, port)
         name = listeners.controller_names[0]
@@ -65,7 +65,7 @@ def controller_settings(defaults: Mapping[str, str], given: Mapping[str, str]) -
             settings[_VOTERS] = f"{node_id}@{address}"
         else:
             settings[_BOOTSTRAP_SERVERS] = address
-    if brokers := [listener for listener in listeners.bound if listener not in listeners.controllers]:
+    if brokers := _brokers(listeners):
         if not values.is_given(_INTER_BROKER_PROTOCOL) and _INTER_BROKER not in given:
             settings[_INTER_BROKER] = _inter_broker(values, brokers).listener
         if "advertised.listeners" in defaults and "advertised.listeners" not in given:
@@ -90,6 +90,10 @@ def listener_settings(listeners: Sequence[ConfiguredEndpoint]) -> dict[str, str]
 def local_address(listener: ConfiguredEndpoint) -> str:
     """Return the `host:port` at which this machine reaches a listener."""
     return _address(_reachable(listener))
+
+
+def _brokers(listeners: Listeners) -> list[ConfiguredEndpoint]:
+    return [listener for listener in listeners.bound if listener not in listeners.controllers]
 
 
 def _controller_port(usual: int, listeners: Listeners) -> int:
