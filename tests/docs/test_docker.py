@@ -162,6 +162,26 @@ def test_a_node_names_the_owner_of_a_volume_to_which_it_may_not_write() -> None:
 
 
 @pytest.mark.usefixtures("image")
+@pytest.mark.parametrize("directory", ["/bitnami/kafka", "/opt/bitnami/kafka", "/opt/kafka"])
+def test_properties_at_an_old_path_are_neither_ignored_nor_overwritten(
+    directory: str, tmp_path: Path
+) -> None:
+    (file := tmp_path / "server.properties").write_text(text := "listeners=SASL_PLAINTEXT://:9092")
+    file.chmod(0o666)
+    with container(f"--volume={file}:{directory}/config/server.properties", "ottla") as name:
+        wait_until(lambda: "/mnt/shared/config" in run("docker", "logs", name), interval_s=1)
+        assert (run("docker", "wait", name), file.read_text()) == ("1\n", text)
+
+
+@pytest.mark.usefixtures("image")
+def test_a_container_restarts_with_the_properties_that_it_has_written() -> None:
+    with container("ottla") as name:
+        expect_healthy(name)
+        run("docker", "restart", name)
+        expect_healthy(name)
+
+
+@pytest.mark.usefixtures("image")
 def test_the_image_has_the_libraries_of_all_connectors() -> None:
     libraries = "Crypto, botocore, obstore, paho.mqtt.client, psycopg, pyarrow.parquet, pymysql, sqlalchemy"
     run("docker", "run", "--rm", "ottla", "python3", "-c", f"import {libraries}")

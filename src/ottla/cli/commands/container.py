@@ -14,7 +14,13 @@ import click
 
 from ottla.backup.errors import BackupError
 from ottla.cli.toolkit.container_node import config_path
-from ottla.cli.toolkit.migration.advice import compose_lines, migration_advice
+from ottla.cli.toolkit.migration.advice import (
+    GENERATED,
+    compose_lines,
+    foreign_variables,
+    migration_advice,
+    old_properties_file,
+)
 from ottla.cli.toolkit.migration.data import IMAGE_VOLUME, find_log_dirs, has_volume, owner_advice
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
@@ -38,7 +44,6 @@ from ottla.server.runtime.loop.clock import Clock
 
 _CLUSTER_ID = "5L6g3nShT-eMCtK--X86sw"
 _ASSIGNMENT = re.compile(r"[A-Za-z_][A-Za-z0-9_]*=")
-_FOREIGN = re.compile(r"KAFKA_CFG_|KAFKA_ZOOKEEPER_CONNECT$")
 _SECRETS = Path("/etc/kafka/secrets")
 """The directory of the files that KAFKA_SSL_* variables name, as in Kafka's image."""
 _TMP = Path("/tmp")  # noqa: S108
@@ -109,7 +114,7 @@ def _environment(assignments: dict[str, str]) -> dict[str, str]:
 
 def _configure(files: PropertiesFiles, environment: dict[str, str]) -> None:
     """Write server.properties, after the same checks of the variables as Kafka's image."""
-    _check_variables_of_other_images(files, environment)
+    _check_settings_of_other_images(files, environment)
     roles = environment.get("KAFKA_PROCESS_ROLES")
     advertised = environment.get("KAFKA_ADVERTISED_LISTENERS")
     for variable, meant in misspelt_variables(environment).items():
@@ -138,10 +143,11 @@ def _configure(files: PropertiesFiles, environment: dict[str, str]) -> None:
         raise CannotSetUp(f"error while preparing configs: {error}") from error
 
 
-def _check_variables_of_other_images(files: PropertiesFiles, environment: dict[str, str]) -> None:
-    """Refuse the variables of Bitnami's image and of ZooKeeper. If the roles are set, only drop them."""
-    foreign = [name for name, value in environment.items() if _FOREIGN.match(name) and value]
-    if not foreign:
+def _check_settings_of_other_images(files: PropertiesFiles, environment: dict[str, str]) -> None:
+    """Refuse variables and files that only other images read. If the roles are set, only warn of them."""
+    variables = foreign_variables(environment)
+    file = old_properties_file()
+    if not (variables or file):
         return
     try:
         mounted = file_properties(str(files.mounted)) if files.mounted.exists() else {}
@@ -149,11 +155,14 @@ def _check_variables_of_other_images(files: PropertiesFiles, environment: dict[s
         raise CannotSetUp(error.sentence) from error
     if not (environment.get("KAFKA_PROCESS_ROLES") or "process.roles" in mounted):
         raise CannotSetUp(migration_advice(environment, mounted))
-    click.echo(
-        f"WARNING: These variables have no effect: {', '.join(sorted(foreign))}. "
-        "Ottla does not use ZooKeeper, and reads KAFKA_* instead of Bitnami's KAFKA_CFG_*."
-    )
-    for name in foreign:
+    if file:
+        click.echo(f"WARNING: {file} has no effect. Ottla reads {files.mounted} instead.")
+    if variables:
+        click.echo(
+            f"WARNING: These variables have no effect: {', '.join(variables)}. "
+            "Ottla does not use ZooKeeper, and reads KAFKA_* instead of Bitnami's KAFKA_CFG_*."
+        )
+    for name in variables:
         del environment[name]
 
 
@@ -270,7 +279,7 @@ def _write_server_properties(files: PropertiesFiles, environment: Mapping[str, s
     if not given.keys() & {"log.dirs", "log.dir"}:
         for directory in find_log_dirs([], fallback=None if os.access(_TMP, os.W_OK) else IMAGE_VOLUME):
             defaults += f"log.dirs={directory}\n".encode()
-    files.config.write_bytes(_WAIT_FOR_CONTROLLERS + defaults + content)
+    files.config.write_bytes(GENERATED + _WAIT_FOR_CONTROLLERS + defaults + content)
 
 
 def use_secrets(environment: MutableMapping[str, str], directory: Path = _SECRETS) -> None:

@@ -192,6 +192,32 @@ bitnami with only an advertised name:
     KAFKA_CFG_ADVERTISED_LISTENERS: PLAINTEXT://broker:9092
     ALLOW_PLAINTEXT_LISTENER: "yes"
 
+bitnami with only its defaults:
+  serves: [kafka:9092]
+  pastes: true
+  environment:
+    ALLOW_PLAINTEXT_LISTENER: "yes"
+
+bitnami with only its switch for KRaft:
+  serves: [kafka:9092]
+  pastes: true
+  environment:
+    KAFKA_ENABLE_KRAFT: "yes"
+
+wurstmeister with only its host name:
+  serves: [broker:9092]
+  pastes: true
+  environment:
+    KAFKA_ADVERTISED_HOST_NAME: broker
+
+confluent with ZooKeeper and a leftover of Bitnami:
+  serves: [localhost:29092]
+  pastes: true
+  environment:
+    <<: *zookeeper
+    KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://localhost:29092
+    ALLOW_PLAINTEXT_LISTENER: "yes"
+
 bitnami with ZooKeeper:
   serves: [kafka:9092, localhost:9093]
   pastes: true

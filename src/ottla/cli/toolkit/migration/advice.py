@@ -2,8 +2,10 @@
 
 import json
 import os
+import re
 import textwrap
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Final
 
 from ottla.cli.toolkit.migration.data import IMAGE_VOLUME, cluster_id_in, find_log_dirs, owner_advice
@@ -17,6 +19,11 @@ from ottla.cli.toolkit.migration.settings import (
 )
 from ottla.server.node.configuration.files import variable_name, variable_names
 
+GENERATED: Final = b"# The container writes this file at each start.\n"
+"""The first line of the node's properties, which distinguishes them from a file of the user."""
+_FOREIGN_VARIABLE: Final = re.compile(
+    "KAFKA_CFG_.*|KAFKA_ENABLE_KRAFT|ALLOW_PLAINTEXT_LISTENER|KAFKA_ZOOKEEPER_CONNECT|KAFKA_ADVERTISED_HOST_NAME"
+)
 _BITNAMI_PREFIX: Final = "cfg."
 """The start of the setting that a variable KAFKA_CFG_* names in Ottla's image."""
 _BITNAMI_CLUSTER_ID: Final = "kraft.cluster.id"
@@ -27,6 +34,7 @@ _OLD_PROPERTIES_FILES: Final = (
 )
 """Where users mount their settings for Bitnami's and Wurstmeister's images."""
 _BITNAMI: Final = "This container has variables of Bitnami's image, KAFKA_CFG_*, which Ottla does not read."
+_OTHER_IMAGE: Final = "This container is set up for another image, such as Bitnami's."
 _ZOOKEEPER: Final = (
     "This container is set up for ZooKeeper, which Ottla, like Apache Kafka 4, does not use. "
     "The data of ZooKeeper's cluster is not migrated: the node starts without topics."
@@ -54,7 +62,7 @@ class _OldContainer:
 
     def translate(self) -> dict[str, str]:
         """Return the settings for Ottla's image. Raises Untranslatable."""
-        if path := next(filter(os.path.exists, _OLD_PROPERTIES_FILES), None):
+        if path := old_properties_file():
             raise Untranslatable(
                 f"Ottla does not read {path}, which may set up TLS or logins. "
                 "Mount that file into /mnt/shared/config instead."
@@ -84,6 +92,19 @@ class _OldContainer:
         )
 
 
+def foreign_variables(environment: Mapping[str, str]) -> list[str]:
+    """Return the variables that show that a container is set up for Bitnami's image or for ZooKeeper."""
+    return sorted(name for name, value in environment.items() if value and _FOREIGN_VARIABLE.fullmatch(name))
+
+
+def old_properties_file() -> str | None:
+    """Return the path of the user's properties if only another image reads them there, or else None."""
+    for path in filter(os.path.isfile, _OLD_PROPERTIES_FILES):
+        if not (os.access(path, os.R_OK) and Path(path).read_bytes().startswith(GENERATED)):
+            return path
+    return None
+
+
 def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str]) -> str:
     """Return which variables to remove and to add, or why there is no translation. It has no secret.
 
@@ -95,6 +116,7 @@ def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str])
         causes.append(_BITNAMI)
     if old.has_zookeeper:
         causes.append(_ZOOKEEPER)
+    causes = causes or [_OTHER_IMAGE]
     try:
         new = old.translate()
     except Untranslatable as reason:
@@ -109,7 +131,7 @@ def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str])
     if cluster_id and cluster_id != environment.get("CLUSTER_ID"):
         added["CLUSTER_ID"] = cluster_id
 
-    removed = set(variable_names(environment).values()) - set(valid.values())
+    removed = {*variable_names(environment).values(), *foreign_variables(environment)} - set(valid.values())
     steps = [f"Remove these variables: {', '.join(sorted(removed))}"]
     if lost := old.variables_without_equivalent():
         steps.append(f"Of these, the following have no equivalent: {', '.join(lost)}")
