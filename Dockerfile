@@ -28,12 +28,14 @@ COPY deploy/docker/production /etc/kafka/production
 COPY deploy/docker/confluent deploy/docker/bash-config /etc/confluent/docker/
 
 # Kafka's tools are in /usr/bin without the suffix .sh, as in Confluent's image, and with it, as on Bitnami's PATH.
+# A compose file's `command` may call another image's start script.
 # Any user id may write the data, also on a new volume at another image's path, and Connect's /files.
 # With a read-only root, Python falls back to /usr/tmp.
 RUN python3 -m compileall -q /opt/kafka/src \
  && ln -s /opt/kafka/bin/* /etc/kafka/production/ottla-admin /usr/bin/ \
  && for tool in /opt/kafka/bin/*.sh; do ln -s "$tool" "/usr/bin/$(basename "$tool" .sh)"; done \
- && mkdir -p /opt/bitnami/kafka \
+ && mkdir -p /opt/bitnami/kafka /opt/bitnami/scripts/kafka \
+ && for script in /etc/confluent/docker/run /opt/bitnami/scripts/kafka/run.sh /usr/bin/start-kafka.sh; do ln -s /etc/kafka/docker/run "$script"; done \
  && ln -s /opt/kafka/bin /opt/bitnami/kafka/bin \
  && useradd --create-home --uid 1000 --shell /bin/bash appuser \
  && mkdir -p /opt/kafka/config /opt/kafka/logs /var/lib/kafka/data /etc/kafka/secrets /mnt/shared/config /files \

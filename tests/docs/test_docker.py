@@ -182,6 +182,15 @@ def test_a_container_restarts_with_the_properties_that_it_has_written() -> None:
 
 
 @pytest.mark.usefixtures("image")
+@pytest.mark.parametrize(
+    "script", ["/etc/confluent/docker/run", "/opt/bitnami/scripts/kafka/run.sh", "start-kafka.sh"]
+)
+def test_the_start_script_of_another_image_runs_the_node(script: str) -> None:
+    with container("ottla", "sh", "-c", script) as name:
+        expect_healthy(name)
+
+
+@pytest.mark.usefixtures("image")
 def test_the_image_has_the_libraries_of_all_connectors() -> None:
     libraries = "Crypto, botocore, obstore, paho.mqtt.client, psycopg, pyarrow.parquet, pymysql, sqlalchemy"
     run("docker", "run", "--rm", "ottla", "python3", "-c", f"import {libraries}")
