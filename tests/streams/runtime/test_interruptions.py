@@ -81,6 +81,26 @@ def test_an_application_outlasts_a_long_outage(guarantee: Any, results_before: i
     with_a_node(check)
 
 
+def test_a_cancelled_application_ends_although_its_last_results_expire() -> None:
+    async def check(node: SimulatedNode) -> None:
+        timeouts: Any = {"request_timeout_ms": 2_000, "delivery_timeout_ms": 8_000}
+        app = App("ward", bootstrap_servers=SERVERS, processing_guarantee="at_least_once", **timeouts)
+        routes: list[tuple[str, str]] = []
+        app.stream(PULSES).peek(lambda _key, _pulse: node.world.network.cut(routes)).to(OUT)
+        await node.create(PULSES.name, OUT.name)
+        await node.send(PULSES, ana=72)
+        process = await node.start(app)
+        routes += process.routes_to("node")
+        await node.send(PULSES, ana=90)
+        await node.settle()
+        [running] = process._runs
+        running.cancel()
+        await asyncio.wait([running], timeout=30)
+        assert running.cancelled()
+
+    with_a_node(check)
+
+
 @pytest.mark.integration
 def test_a_cancelled_block_does_not_wait_long_for_a_call(ottla_servers: str) -> None:
     async def work() -> None:

@@ -475,7 +475,7 @@ class Runner:
                 )
                 await self._process(membership, self._executor, offsets_cluster)
         except asyncio.CancelledError as error:
-            if (running := asyncio.current_task()) is not None and running.cancelling():
+            if _is_cancelled():
                 raise
             raise RuntimeError("A function of a step has raised CancelledError.") from error
         except MustAbort:
@@ -487,6 +487,8 @@ class Runner:
             _log.warning("An input has changed, so the tasks start again at their last commit: %s", error)
             self._manager.restart()
         except (ApiError, CallTimedOut) as error:
+            if _is_cancelled():  # the error of the closing producer has replaced the CancelledError
+                raise asyncio.CancelledError from error
             if isinstance(error, ApiError) and not await self._can_repeat(error, consumer, producer):
                 raise
             _log.warning("A transaction was aborted. Its records are processed again: %s", error)
@@ -595,6 +597,11 @@ class Runner:
             isolation_level="read_committed",
             allow_auto_create_topics=False,
         )
+
+
+def _is_cancelled() -> bool:
+    running = asyncio.current_task()
+    return running is not None and running.cancelling() > 0
 
 
 async def _until_set(event: asyncio.Event) -> None:
