@@ -148,7 +148,9 @@ def test_an_application_logs_that_it_waits_for_its_coordinator(caplog: pytest.Lo
             node = stack.enter_context(broker(group_streams_initial_rebalance_delay_ms="0"))
             words = WordCount(node.bootstrap)
             await words.create_input(partitions=1)
-            async with words.app()[0]:
+            async with words.app()[0] as app:
+                # A new task commits its offsets. Without a broker, that transaction would delay the shutdown.
+                await wait_until_async(lambda: app._runner and app._runner.tasks and app._runner.is_idle)
                 await asyncio.to_thread(stack.close)
                 await wait_until_async(lambda: "is not available. Trying again." in caplog.text)
 
