@@ -16,6 +16,12 @@ apache with only another port:
   environment:
     KAFKA_LISTENERS: PLAINTEXT://:29092
 
+apache with only a listener of another name:
+  serves: [localhost:9092]
+  environment:
+    KAFKA_LISTENERS: IN://0.0.0.0:9092
+    KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: IN:PLAINTEXT
+
 apache without roles, whose clients use the controller's usual port:
   serves: [kafka:9093, localhost:9092]
   environment:

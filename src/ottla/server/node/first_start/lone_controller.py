@@ -42,7 +42,9 @@ def controller_settings(defaults: Mapping[str, str], given: Mapping[str, str]) -
     usual = read_listeners(BrokerValues(defaults))
     given = {"listeners": _urls(_brokers(usual)), **with_resolved_variables(given)}
     node_id = given.get("node.id") or given.get("broker.id") or defaults["node.id"]
-    values = BrokerValues({**defaults, **given, "node.id": node_id})
+    # The default advertised listener may name a listener that the user has replaced.
+    kept = {key: value for key, value in defaults.items() if key != "advertised.listeners"}
+    values = BrokerValues({**kept, **given, "node.id": node_id})
     listeners = read_listeners(values)
     if not (listeners.bound and listeners.controller_names):
         return {}  # the checks of the whole configuration name the missing setting
