@@ -20,8 +20,15 @@ from ottla.cli.toolkit.migration.advice import (
     foreign_variables,
     migration_advice,
     old_properties_file,
+    unused_data_advice,
 )
-from ottla.cli.toolkit.migration.data import IMAGE_VOLUME, find_log_dirs, has_volume, owner_advice
+from ottla.cli.toolkit.migration.data import (
+    IMAGE_VOLUME,
+    data_left_behind,
+    default_log_dir,
+    has_volume,
+    owner_advice,
+)
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.host.entropy import SystemEntropy
@@ -244,8 +251,11 @@ def _warn_about_volumes(config: NodeConfig) -> None:
         if not has_volume(directory):
             click.echo(
                 f"WARNING: {directory} has no volume, so its data is lost when the container is removed. "
-                "To keep the data, mount a named volume there."
+                "Mount a named volume there, or set KAFKA_LOG_DIRS to the path of your volume. "
+                "To keep the present data, first copy it to that volume."
             )
+    for directory in data_left_behind(directories):
+        click.echo(f"WARNING: The node starts empty, and does not use the data in {directory}.")
     for advice in owner_advice(directories):
         click.echo(f"WARNING: {advice}")
 
@@ -277,8 +287,12 @@ def _write_server_properties(files: PropertiesFiles, environment: Mapping[str, s
         fitted = controller_settings(parse_properties(defaults), given)
         content += "".join(f"{key}={value}\n" for key, value in fitted.items()).encode()
     if not given.keys() & {"log.dirs", "log.dir"}:
-        for directory in find_log_dirs([], fallback=None if os.access(_TMP, os.W_OK) else IMAGE_VOLUME):
+        if directory := default_log_dir():
+            if advice := unused_data_advice(directory):
+                raise CannotSetUp(advice)
             defaults += f"log.dirs={directory}\n".encode()
+        elif not os.access(_TMP, os.W_OK):
+            defaults += f"log.dirs={IMAGE_VOLUME}\n".encode()
     files.config.write_bytes(GENERATED + _WAIT_FOR_CONTROLLERS + defaults + content)
 
 

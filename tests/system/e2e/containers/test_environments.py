@@ -86,6 +86,23 @@ def test_a_node_without_log_dirs_keeps_its_data_on_the_users_volume(path: str, t
     assert len(list(tmp_path.glob("volume/**/meta.properties"))) == 1
 
 
+@pytest.mark.parametrize("subdirectory", ["data", "kafka/data"])
+def test_a_node_does_not_start_empty_beside_the_data_on_its_volume(subdirectory: str, tmp_path: Path) -> None:
+    (old := tmp_path / "volume" / subdirectory).mkdir(parents=True)
+    cluster_id = "MkU3OEVBNTcwNTJENDM2Qg"
+    (old / "meta.properties").write_text(f"version=1\nnode.id=1\ncluster.id={cluster_id}\n")
+    pasted = after_one_paste(tmp_path, {})
+    assert pasted == {"KAFKA_LOG_DIRS": f"/var/lib/kafka/data/{subdirectory}", "CLUSTER_ID": cluster_id}
+
+
+def test_a_new_node_with_roles_warns_that_it_does_not_use_zookeepers_data(tmp_path: Path) -> None:
+    (tmp_path / "volume").mkdir()
+    (tmp_path / "volume/meta.properties").write_text("version=0\nbroker.id=1\ncluster.id=old\n")
+    with isolated_container(tmp_path, CASES["confluent with KRaft"]["environment"]) as container:
+        assert "does not use the data in /var/lib/kafka/data." in container.output
+        assert container.process.poll() is None
+
+
 def test_a_paste_names_the_users_volume_and_not_the_anonymous_one(tmp_path: Path) -> None:
     variables = CASES["confluent with ZooKeeper"]["environment"]
     with isolated_container(tmp_path, variables, volume_at="/var/lib/kafka") as container:

@@ -8,7 +8,15 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from ottla.cli.toolkit.migration.data import IMAGE_VOLUME, cluster_id_in, find_log_dirs, owner_advice
+from ottla.cli.toolkit.migration.data import (
+    IMAGE_VOLUME,
+    cluster_id_in,
+    data_left_behind,
+    default_log_dir,
+    has_volume,
+    owner_advice,
+    usable_for_kraft,
+)
 from ottla.cli.toolkit.migration.settings import (
     SEVERAL_BROKERS,
     TRANSLATED,
@@ -75,8 +83,12 @@ class _OldContainer:
         return kraft_settings(self.settings, is_bitnami=self.is_bitnami)
 
     def log_dirs(self) -> list[str]:
+        """Return the configured directories if they have data or a volume, or else the default one."""
         text = self.settings.get("log.dirs") or self.settings.get("log.dir", "")
-        return [path.strip() for path in text.split(",") if path.strip()]
+        own = [usable_for_kraft(path.strip()) for path in text.split(",") if path.strip()]
+        if cluster_id_in(own) or any(map(has_volume, own)):
+            return own
+        return [default_log_dir() or usable_for_kraft(IMAGE_VOLUME)]
 
     def valid_variables(self, new: Mapping[str, str]) -> dict[str, str]:
         """Return the variables that already set a new setting to its value, by setting."""
@@ -121,7 +133,7 @@ def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str])
         new = old.translate()
     except Untranslatable as reason:
         return _wrapped(*causes, f"Ottla can't translate this broker's variables. {reason}")
-    log_dirs = find_log_dirs(old.log_dirs(), fallback=IMAGE_VOLUME)
+    log_dirs = old.log_dirs()
     new["log.dirs"] = ",".join(log_dirs)
 
     valid = old.valid_variables(new)
@@ -140,6 +152,18 @@ def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str])
     if old.has_zookeeper:
         steps.append(f"The new variables are for a single broker. {SEVERAL_BROKERS}")
     return f"{_wrapped(*causes, *steps, *owner_advice(log_dirs))}\n\n{compose_lines(added)}"
+
+
+def unused_data_advice(log_dir: str) -> str | None:
+    """Return how to use a KRaft cluster's data, if the node would start empty beside it in `log_dir`."""
+    for directory in data_left_behind([log_dir]):
+        if cluster_id := cluster_id_in([directory]):
+            cause = (
+                f"{directory} has a cluster's data, but without KAFKA_LOG_DIRS the node would start empty."
+            )
+            added = {"KAFKA_LOG_DIRS": directory, "CLUSTER_ID": cluster_id}
+            return f"{_wrapped(cause, *owner_advice([directory]))}\n\n{compose_lines(added)}"
+    return None
 
 
 def compose_lines(variables: Mapping[str, str]) -> str:
