@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from ottla.cli.toolkit.migration.advice import GENERATED
 from tests.docs.deployment import shell
 from tests.docs.page import Block, blocks
 from tests.docs.page_runner import PageRunner
@@ -171,6 +172,17 @@ def test_properties_at_an_old_path_are_neither_ignored_nor_overwritten(
     with container(f"--volume={file}:{directory}/config/server.properties", "ottla") as name:
         wait_until(lambda: "/mnt/shared/config" in run("docker", "logs", name), interval_s=1)
         assert (run("docker", "wait", name), file.read_text()) == ("1\n", text)
+
+
+@pytest.mark.usefixtures("image")
+def test_a_node_with_roles_warns_of_a_mounted_copy_of_its_properties_and_keeps_it(tmp_path: Path) -> None:
+    (file := tmp_path / "server.properties").write_bytes(content := GENERATED + b"num.partitions=3")
+    file.chmod(0o666)
+    with_roles = f"--volume={ROOT}/deploy/docker/server.properties:/mnt/shared/config/server.properties:ro"
+    with container(with_roles, f"--volume={file}:/opt/kafka/config/server.properties", "ottla") as name:
+        expect_healthy(name)
+        assert "server.properties has no effect" in run("docker", "logs", name)
+    assert file.read_bytes() == content
 
 
 @pytest.mark.usefixtures("image")

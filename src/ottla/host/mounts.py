@@ -6,7 +6,7 @@ from pathlib import Path
 
 
 def mount_sources() -> dict[Path, str]:
-    """Return the directory that each mount point shows, as a path within that directory's file system.
+    """Return the source of each mount point, as a path within the source's file system.
 
     Unlike `os.path.ismount`, this finds a bind mount within one file system (proc_pid_mountinfo(5)).
     Only Linux has such a list, so the result is empty on macOS.

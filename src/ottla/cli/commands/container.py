@@ -167,7 +167,7 @@ def _check_settings_of_other_images(files: PropertiesFiles, environment: dict[st
     if variables:
         click.echo(
             f"WARNING: These variables have no effect: {', '.join(variables)}. "
-            "Ottla does not use ZooKeeper, and reads KAFKA_* instead of Bitnami's KAFKA_CFG_*."
+            "Ottla does not use ZooKeeper, and reads only the KAFKA_* variables of Apache Kafka's image."
         )
     for name in variables:
         del environment[name]

@@ -5,6 +5,7 @@ import tempfile
 from pathlib import Path
 from typing import Final
 
+from ottla.host.mounts import mount_sources
 from ottla.server.config.listeners import inter_broker_listener
 from ottla.server.node.configuration.files import file_properties
 from ottla.server.node.configuration.node_config import node_config
@@ -13,8 +14,10 @@ _CONFIG: Final = Path("/opt/kafka/config/server.properties")
 
 
 def config_path() -> Path:
-    """Return Kafka's path, or a temporary one if the root is read-only or the user is not the image's."""
-    return _CONFIG if os.access(_CONFIG.parent, os.W_OK) else Path(tempfile.gettempdir(), _CONFIG.name)
+    """Return Kafka's path, or a temporary one if it is not writable or the user has mounted a file there."""
+    if os.access(_CONFIG.parent, os.W_OK) and _CONFIG not in mount_sources():
+        return _CONFIG
+    return Path(tempfile.gettempdir(), _CONFIG.name)
 
 
 def inter_broker_address() -> str | None:

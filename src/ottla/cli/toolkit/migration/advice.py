@@ -25,6 +25,7 @@ from ottla.cli.toolkit.migration.settings import (
     is_secret,
     kraft_settings,
 )
+from ottla.host.mounts import mount_sources
 from ottla.server.node.configuration.files import variable_name, variable_names
 
 GENERATED: Final = b"# The container writes this file at each start.\n"
@@ -42,7 +43,7 @@ _OLD_PROPERTIES_FILES: Final = (
 )
 """Where users mount their settings for Bitnami's and Wurstmeister's images."""
 _BITNAMI: Final = "This container has variables of Bitnami's image, KAFKA_CFG_*, which Ottla does not read."
-_OTHER_IMAGE: Final = "This container is set up for another image, such as Bitnami's."
+_OTHER_IMAGE: Final = "This container is set up for another image."
 _ZOOKEEPER: Final = (
     "This container is set up for ZooKeeper, which Ottla, like Apache Kafka 4, does not use. "
     "The data of ZooKeeper's cluster is not migrated: the node starts without topics."
@@ -110,9 +111,10 @@ def foreign_variables(environment: Mapping[str, str]) -> list[str]:
 
 
 def old_properties_file() -> str | None:
-    """Return the path of the user's properties if only another image reads them there, or else None."""
+    """Return the user's properties file at a path that Ottla does not read, or None."""
     for path in filter(os.path.isfile, _OLD_PROPERTIES_FILES):
-        if not (os.access(path, os.R_OK) and Path(path).read_bytes().startswith(GENERATED)):
+        is_generated = os.access(path, os.R_OK) and Path(path).read_bytes().startswith(GENERATED)
+        if not is_generated or Path(path) in mount_sources():  # the user may mount an edited copy
             return path
     return None
 
