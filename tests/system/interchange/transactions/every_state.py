@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from confluent_kafka import Consumer, KafkaError, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from ottla.protocol.wire.messages.describe_transactions_request import DescribeTransactionsRequest
@@ -53,7 +53,7 @@ class EveryState:
             for state in self._outcomes
         }
         consumer = Consumer({"bootstrap.servers": self._bootstrap, "group.id": "first"})
-        consumer.commit(offsets=[TopicPartition("near", 0, 1)], asynchronous=False)
+        wait_until(lambda: _try_to_commit(consumer), "the group coordinator to load")
         consumer.close()
         brokers.start(SECOND)
         self._create("far", SECOND)
@@ -176,3 +176,13 @@ class EveryState:
                 return sorted(found)
             found.append((message.value() or b"").decode())
         raise AssertionError(f"{topic} can't be read to its end")
+
+
+def _try_to_commit(consumer: Consumer) -> bool:
+    try:
+        consumer.commit(offsets=[TopicPartition("near", 0, 1)], asynchronous=False)
+    except KafkaException as error:
+        if error.args[0].code() not in (KafkaError.COORDINATOR_LOAD_IN_PROGRESS, KafkaError.NOT_COORDINATOR):
+            raise
+        return False
+    return True
