@@ -198,7 +198,8 @@ def test_a_disk_that_fills_raises_an_alert(tmp_path: Path) -> None:
     if subprocess.run([*_OWN_MOUNTS, "true"]).returncode:
         pytest.skip("this user may not mount a small file system")
     address = f"127.0.0.1:{free_ports(1)[0]}"
-    node = _NodeOnSmallDisk(tmp_path, overrides=[f"ottla.metrics.listener={address}"])
+    # The records have old timestamps, so retention would free the disk.
+    node = _NodeOnSmallDisk(tmp_path, overrides=[f"ottla.metrics.listener={address}", "log.retention.ms=-1"])
     try:
         node.start()
         assert node.process is not None
