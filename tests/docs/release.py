@@ -11,6 +11,7 @@ import yaml
 from tests.docs.deployment import commands_of, shell
 from tests.docs.page import blocks
 from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
 
 _PAGE = ROOT / "docs/operations/kubernetes.md"
 NODES = "pods -l 'app.kubernetes.io/component in (controller, broker)'"
@@ -69,7 +70,16 @@ class Release:
         return self.run(commands_of(_PAGE, heading), succeeds=succeeds)
 
     def node_pods(self) -> set[str]:
-        return set(self.run(f"kubectl get {NODES} -o jsonpath='{{.items[*].metadata.uid}}'").split())
+        return self._uids(NODES)
+
+    def delete_all_pods(self) -> None:
+        """Wait by uid, because kubectl itself may wait for the deletion of a successor with the same name."""
+        old = self._uids("pods")
+        self.run("kubectl delete pods --all --wait=false")
+        wait_until(lambda: old.isdisjoint(self._uids("pods")), timeout_s=600, interval_s=1)
+
+    def _uids(self, objects: str) -> set[str]:
+        return set(self.run(f"kubectl get {objects} -o jsonpath='{{.items[*].metadata.uid}}'").split())
 
     def secret(self, name: str, key: str) -> str:
         return b64decode(yaml.safe_load(self.run(f"kubectl get secret {name} -o yaml"))["data"][key]).decode()

@@ -95,7 +95,7 @@ def test_no_procedure_loses_or_doubles_a_record(release: Release) -> None:
         assert load.brokers_with_replicas() == {0, 1, 2}
         assert release.node_pods() == pods
         load.expect_no_outage()
-        release.run("kubectl delete pods --all")
+        release.delete_all_pods()
         release.run(f"kubectl wait --for=condition=Ready {NODES} --timeout=10m")
     destroy_and_restore(release)
     load.expect_all_records()
@@ -169,7 +169,7 @@ def test_every_secret_changes_under_load_and_stays_changed(release: Release) -> 
         release.follow("Rotate the CA")
         load.expect_no_outage()
         expect_only_new_secrets(release, old_passwords)
-        release.run("kubectl delete pods --all")
+        release.delete_all_pods()
         release.run(f"kubectl wait --for=condition=Ready {NODES} --timeout=10m")
         release.run("kubectl wait --for=condition=Available deploy --all --timeout=10m")
     release.run("kubectl wait --for=condition=Ready pod/kafka-connect-0 --timeout=10m")
