@@ -1,17 +1,19 @@
 """Reads how the brokers are set up, and finds settings that the cluster does not fulfil."""
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import describe_configs
+from ottla.client.core.admin.permissions import cluster_permissions
 from ottla.config.quorum_addresses import QUORUM_BOOTSTRAP_SERVERS
 from ottla.overview.brokers import call_or_none
 from ottla.overview.cluster.state import ClusterState, Setup
 from ottla.overview.explanations.explanation import command
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.text import Text
+from ottla.protocol.authorization import Operation
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.topics import GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC
@@ -28,12 +30,20 @@ async def fetch_setup(cluster: Cluster, state: ClusterState) -> Setup:
     topics = (await cluster.refresh(list(_FACTOR_SETTINGS))).topics
     missing = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     errors = {name: topics[name].error if name in topics else missing for name in _FACTOR_SETTINGS}
-    settings = await asyncio.gather(*(_settings(cluster, broker) for broker in state.responding))
     return Setup(
-        settings=dict(zip(state.responding, settings, strict=True)),
+        settings=await _settings_by_broker(cluster, state.responding),
         missing_topics=frozenset(name for name, error in errors.items() if error == missing),
         has_hidden_topics=errors[GROUP_METADATA_TOPIC] == ErrorCode.TOPIC_AUTHORIZATION_FAILED,
     )
+
+
+async def _settings_by_broker(cluster: Cluster, brokers: Sequence[int]) -> dict[int, dict[str, str]]:
+    """Check the permission first: brokers log each denied request, and the console asks every few seconds."""
+    permitted = await call_or_none(cluster, cluster_permissions())
+    if permitted is not None and Operation.DESCRIBE_CONFIGS not in permitted:
+        return {broker: {} for broker in brokers}
+    settings = await asyncio.gather(*(_settings(cluster, broker) for broker in brokers))
+    return dict(zip(brokers, settings, strict=True))
 
 
 async def _settings(cluster: Cluster, broker: int) -> dict[str, str]:
