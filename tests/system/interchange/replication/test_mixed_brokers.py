@@ -44,11 +44,12 @@ def test_brokers_of_both_implementations_lead_and_follow_with_equal_logs(
 
 
 @pytest.mark.slow
-@pytest.mark.alone  # five JVMs must start before a broker gives up its registration
+@pytest.mark.alone  # its five JVMs starve other tests
 def test_killing_leaders_of_both_implementations_loses_no_record(tmp_path: Path) -> None:
     """Run one broker of Ottla with brokers of Apache Kafka, and kill the leaders of both alternately."""
     apache = {APACHE, ANOTHER, *CONTROLLERS}
-    with our_cluster(tmp_path, controllers=3, brokers=3, apache=apache, properties=SHORT_SESSIONS) as cluster:
+    properties = {"initial.broker.registration.timeout.ms": "300000", **SHORT_SESSIONS}
+    with our_cluster(tmp_path, controllers=3, brokers=3, apache=apache, properties=properties) as cluster:
         orders = Replicated(cluster.bootstrap)
         orders.create(replicas=[APACHE, OURS, ANOTHER], min_insync_replicas="2")
         check_killed_leaders(orders, cluster)
