@@ -14,6 +14,7 @@ from bench.measuring import absent_peers, is_optimized, measure
 from bench.nodes import ROOT
 from bench.results import Results, flaws_of
 from bench.sections import SECTIONS, chosen
+from ottla.host.proxies import add_this_machine_to_no_proxy
 
 RESULTS = BUILT / "results.json"
 
@@ -26,6 +27,7 @@ def main() -> int:
         parser.error("the pages show one complete run, so --docs takes no words")
     if options.docs and not options.again and (problem := _why_unpublishable()):
         parser.error(problem)
+    add_this_machine_to_no_proxy()
     with redirect_stdout(sys.stderr if options.json else sys.stdout):
         results = Results.read(RESULTS) if options.again else _measure(options)
         results.write(RESULTS)

@@ -27,7 +27,7 @@ services:
     command: [uvicorn, "hospital.services.admissions:app", --no-access-log]
     ports: ["127.0.0.1:8402:8000"]
     depends_on: {<<: *platform, postgres: *healthy}
-    healthcheck: {<<: *probe, test: [CMD, curl, -fs, "http://localhost:8000/docs"]}
+    healthcheck: {<<: *probe, test: [CMD, curl, -fs, --noproxy, "*", "http://localhost:8000/docs"]}
     environment:
       <<: *variables
       UVICORN_HOST: 0.0.0.0
@@ -79,7 +79,7 @@ services:
     <<: *service
     command: [ottla, registry, --bootstrap-server, *brokers, "--override=listeners=http://:8081"]
     depends_on: &cluster {broker-1: *healthy, broker-2: *healthy, broker-3: *healthy}
-    healthcheck: {<<: *probe, test: [CMD, curl, -fs, "http://localhost:8081/subjects"]}
+    healthcheck: {<<: *probe, test: [CMD, curl, -fs, --noproxy, "*", "http://localhost:8081/subjects"]}
 
   connect:
     <<: *service
@@ -97,7 +97,7 @@ services:
       - --override=config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
       - --override=config.providers.env.param.allowlist.pattern=(ADMISSIONS|MQTT|ANALYSER|RESULTS)_.*
     depends_on: *cluster
-    healthcheck: {<<: *probe, test: [CMD, curl, -fs, "http://localhost:8083/health"]}
+    healthcheck: {<<: *probe, test: [CMD, curl, -fs, --noproxy, "*", "http://localhost:8083/health"]}
     environment:
       ADMISSIONS_HOST: postgres
       ADMISSIONS_PORT: 5432

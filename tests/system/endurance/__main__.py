@@ -6,6 +6,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+from ottla.host.proxies import add_this_machine_to_no_proxy
 from tests.system.endurance.scenario import Samples, run
 from tests.system.endurance.usage import is_flat, quarters
 
@@ -18,6 +19,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=3600, help="duration (default: 3600)")
     parser.add_argument("--round", type=float, default=5, help="seconds per round, at least (default: 5)")
     options = parser.parse_args()
+    add_this_machine_to_no_proxy()
     directory = Path(tempfile.mkdtemp(prefix="endurance-"))
     _print(f"The logs are in {directory}, which is removed if the run passes.")
     samples = run(options.seconds, options.round, directory, _show_progress)

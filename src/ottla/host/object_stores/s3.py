@@ -16,6 +16,7 @@ from obstore.store import S3Store
 
 from ottla.host.object_stores.threads import consume_in_thread, in_daemon_thread
 from ottla.host.ports import StoreUnavailable
+from ottla.host.proxies import add_this_machine_to_no_proxy
 
 _CAUSES: Final = (
     r"<Code>(\w+)</Code>",
@@ -106,6 +107,7 @@ def _open_bucket(url: str, options: Mapping[str, str]) -> S3Store:
     endpoint = (
         given.get("endpoint") or os.environ.get("AWS_ENDPOINT_URL") or os.environ.get("AWS_ENDPOINT", "")
     )
+    add_this_machine_to_no_proxy()
     return S3Store.from_url(
         url,
         checksum_algorithm="SHA256",  # with object lock, Amazon S3 requires a checksum

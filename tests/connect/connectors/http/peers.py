@@ -33,13 +33,13 @@ class WebServer:
         return f"http://127.0.0.1:{self.port}"
 
     def start(self) -> None:
-        outer, self._connections = self, list[socket.socket]()
+        outer, self.connections = self, list[socket.socket]()
 
         class Handler(BaseHTTPRequestHandler):
             protocol_version, wbufsize = "HTTP/1.1", -1
 
             def handle(self) -> None:
-                outer._connections.append(self.connection)
+                outer.connections.append(self.connection)
                 with suppress(OSError):
                     super().handle()
 
@@ -65,7 +65,7 @@ class WebServer:
     def kill(self) -> None:
         self._server.shutdown()
         self._server.server_close()
-        for connection in self._connections:
+        for connection in self.connections:
             with suppress(OSError):
                 connection.shutdown(socket.SHUT_RDWR)
 

@@ -19,6 +19,7 @@ from ottla.connect.connectors.object_storage.time_folders import TimeFolders, ch
 from ottla.connect.connectors.object_storage.views import Part, View
 from ottla.connect.connectors.proxies import proxy_url
 from ottla.extras import install_command
+from ottla.host.proxies import add_this_machine_to_no_proxy
 
 if TYPE_CHECKING:
     from ottla.connect.connectors.object_storage.assumed_role import AssumedRole
@@ -310,6 +311,7 @@ class StorageConfig(Configurable):
         if self.store_folder is not None:
             self.store_folder.mkdir(parents=True, exist_ok=True)
             return Store(LocalStore(self.store_folder), self.s3_part_size)
+        add_this_machine_to_no_proxy()
         config: Any = {"region": self.s3_region}
         client: Any = {"timeout": _REQUEST_TIMEOUT}
         if self.s3_ssea_name:

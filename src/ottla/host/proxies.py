@@ -1,0 +1,47 @@
+"""Keeps HTTP requests for this machine away from the proxy that variables such as `http_proxy` name.
+
+The proxy would see their credentials, and send them to its own machine.
+"""
+
+import os
+import socket
+from contextlib import suppress
+from ipaddress import IPv6Address, ip_address
+from typing import Final
+
+_PROXY_VARIABLES: Final = ("http_proxy", "https_proxy", "all_proxy")
+_THIS_MACHINE: Final = "localhost,localhost.,127.0.0.1,127.0.0.0/8,::1,::ffff:127.0.0.1,0.0.0.0,::"
+"""In the syntax of `no_proxy`. A name includes its subdomains, and some libraries ignore networks."""
+
+
+def is_this_machine(host: str) -> bool:
+    """Return whether a host is a loopback or wildcard address, or in the domain localhost (RFC 6761)."""
+    host = host.lower().removesuffix(".")
+    with suppress(OSError, ValueError):
+        host = socket.inet_ntoa(socket.inet_aton(host))  # expands short forms, such as 127.1
+    try:
+        address = ip_address(host)
+    except ValueError:
+        return host == "localhost" or host.endswith(".localhost")
+    if isinstance(address, IPv6Address) and address.ipv4_mapped:
+        address = address.ipv4_mapped
+    return address.is_loopback or address.is_unspecified
+
+
+def add_this_machine_to_no_proxy() -> None:
+    """Extend `no_proxy` and `NO_PROXY`, if the environment names a proxy.
+
+    This is for libraries that choose the proxy themselves: obstore and botocore call several servers for one
+    bucket. It affects the whole process, so the client must not use it.
+    """
+    if not any(name.lower() in _PROXY_VARIABLES for name in os.environ):
+        return
+    # Python prefers the name in lower case, and obstore the other one.
+    lower = os.environ.get("no_proxy", os.environ.get("NO_PROXY", ""))
+    upper = os.environ.get("NO_PROXY", lower)
+    os.environ["NO_PROXY"] = _with_this_machine(upper)
+    os.environ["no_proxy"] = "*" if lower == "*" else _with_this_machine(lower)  # Python needs a star alone
+
+
+def _with_this_machine(hosts: str) -> str:
+    return hosts if _THIS_MACHINE in hosts else f"{hosts},{_THIS_MACHINE}".removeprefix(",")
