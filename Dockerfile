@@ -27,11 +27,14 @@ COPY deploy/docker/run deploy/docker/bash-config deploy/docker/server.properties
 COPY deploy/docker/production /etc/kafka/production
 COPY deploy/docker/confluent deploy/docker/bash-config /etc/confluent/docker/
 
+# The checkout's file modes depend on its umask and its system, so they are replaced.
 # Kafka's tools are in /usr/bin without the suffix .sh, as in Confluent's image, and with it, as on Bitnami's PATH.
 # A compose file's `command` may call another image's start script.
 # Any user id may write the data, also on a new volume at another image's path, and Connect's /files.
 # With a read-only root, Python falls back to /usr/tmp.
-RUN python3 -m compileall -q /opt/kafka/src \
+RUN chmod -R a=rX,u+w /opt/kafka /etc/kafka /etc/confluent /usr/local/share/ca-certificates \
+ && grep -rl '^#!/' /opt/kafka/bin /etc/kafka /etc/confluent | xargs chmod a+x \
+ && python3 -m compileall -q /opt/kafka/src \
  && ln -s /opt/kafka/bin/* /etc/kafka/production/ottla-admin /usr/bin/ \
  && for tool in /opt/kafka/bin/*.sh; do ln -s "$tool" "/usr/bin/$(basename "$tool" .sh)"; done \
  && mkdir -p /opt/bitnami/kafka /opt/bitnami/scripts/kafka \

@@ -90,6 +90,23 @@ def expect_healthy(name: str) -> None:
     )
 
 
+def test_the_image_works_if_only_the_owner_could_read_the_checkout(tmp_path: Path) -> None:
+    context = "Dockerfile .dockerignore LICENSE NOTICE pyproject.toml bin deploy requirements src tools"
+    run("cp", "-R", *context.split(), tmp_path)
+    shell("find bin src deploy -name certificates -prune -o -exec chmod a=,u=rwX {} +", tmp_path)
+    with container(run("docker", "build", "--quiet", tmp_path).strip()) as name:
+        expect_healthy(name)
+        run(
+            "docker",
+            "exec",
+            "--user=4711",
+            name,
+            "kafka-topics",
+            "--bootstrap-server=localhost:9092",
+            "--list",
+        )
+
+
 @pytest.mark.usefixtures("image")
 @pytest.mark.parametrize("root", ["--read-only=false", "--read-only"])
 def test_all_roles_start_in_any_order_as_any_user(root: str) -> None:
