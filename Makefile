@@ -1,11 +1,19 @@
 # `make start` runs a node on localhost:9092, `make test` runs the tests. Both install what they need.
 VENV := .venv
-# `make test PYTHON=python3.14` creates the environment again with that Python. Later commands keep using it.
-PYTHON ?= $(or $(realpath $(VENV)/bin/python),python3)
 RUN := $(VENV)/bin/python
-INSTALL := "$(PYTHON)" -m tools.environment
 # $(call constant,NAME,FILE) is the value of a string constant in a Python file.
 constant = $(shell sed -n 's/^$(1) = "\(.*\)"$$/\1/p' $(2))
+# $(call is_at_least,COMMAND,11) succeeds if the command runs Python 3.11 or newer.
+is_at_least = "$(1)" -c 'import sys; sys.exit(sys.version_info < (3, $(2)))' 2>/dev/null
+ifdef PYTHON
+# `make test PYTHON=python3.14` creates the environment again with that Python. Later commands keep using it.
+INSTALL := "$(PYTHON)" -m tools.environment
+else
+# Any Python from 3.9 on can find a tested one, or download it.
+CANDIDATES := $(RUN) python3 $(addprefix python,$(call constant,TESTED,tools/bootstrap.py) 3.15 3.10 3.9) python
+ANY_PYTHON := $(shell for name in $(CANDIDATES); do $(call is_at_least,$$name,9) && echo $$name && break; done)
+INSTALL := $(ANY_PYTHON) -m tools.bootstrap
+endif
 KAFKA := build/kafka/$(call constant,KAFKA_VERSION,src/ottla/__init__.py)
 KAFKA_PREVIOUS := build/kafka/$(call constant,PREVIOUS,tests/support/oracle/apache_kafka.py)
 KAFKA_OLDEST := build/kafka/$(call constant,OLDEST,tests/support/oracle/apache_kafka.py)
@@ -18,6 +26,8 @@ PYTEST := -m pytest --dist worksteal -q
 export PYTHONPATH := src
 # If the environment disables Python's bytecode cache, half of each start would be spent on compilation.
 unexport PYTHONDONTWRITEBYTECODE
+# These would hide tools/, remove assertions or change pytest's options. tests/conftest.py removes all others.
+unexport PYTHONSAFEPATH PYTHONOPTIMIZE $(filter PYTEST_%,$(.VARIABLES))
 
 .PHONY: start test integration coverage check lint types wheel messages docs diagrams site bench budgets simulate chaos fuzz
 .PHONY: endurance screenshots hospital buttons nightly oracle peers lock clean python compiled
@@ -33,8 +43,8 @@ hospital: python
 	@PYTHONPATH=src:examples/hospital exec $(RUN) -m hospital $(ARGS)
 
 # Many tests wait for a broker, so more of them run at once than a small machine has cores.
-test: python
-	@$(INSTALL) test --compile=now
+# They don't wait for the compiler, except in `make compiled test`.
+test: $(VENV)/test
 	$(RUN) $(PYTEST) -n 3 $(ARGS)
 
 # Tests that compare with Apache Kafka, use clients in other languages, kill nodes of clusters or take long.
@@ -169,10 +179,16 @@ clean:
 	rm -rf $(VENV) build $(NODE_MODULES)
 
 python:
-	@"$(PYTHON)" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || { \
-	  echo "Ottla needs Python 3.11 or newer, but $(PYTHON) is missing or older."; \
-	  echo "On Debian 12, Ubuntu 24.04 or newer: sudo apt install python3-venv"; \
-	  echo "Elsewhere, install it from python.org, and name it: make $(or $(MAKECMDGOALS),start) PYTHON=python3.13"; exit 1; } >&2
+ifdef PYTHON
+	@$(call is_at_least,$(PYTHON),11) || { \
+	  echo "PYTHON=$(PYTHON) is missing, or older than 3.11. Without PYTHON, make finds or downloads a tested version."; \
+	  exit 1; } >&2
+else
+	@[ -n "$(ANY_PYTHON)" ] || { \
+	  echo "make needs Python 3.9 or newer, but has found none."; \
+	  echo "On Debian 11, Ubuntu 22.04 or newer: sudo apt install python3-venv"; \
+	  echo "Elsewhere, install Python 3.13 from your package manager or python.org."; exit 1; } >&2
+endif
 
 # Install a dependency group of pyproject.toml, such as `make .venv/run`.
 $(VENV)/%: python

@@ -4,19 +4,19 @@ It needs only Python's standard library. Several commands may run it at the same
 """
 
 import argparse
-import fcntl
 import os
 import shutil
 import subprocess
 import sys
 import sysconfig
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from importlib.util import find_spec
 from pathlib import Path
 
 from ottla.compiled import build_name
 from tools import uv
+from tools.bootstrap import TESTED, VENV_IS_MISSING
+from tools.lock import locked
 from tools.progress import progress
 
 _VENV = Path(".venv")
@@ -35,7 +35,7 @@ _EXTRAS = {
 }
 """The extras whose packages a dependency group needs. Ottla itself is not installed, but runs from src/."""
 _SOURCES = ("src", "examples/hospital")
-_DEBIAN_PACKAGE = f"python3.{sys.version_info.minor}"
+_VERSION = f"3.{sys.version_info.minor}"
 
 
 def install(group: str, venv: Path = _VENV, extras: Sequence[str] = ()) -> None:
@@ -54,7 +54,7 @@ def install(group: str, venv: Path = _VENV, extras: Sequence[str] = ()) -> None:
 
     if is_installed():
         return
-    with _locked("install", "Waiting for another command that installs packages"):
+    with locked("install", "Waiting for another command that installs packages"):
         if is_installed():
             return
         _create(venv)
@@ -78,7 +78,7 @@ def _add_sources(venv: Path) -> None:
 
 
 def _has_this_python(venv: Path) -> bool:
-    is_same_version = (venv / f"bin/python3.{sys.version_info.minor}").exists()
+    is_same_version = (venv / f"bin/python{_VERSION}").exists()
     return is_same_version and (venv / "bin/python").resolve() == Path(sys.executable).resolve()
 
 
@@ -87,17 +87,16 @@ def _create(venv: Path) -> None:
     if _has_this_python(venv) and (venv / "bin/uv").exists():
         return
     if not (find_spec("venv") and (pip := _bundled_pip())):
-        sys.exit(
-            "This Python can't create virtual environments.\n"
-            f"On Debian or Ubuntu: sudo apt install {_DEBIAN_PACKAGE}-venv"
-        )
+        sys.exit(VENV_IS_MISSING)
+    if _VERSION not in TESTED.split():
+        print(f"Python {_VERSION} is untested. If a package fails, run make without PYTHON.", flush=True)
     clear = [] if _has_this_python(venv) else ["--clear"]
     # `venv` would install the same pip, but spend seconds on compiling all of it to bytecode.
     options = ["--quiet", "--no-compile", "--disable-pip-version-check", f"--constraint={_CONSTRAINTS}"]
     with progress(f"Creating {venv}"):
         for command in (
             [sys.executable, "-m", "venv", "--without-pip", *clear, str(venv.resolve())],
-            [f"{venv}/bin/python", f"{pip}/pip", "install", *options, str(pip), "uv"],
+            [f"{venv}/bin/python", f"{pip}/pip", "install", "--no-user", *options, str(pip), "uv"],
         ):
             if subprocess.call(command):
                 sys.exit(f"{venv} could not be created. Fix the cause above, and try again.")
@@ -120,7 +119,7 @@ def _should_compile() -> bool:
     if not (shutil.which(compiler) and Path(sysconfig.get_path("include"), "Python.h").exists()):
         print(
             "Without a C compiler and Python's headers, records are processed more slowly."
-            f" On Debian or Ubuntu: sudo apt install gcc {_DEBIAN_PACKAGE}-dev"
+            f" On Debian or Ubuntu: sudo apt install gcc python{_VERSION}-dev"
         )
         return False
     if _failure_log().exists():
@@ -135,7 +134,7 @@ def _failure_log() -> Path:
 
 def _compile() -> None:
     label = "Compiling the modules that touch every record, once"
-    with _locked("compile", label):
+    with locked("compile", label):
         if not _should_compile():
             return
         install("compile")
@@ -154,15 +153,6 @@ def _compile_in_background() -> None:
     with (_BUILD / "compile.log").open("a") as log:
         command = ["nice", sys.executable, "-m", "tools.environment", "compile", "--compile=now"]
         subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0)
-
-
-@contextmanager
-def _locked(name: str, waiting_label: str) -> Iterator[None]:
-    _BUILD.mkdir(exist_ok=True)
-    with (_BUILD / f"{name}.lock").open("w") as file:
-        with progress(waiting_label):
-            fcntl.flock(file, fcntl.LOCK_EX)
-        yield
 
 
 def main() -> None:

@@ -8,6 +8,8 @@ import subprocess
 import sys
 from ast import literal_eval
 from collections.abc import Sequence
+from contextlib import suppress
+from functools import cache
 from pathlib import Path
 
 _SECTIONS = ("global", "install", ":env:")
@@ -26,16 +28,36 @@ _LIKE_PIP = {"UV_SYSTEM_CERTS": "true", "UV_INDEX_STRATEGY": "unsafe-best-match"
 
 def run_pip_command(command: str, arguments: Sequence[str], venv: Path) -> int:
     """Run `uv pip COMMAND` for a virtual environment that has uv and pip, and return the exit code."""
-    settings = _read_pip_settings(venv)
-    variables = {name: " ".join(settings[key].split()) for key, name in _VARIABLES.items() if key in settings}
+    options = _options(_read_pip_settings(venv))
+    if not _has_writable_cache(venv):
+        options.append("--no-cache")
     if command == "install" and not sys.stderr.isatty():
         arguments = [*arguments, "--quiet"]  # a terminal shows progress bars, and a log needs no list
     return subprocess.call(
-        [venv / "bin/uv", "pip", command, f"--python={venv}/bin/python", *_options(settings), *arguments],
-        env=_LIKE_PIP | variables | dict(os.environ),
+        [venv / "bin/uv", "pip", command, f"--python={venv}/bin/python", *options, *arguments],
+        env=variables(venv),
     )
 
 
+def variables(venv: Path) -> dict[str, str]:
+    """Return the environment for uv, with the settings of a virtual environment's pip."""
+    settings = _read_pip_settings(venv)
+    from_pip = {name: " ".join(settings[key].split()) for key, name in _VARIABLES.items() if key in settings}
+    return _LIKE_PIP | from_pip | dict(os.environ)
+
+
+def _has_writable_cache(venv: Path) -> bool:
+    """Return whether uv can write its cache. Without a writable home, pip continues, but uv would fail."""
+    printed = subprocess.run(
+        [venv / "bin/uv", "cache", "dir", "--color=never"], capture_output=True, check=False
+    )
+    directory = Path(os.fsdecode(printed.stdout.strip()))
+    with suppress(OSError):
+        directory.mkdir(parents=True, exist_ok=True)
+    return os.access(directory, os.W_OK)
+
+
+@cache
 def _read_pip_settings(venv: Path) -> dict[str, str]:
     listing = subprocess.check_output([venv / "bin/python", "-m", "pip", "config", "list"], text=True)
     entries = [line.split("=", 1) for line in listing.splitlines()]

@@ -14,7 +14,7 @@ from ottla.compiled import MODULES, CompiledFinder, source_of
 needs_compiled = pytest.mark.skipif(
     bool(os.environ.get("OTTLA_INTERPRETED"))
     or (CompiledFinder.find_spec(MODULES[0]) is None and not os.environ.get("OTTLA_REQUIRE_ALL")),
-    reason="`make test` compiles modules if there is a C compiler",
+    reason="`make compiled test` also tests the compiled modules",
 )
 
 

@@ -61,6 +61,11 @@ def test_an_environment_of_another_python_is_replaced(clone: Path) -> None:
     assert (clone / ".venv/bin/python").resolve() == Path(sys.executable).resolve()
 
 
+def test_the_installation_needs_no_writable_cache(clone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XDG_CACHE_HOME", f"{os.devnull}/cache")
+    assert "Error" not in make(clone)
+
+
 def test_a_failed_installation_shows_its_cause_and_is_tried_again(clone: Path) -> None:
     (clone / "pyproject.toml").write_text(_PROJECT.format(package="not a requirement"))
     for _ in range(2):
@@ -87,8 +92,8 @@ def test_packages_come_from_the_mirror_that_is_configured_for_pip(
 
 
 @pytest.mark.parametrize("target", ["start", "test", "hospital"])
-def test_without_a_recent_python_make_says_what_to_install(clone: Path, target: str) -> None:
-    assert "sudo apt install python3-venv" in make(clone, target, python="python2.1")
+def test_a_named_python_that_is_missing_is_not_replaced_by_another(clone: Path, target: str) -> None:
+    assert "PYTHON=python2.1 is missing" in make(clone, target, python="python2.1")
 
 
 @pytest.mark.parametrize("release", [LATEST, PREVIOUS, OLDEST])
