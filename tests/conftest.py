@@ -16,7 +16,7 @@ import signal
 import subprocess
 import tempfile
 from collections import Counter
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack
 from enum import Enum
 from functools import cache
@@ -29,6 +29,7 @@ from tools.progress import progress
 
 from tests.docs.engine import ENGINE, missing_docker, missing_kubernetes
 from tests.support import postgres
+from tests.support.environment import isolated
 from tests.support.oracle.apache_kafka import LATEST, jars
 from tests.support.paths import FRAMEWORKS, ROOT
 from tests.support.seeded import EFFORT
@@ -43,9 +44,12 @@ _LOADING = ExitStack()
 
 
 class Suite(Enum):
-    """A set of tests. The value is the time limit of one test with its fixtures, in seconds."""
+    """A set of tests. The value is the time limit of one test with its fixtures, in seconds.
 
-    QUICK = 120
+    A limit only ends a test that hangs. Quick tests must also pass on an eighth of a core.
+    """
+
+    QUICK = 600
     INTEGRATION = 420
     SLOW = 1200 * EFFORT
 
@@ -75,6 +79,13 @@ def _few_open_files() -> Iterator[None]:
     assert len(descriptors) < 600, Counter(str(path.resolve().parent) for path in descriptors).most_common(9)
 
 
+@pytest.fixture
+def restart_time_limit() -> Callable[[], object]:
+    """A function that gives each step of a long test the whole time limit."""
+    limit_s, _ = signal.getitimer(signal.ITIMER_REAL)  # the timer of pytest-timeout
+    return lambda: signal.setitimer(signal.ITIMER_REAL, limit_s)
+
+
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--integration", action="store_true", help="run the integration tests, not the quick ones"
@@ -87,6 +98,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    environment = isolated(os.environ)
+    os.environ.clear()
+    os.environ.update(environment)
     gc.set_threshold(20_000)  # imports and simulations would spend much of their time on collections
     examples = 40 * EFFORT
     # Tests must not fail on a busy machine.

@@ -122,7 +122,7 @@ def test_ctrl_c_ends_it_while_its_pipe_is_full(kafka: Kafka) -> None:
     write(kafka.bootstrap, name := kafka.topic(), [(0, b"old")] * 2_000)
     with running_tail(kafka, name, "--from-beginning") as tail:
         tail.send_signal(signal.SIGINT)
-        assert tail.wait(30) == 0
+        assert tail.wait(60) == 0
 
 
 @pytest.mark.integration

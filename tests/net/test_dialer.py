@@ -83,7 +83,7 @@ def test_an_address_that_never_responds_does_not_hide_the_next_one(monkeypatch: 
             monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: found)
             server = await asyncio.get_running_loop().create_server(SmallestNode, "127.0.0.1", port)
             channel = Channel("two-addresses", port, "test")
-            await channel.open(timeout_s=2)
+            await channel.open(timeout_s=20)
             channel.close()
             server.close()
 

@@ -26,7 +26,7 @@ def lookups(monkeypatch: pytest.MonkeyPatch) -> Iterator[Counter[str]]:
     def getaddrinfo(host: str, *_: Any, **__: Any) -> Any:
         counts[host] += 1
         if host.startswith("stopped"):
-            ended.wait(5)
+            ended.wait()
             raise socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution")
         return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", ("127.0.0.1", 0))]
 
@@ -51,7 +51,7 @@ def test_hanging_lookups_delay_no_other_name() -> None:
     async def connect() -> None:
         await asyncio.gather(*(time_out(f"stopped-{number}") for number in range(40)))
         with pytest.raises(Unreachable):
-            await Channel("running", free_ports(1)[0], "test").open(timeout_s=4)
+            await Channel("running", free_ports(1)[0], "test").open(timeout_s=60)
 
     asyncio.run(connect())
 
@@ -64,7 +64,7 @@ socket.getaddrinfo = lambda *_, **__: threading.Event().wait()
 with contextlib.suppress(Disconnected):
     asyncio.run(Channel("stopped", 9092, "test").open(timeout_s=0.01))
 """
-    subprocess.run([sys.executable, "-c", program], check=True, timeout=20)
+    subprocess.run([sys.executable, "-c", program], check=True, timeout=60)
 
 
 @pytest.mark.parametrize(

@@ -43,7 +43,7 @@ def admin(node: Kafka) -> AdminClient:
 def topic(admin: AdminClient) -> str:
     """A new topic with four partitions."""
     name = f"t-{uuid4().hex}"
-    admin.create_topics([NewTopic(name, 4, 1)])[name].result(10)
+    admin.create_topics([NewTopic(name, 4, 1)])[name].result(60)
     return name
 
 
@@ -222,7 +222,7 @@ def test_a_static_member_rejoins_without_a_rebalance(admin: AdminClient, node: K
     two_again.subscribe([topic])
     wait_for_assignment([one, two_again], 2, 2)
     assert revoked == []
-    described = admin.describe_consumer_groups([group])[group].result(10)
+    described = admin.describe_consumer_groups([group])[group].result(60)
     assert {each.group_instance_id for each in described.members} == {"desk-1", "desk-2"}
     one.close()
     two_again.close()
@@ -252,7 +252,7 @@ def test_null_and_large_records_are_consumed_unchanged(node: Kafka, topic: str) 
 
 def test_many_partitions_are_written_and_read(admin: AdminClient, node: Kafka) -> None:
     name = f"wide-{uuid4().hex}"
-    admin.create_topics([NewTopic(name, MANY, 1)])[name].result(10)
+    admin.create_topics([NewTopic(name, MANY, 1)])[name].result(60)
     write(node, name, [{"partition": index} for index in range(MANY)])
     consumer = a_consumer(node, f"g-{name}")
     consumer.subscribe([name])
@@ -284,12 +284,12 @@ def test_committed_offsets_can_be_listed_and_altered(admin: AdminClient, node: K
     consumer.close()
     assert committed(admin, group) == (17, "why")
     changed = ConsumerGroupTopicPartitions(group, [TopicPartition(topic, 0, 30)])
-    admin.alter_consumer_group_offsets([changed])[group].result(10)
+    admin.alter_consumer_group_offsets([changed])[group].result(60)
     assert committed(admin, group)[0] == 30
 
 
 def committed(admin: AdminClient, group: str) -> tuple[int, str | None]:
-    listed = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])[group].result(10)
+    listed = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])[group].result(60)
     [partition] = listed.topic_partitions
     return partition.offset, partition.metadata
 
@@ -298,30 +298,30 @@ def test_offsets_are_found_by_timestamp(admin: AdminClient, node: Kafka, topic: 
     produce(node, topic, 10)
     partitions = [TopicPartition(topic, index) for index in range(4)]
     ends = admin.list_offsets(dict.fromkeys(partitions, LATEST))
-    assert sum(each.result(10).offset for each in ends.values()) == 10
+    assert sum(each.result(60).offset for each in ends.values()) == 10
     starts = admin.list_offsets({each: OffsetSpec.for_timestamp(0) for each in partitions})
-    assert {each.result(10).offset for each in starts.values()} <= {0, -1}
+    assert {each.result(60).offset for each in starts.values()} <= {0, -1}
 
 
 def test_partitions_can_be_added_and_topics_deleted(admin: AdminClient, topic: str) -> None:
-    admin.create_partitions([NewPartitions(topic, 6)])[topic].result(10)
-    assert len(admin.list_topics(topic, timeout=10).topics[topic].partitions) == 6
-    admin.delete_topics([topic])[topic].result(10)
-    assert topic not in admin.list_topics(timeout=10).topics
+    admin.create_partitions([NewPartitions(topic, 6)])[topic].result(60)
+    assert len(admin.list_topics(topic, timeout=60).topics[topic].partitions) == 6
+    admin.delete_topics([topic])[topic].result(60)
+    assert topic not in admin.list_topics(timeout=60).topics
 
 
 def test_a_topic_configuration_can_be_altered_and_described(admin: AdminClient, topic: str) -> None:
     entry = ConfigEntry("retention.ms", "12345", incremental_operation=AlterConfigOpType.SET)
     resource = ConfigResource(ResourceType.TOPIC, topic, incremental_configs=[entry])
-    admin.incremental_alter_configs([resource])[resource].result(10)
+    admin.incremental_alter_configs([resource])[resource].result(60)
     plain = ConfigResource(ResourceType.TOPIC, topic)
-    assert admin.describe_configs([plain])[plain].result(10)["retention.ms"].value == "12345"
+    assert admin.describe_configs([plain])[plain].result(60)["retention.ms"].value == "12345"
 
 
 def test_records_are_deleted_up_to_an_offset(admin: AdminClient, node: Kafka, topic: str) -> None:
     produce(node, topic, 40)
     partition = TopicPartition(topic, 0, 3)
-    assert admin.delete_records([partition])[partition].result(10).low_watermark == 3
+    assert admin.delete_records([partition])[partition].result(60).low_watermark == 3
 
 
 def test_a_producer_creates_a_missing_topic(node: Kafka) -> None:
@@ -340,13 +340,13 @@ def test_groups_are_listed_described_and_deleted(admin: AdminClient, node: Kafka
     consumer.subscribe([topic])
     read([consumer], 4)
     consumer.commit(asynchronous=False)
-    assert group in {each.group_id for each in admin.list_consumer_groups().result(10).valid}
-    described = admin.describe_consumer_groups([group])[group].result(10)
+    assert group in {each.group_id for each in admin.list_consumer_groups().result(60).valid}
+    described = admin.describe_consumer_groups([group])[group].result(60)
     assert described.state.name == "STABLE"
     assert len(described.members) == 1
     consumer.close()
-    admin.delete_consumer_groups([group])[group].result(10)
-    assert group not in {each.group_id for each in admin.list_consumer_groups().result(10).valid}
+    admin.delete_consumer_groups([group])[group].result(60)
+    assert group not in {each.group_id for each in admin.list_consumer_groups().result(60).valid}
 
 
 @pytest.mark.integration

@@ -165,7 +165,7 @@ def test_several_brokers_can_run_with_different_configurations() -> None:
     with broker(num_partitions="3") as one, broker(auto_create_topics_enable="false") as other:
         assert one.bootstrap != other.bootstrap
         producer = Producer({"bootstrap.servers": one.bootstrap})
-        wait_until(lambda: len(producer.list_topics("new", timeout=10).topics["new"].partitions), equals=3)
+        wait_until(lambda: len(producer.list_topics("new", timeout=60).topics["new"].partitions), equals=3)
 
 
 def test_a_broker_stops_listening_also_after_an_exception() -> None:

@@ -59,7 +59,7 @@ def service_at(scheme: str = "http", host: str = "127.0.0.1", **settings: Any) -
     thread = Thread(target=asyncio.run, args=(serve(),))
     thread.start()
     try:
-        yield started.result(30)
+        yield started.result(60)
     finally:
         stop.set_result(None)
         thread.join()

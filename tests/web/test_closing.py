@@ -26,14 +26,14 @@ def test_a_connection_is_closed_at_any_step_of_its_acceptance(iterations: int) -
             assert await asyncio.to_thread(client.recv, 1) == b""
 
     with socket.socket() as client:
-        client.settimeout(5)
+        client.settimeout(60)
         asyncio.run(connect_and_end(client))
 
 
 def test_a_refused_connection_is_explained_in_plain_words() -> None:
     async def call() -> None:
         async with aclosing(HttpClient(ssl.create_default_context)) as peers:
-            await peers.call("GET", "https://127.0.0.1:1", "/", timeout_s=10, headers={})
+            await peers.call("GET", "https://127.0.0.1:1", "/", timeout_s=60, headers={})
 
     with pytest.raises(PeerUnreachable, match=r"1 does not respond: Connection refused\.$"):
         asyncio.run(call())

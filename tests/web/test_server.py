@@ -19,7 +19,7 @@ def url() -> Iterator[str]:
 
 
 def connect(url: str) -> socket.socket:
-    return socket.create_connection(("127.0.0.1", urlsplit(url).port or 0), timeout=10)
+    return socket.create_connection(("127.0.0.1", urlsplit(url).port or 0), timeout=60)
 
 
 def test_parts_of_a_path_are_decoded_and_a_final_slash_is_optional(url: str) -> None:

@@ -5,7 +5,7 @@ import re
 import shlex
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -49,6 +49,7 @@ class Terminal:
 
     capture: pytest.CaptureFixture[str]
     cleanup: ExitStack
+    restart_time_limit: Callable[[], None]
     variables: dict[str, str] = field(default_factory=dict)
     services: list["subprocess.Popen[str]"] = field(default_factory=list)
 
@@ -64,6 +65,7 @@ class Terminal:
     def run(self, steps: list[Step]) -> None:
         for step in steps:
             for line in step.lines():
+                self.restart_time_limit()
                 self._run_step(shlex.split(self._expand(line)), step)
 
     def stop_services(self) -> None:

@@ -8,7 +8,7 @@ import json
 import re
 import shlex
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from importlib import import_module
@@ -86,13 +86,18 @@ def has_form(words: list[str], form: list[str]) -> bool:
 
 @pytest.fixture
 def terminal(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capfd: pytest.CaptureFixture[str],
+    restart_time_limit: Callable[[], None],
 ) -> Iterator[Terminal]:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PATH", str(tmp_path))  # a command finds only the programs that its test writes
     [port] = free_ports(1)
     with ExitStack() as cleanup:
-        yield Terminal(capfd, cleanup, {"PORT": str(port), "URL": f"http://localhost:{port}"})
+        yield Terminal(
+            capfd, cleanup, restart_time_limit, {"PORT": str(port), "URL": f"http://localhost:{port}"}
+        )
 
 
 @pytest.fixture
@@ -109,9 +114,9 @@ def write_notes(kafka: Kafka, *values: bytes) -> None:
 
 
 def write_program(terminal: Terminal, name: str, output: str) -> None:
-    """Write a stand-in for a program of the system."""
-    terminal.write(name, f"#!/bin/sh\necho '{output}'\n")
-    Path(name).chmod(0o755)
+    """Write a stand-in for a program of the system. A link also works in a `noexec` directory."""
+    terminal.write(f"{name}.txt", f"{output}\n")
+    Path(name).symlink_to(Path(__file__).with_name("stand-in"))
 
 
 def test_commands_that_need_no_node_work(terminal: Terminal) -> None:

@@ -9,7 +9,7 @@ from ottla.overview.records.threads import in_thread
 def test_decoding_that_waits_for_a_registry_leaves_threads_for_logins() -> None:
     async def run() -> None:
         answered = threading.Event()
-        waiting = asyncio.gather(*(in_thread(lambda: answered.wait(5)) for _ in range(40)))
+        waiting = asyncio.gather(*(in_thread(lambda: answered.wait(60)) for _ in range(40)))
         await asyncio.sleep(0)
         await asyncio.to_thread(answered.set)
         assert all(await waiting)

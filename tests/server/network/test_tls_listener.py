@@ -35,6 +35,7 @@ SUBJECT = x509.load_pem_x509_certificate(OURS.certificate).subject.public_bytes(
 NAMESAKE = Holder(common_name(b"ana"), Holder(SUBJECT, is_authority=True))
 AN_OPEN_REQUEST = b"\0\0\0\x0a\0\x12\0\0\0\0\0\x07\xff\xff"
 HALF_A_HANDSHAKE = bytes.fromhex("16030100c2010000be0303")
+PATIENT_S = 600
 Port = int
 
 
@@ -53,7 +54,9 @@ def with_key(settings: TlsSettings, pem: bytes) -> TlsSettings:
 
 
 def listening(
-    story: Callable[[Port], Coroutine[Any, Any, None]], per_address_max: int = 100, handshake_s: float = 600
+    story: Callable[[Port], Coroutine[Any, Any, None]],
+    per_address_max: int = 100,
+    handshake_s: float = PATIENT_S,
 ) -> list[str]:
     """Run `story` with the port of a listener that requires certificates. Return why handshakes failed."""
     failures: list[str] = []
@@ -79,6 +82,7 @@ def listening(
         port = listener.listen("127.0.0.1", 0, 10)
         await story(port)
         await asyncio.sleep(0)
+        listener._handshake_s = PATIENT_S  # a slow machine must not fail the good client
         assert await greeting(port, with_key(TRUST, OURS.issue("ana", [], NOW_MS))) == b"!"
         listener.close()
         await tasks.cancel()

@@ -27,7 +27,7 @@ def test_a_new_key_is_found_when_a_token_needs_it(tmp_path: Path) -> None:
         assert keys.find(KEY_ID) == before.public_key
         after.properties(file, key_id="second")
         assert keys.find("second") is None
-        await wait_until_async(lambda: keys.find("second") is not None, timeout_s=10)
+        await wait_until_async(lambda: keys.find("second") is not None, timeout_s=60)
         assert keys.find("second") == after.public_key
         await tasks.cancel()
 
@@ -64,7 +64,7 @@ def test_keys_are_fetched_again_after_an_interval(tmp_path: Path) -> None:
         await keys.start()
         after = IdentityProvider()
         after.properties(file)
-        await wait_until_async(lambda: keys.find(KEY_ID), equals=after.public_key, timeout_s=10)
+        await wait_until_async(lambda: keys.find(KEY_ID), equals=after.public_key, timeout_s=60)
         await tasks.cancel()
 
     asyncio.run(story())

@@ -52,7 +52,7 @@ class Monitor:
 
 def get(port: int, path: str) -> str:
     try:
-        with urlopen(f"http://localhost:{port}/{path}", timeout=10) as response:
+        with urlopen(f"http://localhost:{port}/{path}", timeout=60) as response:
             text: str = response.read().decode()
             return text
     except HTTPError as error:

@@ -50,7 +50,7 @@ def refused(arguments: Sequence[str], directory: Path, *, command: str = "start"
         text=True,
         cwd=directory,
         env=environment(**more),
-        timeout=30,
+        timeout=60,
     )
     assert completed.returncode == 1, completed.stdout + completed.stderr
     assert "Traceback" not in completed.stderr
@@ -61,7 +61,7 @@ def refused(arguments: Sequence[str], directory: Path, *, command: str = "start"
 
 def stop(process: "subprocess.Popen[str]", signal_number: signal.Signals = signal.SIGTERM) -> int:
     process.send_signal(signal_number)
-    return process.wait(20)
+    return process.wait(60)
 
 
 def properties(directory: Path, **changes: str) -> Path:

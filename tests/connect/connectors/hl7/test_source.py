@@ -24,7 +24,7 @@ class Feed:
         self.source, self.port, self.connections = source, port, list[socket.socket]()
 
     def send(self, data: bytes) -> socket.socket:
-        self.connections.append(socket.create_connection(("127.0.0.1", self.port), timeout=5))
+        self.connections.append(socket.create_connection(("127.0.0.1", self.port), timeout=60))
         self.connections[-1].sendall(data)
         return self.connections[-1]
 

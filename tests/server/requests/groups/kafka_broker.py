@@ -62,7 +62,7 @@ class KafkaConnection:
     """One connection."""
 
     def __init__(self, port: int, client_id: str) -> None:
-        self._socket = socket.create_connection(("127.0.0.1", port), timeout=30)
+        self._socket = socket.create_connection(("127.0.0.1", port), timeout=60)
         self._client_id = client_id
         self._waiting: deque[tuple[int, int]] = deque()
 
