@@ -166,11 +166,15 @@ budgets: $(VENV)/test
 
 # Pin the packages of pyproject.toml. Pinned versions stay where possible; ARGS=--upgrade takes the latest.
 PIN = $(RUN) -m tools.uv compile --quiet --universal --python-version=3.11.2 --no-annotate --custom-compile-command='make lock' $(ARGS)
+# Prints each "NAME>=VERSION" as NAME==VERSION. The other packages of lowest.txt start from constraints.txt.
+LOWER_BOUNDS = grep -oE '[^" ]+>=[0-9.]+' pyproject.toml | sed 's/>=/==/'
 lock: $(VENV)/bin/uv
 	$(PIN) pyproject.toml --all-extras --group=run --group=integration -o constraints.txt
 	$(PIN) pyproject.toml --extra=all --constraints=constraints.txt --generate-hashes -o requirements/image.txt
 	$(PIN) --group=compile --constraints=constraints.txt --generate-hashes -o requirements/image-build.txt
 	$(PIN) pyproject.toml --extra=server --extra=streams --extra=parquet --extra=postgres --group=frameworks -o requirements/frameworks.txt
+	cp constraints.txt requirements/lowest.txt
+	$(LOWER_BOUNDS) | $(PIN) pyproject.toml --all-extras --group=run --group=integration --constraints=- -o requirements/lowest.txt
 
 $(VENV)/bin/uv:
 	@$(INSTALL) run

@@ -3,6 +3,7 @@ version: 2
 updates:
   - package-ecosystem: pip
     directories: [/, /requirements]
+    exclude-paths: ["**/lowest.txt"]
     schedule: { interval: weekly }
     groups:
       packages: { patterns: ["*"] }

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
+from packaging.version import Version
 
 from tests.support.paths import ROOT
 
@@ -15,6 +16,7 @@ _PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())
 _BASE = _PROJECT["project"]["dependencies"]
 _EXTRAS = _PROJECT["project"]["optional-dependencies"]
 _GROUPS = _PROJECT["dependency-groups"]
+_LOWEST = "requirements/lowest.txt"
 _ADVICE = "run: make lock"
 
 
@@ -30,6 +32,11 @@ def packages_of_extra(extra: str) -> Iterator[Requirement]:
             yield from (inner for included in package.extras for inner in packages_of_extra(included))
         else:
             yield package
+
+
+def lower_bound(package: Requirement) -> Version:
+    [bound] = (limit.version for limit in package.specifier if limit.operator == ">=")
+    return Version(bound)
 
 
 def pins(path: str) -> set[tuple[str, str]]:
@@ -55,9 +62,20 @@ def test_no_package_is_listed_twice() -> None:
     assert [name for name, count in names.items() if count > 1] == []
 
 
-def test_the_constraints_pin_all_packages_but_the_frameworks() -> None:
+@pytest.mark.parametrize("path", ["constraints.txt", _LOWEST])
+def test_the_constraints_pin_all_packages_but_the_frameworks(path: str) -> None:
     groups = [entries for name, entries in _GROUPS.items() if name != "frameworks"]
-    assert unpinned(packages(_BASE, *_EXTRAS.values(), *groups), "constraints.txt") == [], _ADVICE
+    assert unpinned(packages(_BASE, *_EXTRAS.values(), *groups), path) == [], _ADVICE
+
+
+def test_the_lowest_pins_are_the_declared_lower_bounds() -> None:
+    declared = {
+        (canonicalize_name(package.name), lower_bound(package))
+        for package in packages(_BASE, *_EXTRAS.values(), _PROJECT["build-system"]["requires"])
+        if package.name != "hatchling"  # installed only while a wheel is built
+    }
+    names = {name for name, _ in declared}
+    assert {(name, Version(pin)) for name, pin in pins(_LOWEST) if name in names} == declared, _ADVICE
 
 
 def test_the_frameworks_have_their_own_pins() -> None:
@@ -68,6 +86,7 @@ def test_the_image_has_the_packages_of_all_extras() -> None:
     assert unpinned([*packages(_BASE), *packages_of_extra("all")], "requirements/image.txt") == [], _ADVICE
 
 
+@pytest.mark.skipif(pins("constraints.txt") == pins(_LOWEST), reason="this run has the lowest versions")
 @pytest.mark.parametrize("path", ["requirements/image.txt", "requirements/image-build.txt"])
 def test_the_image_has_the_versions_that_the_tests_run(path: str) -> None:
     assert pins(path) <= pins("constraints.txt"), _ADVICE
