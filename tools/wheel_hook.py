@@ -1,4 +1,4 @@
-"""Adds the compiled modules to a wheel. Without a compiler, the wheel is pure Python."""
+"""Adds the compiled modules to a wheel. Without a compiler, and on Windows, the wheel is pure Python."""
 
 import os
 import subprocess
@@ -15,6 +15,8 @@ class CompileHook(BuildHookInterface):
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         self._scratch = TemporaryDirectory()
+        if sys.platform == "win32":  # the compiled modules are not tested there
+            return
         # An editable installation runs the files of the checkout, and so looks where these do.
         built = Path(self.root, "build/compiled")
         folder = built if version == "editable" else Path(self._scratch.name)

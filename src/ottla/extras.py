@@ -1,14 +1,13 @@
 """Says which extra of the package, such as `ottla[server]`, is missing, and how to install it."""
 
 import os
-import shlex
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib.util import find_spec
 from typing import Final
 
-from ottla.ottla_command import is_checkout
+from ottla.ottla_command import is_checkout, shell_command
 
 _CHECKOUT: Final = os.path.abspath(f"{__file__}/../../..")
 _INSTALLED_BY_MAKE: Final = ("streams", "connect", "server", "schemas")
@@ -44,12 +43,12 @@ def check_server_is_installed() -> None:
 def install_command(extra: str) -> str:
     """Return the command that installs the libraries of an extra such as `mqtt` for this Python."""
     if is_checkout() and extra in _INSTALLED_BY_MAKE:
-        return shlex.join(("make", "-C", _CHECKOUT, ".venv/run"))
+        return shell_command("make", "-C", _CHECKOUT, ".venv/run")
     # An installer takes the extra from the installed Ottla. In a checkout, Ottla is not installed.
     packages = _packages_of(extra) if is_checkout() else [f"ottla[{extra}]"]
     if find_spec("pip") is None:
-        return shlex.join(("uv", "pip", "install", "-p", sys.executable, *packages))
-    return shlex.join((sys.executable, "-m", "pip", "install", *packages))
+        return shell_command("uv", "pip", "install", "-p", sys.executable, *packages)
+    return shell_command(sys.executable, "-m", "pip", "install", *packages)
 
 
 def _packages_of(extra: str) -> list[str]:

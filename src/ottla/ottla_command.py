@@ -15,12 +15,12 @@ _OTTLA: Final = re.compile(r"(?<![\w/-])ottla(?= [\w-])")
 def ottla_command(*words: str) -> str:
     """Return the `ottla` command with these arguments, to be run in the current directory."""
     program, *rest = launcher()
-    return " ".join(map(_quoted, (_shortest(program) if program == _LAUNCHER else program, *rest, *words)))
+    return shell_command(_shortest(program) if program == _LAUNCHER else program, *rest, *words)
 
 
 def portable_command(*words: str) -> str:
     """Return the `ottla` command without a path, for a reader in another directory or on another machine."""
-    return " ".join(map(_quoted, ("ottla", *words)))
+    return shell_command("ottla", *words)
 
 
 def tool_command(tool: str, *words: str) -> str:
@@ -28,6 +28,14 @@ def tool_command(tool: str, *words: str) -> str:
     if launcher() != (_LAUNCHER,):
         return ottla_command(tool, *words)
     return shlex.join((_shortest(f"{os.path.dirname(_LAUNCHER)}/kafka-{tool}.sh"), *words))
+
+
+def shell_command(*words: str) -> str:
+    """Return a command line for the shell of this system."""
+    if sys.platform == "win32":
+        line = " ".join(map(_quoted_for_windows, words))
+        return f"& {line}" if line.startswith('"') else line  # PowerShell would take it for a string
+    return " ".join(map(_quoted, words))
 
 
 def with_runnable_commands(text: str) -> str:
@@ -45,8 +53,8 @@ def launcher() -> tuple[str, ...]:
 
 
 def is_checkout() -> bool:
-    """Return whether Ottla runs from a checkout or from the image, which have the directory `bin/`."""
-    return os.path.exists(_LAUNCHER)
+    """Return whether Ottla runs from a checkout or from the image, and can use the scripts in `bin/`."""
+    return sys.platform != "win32" and os.path.exists(_LAUNCHER)
 
 
 def _quoted(word: str) -> str:
@@ -59,6 +67,22 @@ def _quoted(word: str) -> str:
     data = word.replace("\0", "\ufffd").encode(errors="surrogateescape")
     escaped = re.sub(rb"[^ -~]|['\\]", lambda found: b"\\x%02x" % found[0][0], data)
     return f"$'{escaped.decode()}'"
+
+
+def _quoted_for_windows(word: str) -> str:
+    """Quote a word for PowerShell and cmd.exe.
+
+    A character that either shell interprets even in quotes is written as an expression of PowerShell.
+    """
+    if re.fullmatch(r"[\w+=:./\\-]+", word):
+        return word
+    parts = [
+        character
+        if character.isprintable() and character not in '"$%!`\u201c\u201d\u201e'
+        else f"$([char]::ConvertFromUtf32({ord(character) or 0xFFFD}))"
+        for character in word
+    ]
+    return f'"{"".join(parts)}"'
 
 
 def _shortest(path: str) -> str:

@@ -4,6 +4,8 @@ import os
 from importlib import import_module
 from typing import Final
 
+from ottla.host.windows import require_unix
+
 COMMANDS_BY_TASK: Final = {
     "Run": ("start", "console", "registry"),
     "Work with data": ("topics", "produce", "tail", "schemas", "connect", "dead-letters"),
@@ -48,6 +50,15 @@ TOOL_MODULES: Final = {
     for name in sorted(os.listdir(f"{os.path.dirname(__file__)}/kafka"))
     if name.isidentifier() and not name.startswith("_")
 }
+UNIX_COMMANDS: Final = {
+    **dict.fromkeys(("start", "container", "server-stop"), "A node"),
+    **dict.fromkeys(("connect-distributed", "connect-standalone"), "A Connect worker"),
+    **dict.fromkeys(("backup", "restore", "standby", "storage", "metadata-shell"), "This command"),
+}
+"""Commands that Windows refuses, with the subject of the message.
+
+`server-start` and `connect` check the system themselves, because parts of them work everywhere.
+"""
 COMPLETION_VARIABLE: Final = "_OTTLA_COMPLETE"
 """A shell sets this environment variable to ask for completions."""
 
@@ -64,8 +75,15 @@ def resolve_alias(arguments: list[str]) -> list[str]:
     return []
 
 
+def check_system(name: str) -> None:
+    """Raise NeedsUnix if a command does not run on this operating system."""
+    if name in UNIX_COMMANDS:
+        require_unix(UNIX_COMMANDS[name])
+
+
 def run_tool(name: str, arguments: list[str]) -> int:
     """Import one of Kafka's tools, run it and return its exit code."""
+    check_system(name)
     code: int = import_module(TOOL_MODULES[name]).run(arguments)
     return code
 

@@ -3,11 +3,14 @@
 import os
 import sys
 
-from ottla.cli.catalogue import COMPLETION_VARIABLE, TOOL_MODULES, resolve_alias, run_tool
+from ottla.cli.catalogue import COMPLETION_VARIABLE, TOOL_MODULES, check_system, resolve_alias, run_tool
+from ottla.host.standard_output import prepare_output
+from ottla.host.windows import NeedsUnix
 
 
 def main() -> None:
     """Run the command in the arguments and exit with its code."""
+    prepare_output()
     try:
         code = run(sys.argv[1:])
         sys.stdout.flush()
@@ -24,6 +27,9 @@ def run(arguments: list[str]) -> int:
         return _dispatch(resolve_alias(arguments))
     except KeyboardInterrupt:
         return 130
+    except NeedsUnix as error:
+        sys.stderr.write(f"ottla: {error}\n")
+        return 1
     except ModuleNotFoundError as error:
         from ottla.extras import MissingExtra  # here, so that other runs start sooner
 
@@ -39,8 +45,10 @@ def _dispatch(arguments: list[str]) -> int:
         from ottla.cli.root import ROOT
 
         return print_completions(ROOT, arguments)
-    if arguments and arguments[0] in TOOL_MODULES:
-        return run_tool(arguments[0], arguments[1:])
+    name, *rest = arguments or ["--help"]
+    if name in TOOL_MODULES:
+        return run_tool(name, rest)
+    check_system(name)
     from ottla.cli.root import run_command  # imports click, which Kafka's tools do not need
 
-    return run_command(arguments or ["--help"])
+    return run_command([name, *rest])

@@ -1,22 +1,25 @@
 """Resource usage of this process, with Prometheus' standard metric names. Some values need Linux."""
 
 import os
-import resource
 from contextlib import suppress
 
+from ottla.host.system_calls import open_files_limit
+from ottla.host.windows import IS_WINDOWS
 from ottla.metrics.prometheus import Family, counter, gauge
 
 
 def process_families() -> list[Family]:
     """Return processor time, memory and file descriptors."""
     times = os.times()
-    (descriptors_max, _) = resource.getrlimit(resource.RLIMIT_NOFILE)
     families = [
         counter("process_cpu_seconds_total", "Processor time of the process.", times.user + times.system),
-        gauge("process_max_fds", "The limit of open files and sockets.", descriptors_max),
     ]
+    if limit := open_files_limit():
+        families.append(gauge("process_max_fds", "The limit of open files and sockets.", limit))
+    if IS_WINDOWS:
+        return families
     with suppress(OSError):  # there is no /proc
-        size = int(_read("statm").split()[1]) * resource.getpagesize()
+        size = int(_read("statm").split()[1]) * os.sysconf("SC_PAGE_SIZE")
         families.append(gauge("process_resident_memory_bytes", "Memory of the process.", size))
     with suppress(OSError):  # no descriptor is left for the listing
         descriptors = os.listdir("/dev/fd")  # noqa: PTH208  nodes do not import pathlib

@@ -1,16 +1,24 @@
-"""The system calls that differ between Linux and macOS, each with its form for both."""
+"""The system calls that differ between Linux and macOS. Those that applications use also work on Windows."""
 
 import errno
-import fcntl
 import os
-import resource
 import select
 import socket
+import stat
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import cache
-from typing import Final
+from typing import TYPE_CHECKING, Final
+
+from ottla.host.windows import IS_WINDOWS
+
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop
+
+if not IS_WINDOWS:
+    import fcntl
+    import resource
 
 Read = Callable[[int, memoryview, int], int]
 _RWF_NOWAIT: Final = 8
@@ -70,17 +78,52 @@ Raises BlockingIOError if the first byte is not cached, and another OSError if t
 @contextmanager
 def private_file(content: bytes) -> Iterator[str]:
     """Yield the path of a temporary file that only this user can read. On Linux, it is only in memory."""
-    from tempfile import NamedTemporaryFile  # a node without TLS does not load it
+    from tempfile import mkstemp  # a node without TLS does not load it
 
-    in_memory = getattr(os, "memfd_create", None)
-    with os.fdopen(in_memory("private"), "wb") if in_memory else NamedTemporaryFile() as file:
-        file.write(content)
-        file.flush()
-        yield f"/dev/fd/{file.fileno()}" if in_memory else file.name
+    if in_memory := getattr(os, "memfd_create", None):
+        with os.fdopen(in_memory("private"), "wb") as file:
+            file.write(content)
+            file.flush()
+            yield f"/dev/fd/{file.fileno()}"
+        return
+    descriptor, path = mkstemp()
+    try:
+        with os.fdopen(descriptor, "wb") as file:
+            file.write(content)
+        yield path
+    finally:
+        os.remove(path)  # noqa: PTH107  slow import
+
+
+def user_id() -> str:
+    """Return the number of this process's user, or on Windows the name."""
+    return os.getlogin() if IS_WINDOWS else str(os.getuid())
+
+
+def is_private(temporary: os.stat_result) -> bool:
+    """Return whether only this user can access a temporary file. Windows has them in the user's profile."""
+    is_shared = temporary.st_mode & (stat.S_IRWXG | stat.S_IRWXO)
+    return IS_WINDOWS or (temporary.st_uid == os.getuid() and not is_shared)
+
+
+def after_fork(reset: Callable[[], object]) -> None:
+    """Call `reset` in the child after each fork. Windows has no fork."""
+    if not IS_WINDOWS:
+        os.register_at_fork(after_in_child=reset)
+
+
+def open_files_limit() -> int | None:
+    """Return how many files and sockets this process may open, or None if there is no limit."""
+    if IS_WINDOWS:
+        return None
+    limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+    return None if limit == resource.RLIM_INFINITY else limit
 
 
 def raise_open_files_limit() -> None:
     """Raise the soft limit as far as the system allows, as Java does. Many systems start with 1,024."""
+    if IS_WINDOWS:
+        return
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     for wanted in _OPEN_FILES_WANTED:
         limit = wanted if hard == resource.RLIM_INFINITY else min(wanted, hard)
@@ -96,6 +139,24 @@ def has_hung_up(descriptor: int) -> bool:
     poll = select.poll()
     poll.register(descriptor, getattr(select, "POLLRDHUP", select.POLLHUP))
     return bool(poll.poll(0))
+
+
+def stop_watching(loop: "AbstractEventLoop", descriptor: int) -> None:
+    """Let the loop ignore that a socket is readable. The loop of Windows does not watch for that."""
+    with suppress(NotImplementedError):
+        loop.remove_reader(descriptor)
+
+
+def in_connection_order(addresses: list[str]) -> list[str]:
+    """Order the addresses of a host. Windows takes two seconds to find that nothing listens at `::1`."""
+    return sorted(addresses, key=lambda address: IS_WINDOWS and address == "::1")
+
+
+def error_text(error: OSError) -> str:
+    """Return the system's text for an error that has a number, without what asyncio has added to it."""
+    if IS_WINDOWS or error.errno is None or error.errno < 0:  # DNS errors are < 0
+        return str(error.strerror).rstrip(".")
+    return os.strerror(error.errno)
 
 
 def keep_alive(connection: socket.socket, idle_s: int) -> None:

@@ -4,6 +4,8 @@ import asyncio
 from functools import lru_cache
 from ipaddress import ip_address
 
+from ottla.host.system_calls import stop_watching
+
 
 async def stop_listening(server: asyncio.Server) -> None:
     """Close a server. Its connections stay open.
@@ -13,7 +15,7 @@ async def stop_listening(server: asyncio.Server) -> None:
     """
     try:
         for bound in server.sockets:
-            server.get_loop().remove_reader(bound.fileno())
+            stop_watching(server.get_loop(), bound.fileno())
         await asyncio.sleep(0)
         await asyncio.sleep(0)
     finally:

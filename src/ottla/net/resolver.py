@@ -6,13 +6,14 @@ retries for the name of a stopped container would fill that pool, and block all 
 
 import asyncio
 import math
-import os
 import socket
 import time
 from collections.abc import Callable
 from concurrent.futures import Future
 from dataclasses import dataclass
 from threading import Lock, Thread
+
+from ottla.host.system_calls import after_fork, in_connection_order
 
 _TTL_MAX_S = 30.0
 """Longest time for which a result is reused. It is Java's default for `networkaddress.cache.ttl`."""
@@ -93,7 +94,7 @@ def _start_thread(host: str, result: Future[list[str]]) -> None:
         except (OSError, ValueError) as error:
             result.set_exception(error)
         else:
-            result.set_result([str(address[0]) for *_, address in found])
+            result.set_result(in_connection_order([str(address[0]) for *_, address in found]))
 
     try:
         Thread(target=look_up, name=f"resolver-{host}", daemon=True).start()
@@ -102,4 +103,4 @@ def _start_thread(host: str, result: Future[list[str]]) -> None:
 
 
 _SYSTEM = Resolver(_start_thread, time.monotonic)
-os.register_at_fork(after_in_child=_SYSTEM.reset)
+after_fork(_SYSTEM.reset)

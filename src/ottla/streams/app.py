@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from datetime import datetime, timedelta
 from functools import partial
-from multiprocessing import parent_process
 from threading import get_ident
 from typing import Final, Self, Unpack
 
@@ -15,7 +14,9 @@ from ottla.client.consuming.stop_signals import stopped_by_signals
 from ottla.client.core.consumer.record import ConsumerRecord
 from ottla.client.core.health import Health
 from ottla.client.topic import Key, Topic, Value
+from ottla.host.signals import on_parent_exit
 from ottla.host.system_calls import raise_open_files_limit
+from ottla.host.windows import IS_WINDOWS
 from ottla.metrics.sensors import MetricName
 from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
 from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late
@@ -33,7 +34,7 @@ from ottla.streams.queries.views import StoreView
 from ottla.streams.runtime.async_calls import has_running_loop
 from ottla.streams.runtime.runner import Runner
 from ottla.streams.runtime.state_directory import StateDirectory, locked_state_directory
-from ottla.streams.settings import StreamsSettings
+from ottla.streams.settings import StreamsSettings, UnusableSetting
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.versions import Version
 from ottla.streams.state.window_keys import Windowed
@@ -146,7 +147,8 @@ class App:
         """Process records until the program receives SIGINT or SIGTERM.
 
         Several `processes` share the work. A process that is killed is restarted, with a growing delay.
-        A failure is raised to the caller. `main` prints it as a message instead.
+        Windows has only one process per program. A failure is raised to the caller. `main` prints it as a
+        message instead.
 
         Example:
             ```
@@ -156,6 +158,8 @@ class App:
         """
         if processes < 1:
             raise ValueError(f"processes is {processes}, but must be at least 1.")
+        if processes > 1 and IS_WINDOWS:
+            raise UnusableSetting("Windows can't fork processes, so start the program several times instead.")
         if has_running_loop():
             raise RuntimeError("An event loop runs in this thread, as in Jupyter. Use `async with app`.")
         raise_open_files_limit()
@@ -188,11 +192,8 @@ class App:
 
     async def _run_until_signal(self, directory: StateDirectory, worker: int = 1) -> None:
         runner = self._create_runner(directory, worker)
-        loop = asyncio.get_running_loop()
-        parent = parent_process()
-        if parent is not None:
-            loop.add_reader(parent.sentinel, runner.stopped.set)
-        with stopped_by_signals(runner.stopped.set, loop):
+        on_parent_exit(runner.stopped.set)
+        with stopped_by_signals(runner.stopped.set, asyncio.get_running_loop()):
             await runner.run()
 
     def _create_runner(self, directory: StateDirectory, worker: int = 1) -> Runner:

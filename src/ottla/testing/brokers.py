@@ -14,6 +14,7 @@ from typing import IO, Any
 
 from ottla.extras import check_server_is_installed
 from ottla.host.entropy import SystemEntropy
+from ottla.host.windows import require_unix
 from ottla.ottla_command import ottla_command
 from ottla.server.config.definitions import AUTHORIZER, BROKER, OWN_BROKER
 from ottla.server.node.configuration.node_config import NodeConfig, node_config
@@ -66,6 +67,7 @@ def broker(**config: Setting) -> Iterator[Kafka]:
 @contextmanager
 def running_node(**config: Setting) -> Iterator[tuple[Node, Ports, LoopThread]]:
     """Run a combined node in a thread of this process. Yields the node, its ports and its thread."""
+    require_unix("The test broker")
     overrides = _properties(config)
     with TemporaryDirectory(prefix="ottla-") as directory:
         ports = choose_ports(0)
@@ -84,6 +86,7 @@ def running_node(**config: Setting) -> Iterator[tuple[Node, Ports, LoopThread]]:
 @contextmanager
 def broker_process(**config: Setting) -> Iterator[Kafka]:
     """Run a broker in its own process, which does not share the tests' global interpreter lock."""
+    require_unix("The test broker")
     check_server_is_installed()
     overrides = [f"--override={key}={value}" for key, value in _properties(config).items()]
     command = [sys.executable, "-m", "ottla", "start", "--temporary", "--port", "0", *overrides]

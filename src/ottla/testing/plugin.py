@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from ottla.extras import MissingExtra, check_server_is_installed, needs_extra
+from ottla.host.windows import NeedsUnix, require_unix
 
 if TYPE_CHECKING:
     from ottla.streams import App, Driver
@@ -47,6 +48,7 @@ def _ottla_state_dir(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]
 def kafka() -> "Iterator[Kafka]":
     """A running broker on a free port."""
     with _fails_without("server"):
+        require_unix("The test broker")
         from ottla.testing.brokers import broker
 
     with broker() as running:
@@ -57,6 +59,7 @@ def kafka() -> "Iterator[Kafka]":
 def kafka_process() -> "Iterator[Kafka]":
     """A running broker in a process of its own."""
     with _fails_without("server"):
+        require_unix("The test broker")
         check_server_is_installed()
         from ottla.testing.brokers import broker_process
 
@@ -99,9 +102,9 @@ def streams_driver(request: pytest.FixtureRequest) -> "Iterator[Callable[[App], 
 
 @contextmanager
 def _fails_without(extra: str) -> Iterator[None]:
-    """Fail the test with one line, and without a traceback, if the block misses a package."""
+    """Fail the test with one line, and without a traceback, if the block misses a package or Unix."""
     try:
         with needs_extra(extra):
             yield
-    except MissingExtra as error:
+    except (MissingExtra, NeedsUnix) as error:
         raise pytest.fail.Exception(str(error), pytrace=False) from None

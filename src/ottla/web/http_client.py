@@ -1,13 +1,13 @@
 """Calls other instances of a service, and other servers. `aiohttp` is imported only for the first call."""
 
 import asyncio
-import os
 import ssl
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from ottla.client.core.settings import ClientSettings
+from ottla.host.system_calls import error_text
 from ottla.net.listening import is_loopback
 from ottla.net.tls.settings import TlsError
 from ottla.web.messages import Response
@@ -135,7 +135,7 @@ def _reason(error: BaseException) -> str:
     if isinstance(error, ssl.SSLError):
         return f"the TLS handshake has failed ({error.reason})"
     if isinstance(error, OSError) and error.errno:
-        return os.strerror(error.errno) if error.errno > 0 else str(error.strerror)  # DNS errors are < 0
+        return error_text(error)
     return type(error).__name__
 
 

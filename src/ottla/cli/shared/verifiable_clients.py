@@ -11,6 +11,7 @@ from typing import TypeVar
 from ottla.cli.java.exceptions import JavaException
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.tool_parser import ToolParser, int32
+from ottla.host.signals import add_signal_handler
 from ottla.protocol.ids import TopicPartition
 from ottla.server.runtime.loop.clock import Clock
 
@@ -31,9 +32,8 @@ def named(partitions: Iterable[TopicPartition]) -> list[dict[str, object]]:
 def stop_event() -> asyncio.Event:
     """Return an event that SIGTERM and SIGINT set."""
     stop = asyncio.Event()
-    loop = asyncio.get_running_loop()
     for signal_number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(signal_number, stop.set)
+        add_signal_handler(signal_number, stop.set)
     return stop
 
 

@@ -1,7 +1,6 @@
 """Audit entries for the requests to a reader, which the brokers see only as ordinary writes."""
 
 import getpass
-import os
 import socket
 from typing import Final
 
@@ -10,6 +9,7 @@ import click
 from ottla.client.dead_letters.fetching import find_topic
 from ottla.client.dead_letters.states import StateRecord, write_states
 from ottla.client.runtime.ports import current_ports
+from ottla.host.system_calls import user_id
 from ottla.overview.audit import audit_line
 from ottla.overview.findings import NotFound
 from ottla.overview.readers import Readers
@@ -47,4 +47,4 @@ def _account() -> str:
     try:
         return getpass.getuser()
     except (KeyError, OSError):  # the user of a container often has no name
-        return str(os.getuid())
+        return user_id()

@@ -16,6 +16,7 @@ from ottla.cli.toolkit.output import Screen, render
 from ottla.cli.toolkit.plan_display import ProgressDisplay, moves_screen, plan_json, plan_screen
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
+from ottla.host.signals import add_signal_handler, remove_signal_handler
 from ottla.operations.mover.fetching import fetch_layout
 from ottla.operations.mover.mover import Mover
 from ottla.operations.mover.permissions import refusal_of_moves
@@ -125,7 +126,7 @@ async def reach_goal(cluster: Cluster, goal: Goal, moves: Sequence[Move], bytes_
     display = ProgressDisplay()
     mover = Mover(cluster, bytes_per_s, on_progress=display.show, on_notice=display.notify)
     moving = asyncio.ensure_future(mover.reach(goal, moves))
-    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, moving.cancel)
+    add_signal_handler(signal.SIGTERM, moving.cancel)
     try:
         with display.bar:
             await moving
@@ -140,7 +141,7 @@ async def reach_goal(cluster: Cluster, goal: Goal, moves: Sequence[Move], bytes_
             )
         raise
     finally:
-        asyncio.get_running_loop().remove_signal_handler(signal.SIGTERM)
+        remove_signal_handler(signal.SIGTERM)
 
 
 async def _fetch_layout(cluster: Cluster) -> Layout:

@@ -79,6 +79,8 @@ def render(screen: Screen) -> str:
     from rich.console import Console
 
     console = Console(width=_UNLIMITED, height=_UNLIMITED, markup=False)
+    if console.legacy_windows:  # it would show the escape sequences of colours as text
+        console = Console(width=_UNLIMITED, height=_UNLIMITED, markup=False, color_system=None)
     lines = []
     for part in screen:
         if isinstance(part, str):

@@ -10,6 +10,8 @@ from typing import Concatenate, Generic, ParamSpec, TypeVar
 
 from ottla.client.blocking.background_call import BackgroundCall
 from ottla.client.blocking.greenlets import confine_to_greenlet
+from ottla.host.signals import new_background_loop, wait_interruptibly
+from ottla.host.system_calls import after_fork
 
 Client = TypeVar("Client")
 Client_co = TypeVar("Client_co", covariant=True)
@@ -23,7 +25,7 @@ _loops: dict[int, asyncio.AbstractEventLoop] = {}
 @cache
 def background_loop() -> asyncio.AbstractEventLoop:
     """Return the event loop of all blocking clients. Its thread ends with the process."""
-    created = asyncio.new_event_loop()
+    created = new_background_loop()
     loop = _loops.setdefault(os.getpid(), created)  # `cache` lets several threads make the first call
     if loop is created:
         threading.Thread(target=_run, args=(loop,), name=_THREAD_NAME, daemon=True).start()
@@ -37,8 +39,8 @@ def _run(loop: asyncio.AbstractEventLoop) -> None:
     loop.run_forever()
 
 
-os.register_at_fork(after_in_child=background_loop.cache_clear)  # a new process does not have the thread
-os.register_at_fork(after_in_child=_loops.clear)
+after_fork(background_loop.cache_clear)  # a new process does not have the thread
+after_fork(_loops.clear)
 
 
 class Caller:
@@ -81,7 +83,7 @@ class Caller:
         call = BackgroundCall[Result](self.loop, wake_ups)
         try:
             call.start(work)
-            wake_ups.get()
+            wait_interruptibly(wake_ups)
         except BaseException:  # such as KeyboardInterrupt
             call.cancel()
             raise

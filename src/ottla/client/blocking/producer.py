@@ -2,7 +2,6 @@
 
 import atexit
 import logging
-import os
 from collections.abc import Awaitable, Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
@@ -21,6 +20,7 @@ from ottla.client.core.producer.transactions import TransactionState
 from ottla.client.producing.deliveries import DeliveryCallback, RecordMetadata, check_callback
 from ottla.client.producing.enqueued_writes import ENQUEUED_WRITES
 from ottla.client.topic import Key, Topic, Value, schemas_of
+from ottla.host.system_calls import after_fork
 from ottla.protocol.errors import KafkaError
 
 P = ParamSpec("P")
@@ -285,4 +285,4 @@ def _flush_at_end_of_child(_: object = None) -> None:
 atexit.register(_finish_open_producers, Producer.close)
 _flush_at_end_of_child()
 register_after_fork(Producer, _flush_at_end_of_child)  # a new child forgets the earlier registration
-os.register_at_fork(after_in_child=_open_producers.clear)
+after_fork(_open_producers.clear)

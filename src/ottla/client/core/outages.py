@@ -37,6 +37,8 @@ _OUTAGE_MESSAGES: Final = {
 }
 """The classes that mean an outage only if their message matches a pattern."""
 _ERRNOS: Final = (errno.ENETDOWN, errno.ENETUNREACH, errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ETIMEDOUT)
+_WINDOWS_ERRORS: Final = (121, 1231, 1232)
+"""What asyncio raises on Windows if a connection times out, or if its network or host is unreachable."""
 _SQLSTATES: Final = ("08", "57P", "53100", "53300", "25006")
 """Prefixes for: no connection, a shutdown, a full disk, too many connections, read-only after a failover."""
 _SQLITE_ERRORS: Final = ("SQLITE_BUSY", "SQLITE_CANTOPEN", "SQLITE_FULL", "SQLITE_IOERR")
@@ -118,6 +120,7 @@ def _is_connection_error(error: BaseException) -> bool:
 def _is_unreachable(error: OSError) -> bool:
     return (
         error.errno in _ERRNOS
+        or getattr(error, "winerror", None) in _WINDOWS_ERRORS
         or isinstance(getattr(error, "reason", None), TimeoutError)  # urllib, while it connects
         or (type(error) is OSError and "Connect call failed" in str(error))  # asyncio, for several addresses
     )

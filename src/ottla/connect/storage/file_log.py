@@ -4,7 +4,6 @@ Kafka writes a `HashMap<byte[], byte[]>` with Java's object serialization. Only 
 """
 
 import asyncio
-import fcntl
 import json
 import os
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -18,6 +17,7 @@ from ottla.client.core.stored_offset import is_foreign
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.core.entries import Entry
 from ottla.connect.storage.log import Apply, apply_or_skip
+from ottla.host.file_locks import try_lock
 from ottla.host.system_calls import full_sync
 
 _HASH_MAP: Final = (
@@ -50,13 +50,12 @@ class FileLog:
         self._apply = apply
         self._path.parent.mkdir(parents=True, exist_ok=True)
         with self._path.with_name(f"{self._path.name}.lock").open("w") as lock:
+            if not try_lock(lock):
+                text = f"Another worker uses {self._path}. Choose another offset.storage.file.filename."
+                raise ConnectError(text)
             try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 self._values = decode(self._path.read_bytes() if self._path.exists() else b"")
                 _check_json(self._values)
-            except BlockingIOError:
-                text = f"Another worker uses {self._path}. Choose another offset.storage.file.filename."
-                raise ConnectError(text) from None
             except (ValueError, RecursionError):
                 text = f"{self._path} is damaged. Restore it, or delete it to read all sources again."
                 raise ConnectError(text) from None

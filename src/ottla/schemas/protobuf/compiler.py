@@ -28,8 +28,9 @@ _ERRORS_MAX: Final = 5
 _RELATIVE_PATH: Final = re.compile(r"(?:\w[\w.+-]{0,200}/){0,30}\w[\w.+-]{0,200}", re.ASCII)
 _NO_ERROR: Final = re.compile(r"^W\d{4} |^WARNING|: warning: ")
 _PROTOC: Final = """
-import os, resource, sys
-if sys.platform != "darwin":  # macOS refuses this limit
+import os, sys
+if sys.platform == "linux":  # macOS refuses this limit, and Windows lacks it
+    import resource
     resource.setrlimit(resource.RLIMIT_DATA, (2**30, 2**30))
 sys.path.append(sys.argv[1])
 from grpc_tools._protoc_compiler import run_main

@@ -6,7 +6,7 @@ Large buffers start at a page boundary. Buffers from `malloc` start 16 bytes aft
 processors take up to ten times as long to copy the kernel's page-aligned data there.
 """
 
-from mmap import MAP_ANONYMOUS, MAP_PRIVATE, mmap
+from mmap import ACCESS_COPY, mmap
 from typing import Final
 
 from ottla.server.runtime.memory_budget import RECEIVE_BUFFERS_BYTES_MAX
@@ -64,4 +64,4 @@ class ReceiveBuffers:
 
 
 def _pages(size: int) -> memoryview:
-    return memoryview(mmap(-1, size, MAP_PRIVATE | MAP_ANONYMOUS))
+    return memoryview(mmap(-1, size, access=ACCESS_COPY))  # private and anonymous

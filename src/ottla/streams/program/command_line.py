@@ -7,6 +7,7 @@ import sys
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from ottla.host.standard_output import prepare_output
 from ottla.streams.program.error_messages import errors_as_messages
 from ottla.streams.program.reset import reset
 from ottla.streams.queries.client import fetch
@@ -23,6 +24,8 @@ if TYPE_CHECKING:
 def run_command(app: "App", arguments: Sequence[str] | None) -> None:
     """Run a command. After a user error, the program exits with a message."""
     given = _parser(app.topology.application_id).parse_args(arguments)
+    if given.command not in (None, "run"):  # the output of a running application is its own
+        prepare_output()
     with errors_as_messages():
         match given.command:
             case "describe":

@@ -1,12 +1,12 @@
 """Deletes the state of an application, so that it processes all records again."""
 
-import shutil
 import sys
 from dataclasses import replace
 
 from ottla.client.admin import Admin
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.committed_offsets import fetch_offsets
+from ottla.host.file_locks import delete_under_lock
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.streams.runtime.state_directory import existing_state_directories, locked_state_directory
 from ottla.streams.settings import StreamsSettings
@@ -33,10 +33,8 @@ async def reset(topology: Topology, settings: StreamsSettings, *, execute: bool)
             if existing:
                 await admin.delete_topics(existing)
             for directory in directories:
-                with locked_state_directory(
-                    replace(settings, state_dir=str(directory.parent)), application_id
-                ):
-                    shutil.rmtree(directory)
+                own = replace(settings, state_dir=str(directory.parent))
+                delete_under_lock(directory, locked_state_directory(own, application_id))
     if not found:
         sys.stdout.write(f"{application_id} has stored nothing.\n")
         return

@@ -3,7 +3,6 @@
 import logging
 import os
 import socket
-import stat
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from itertools import count
@@ -12,10 +11,10 @@ from tempfile import gettempdir
 from typing import BinaryIO, NamedTuple
 
 from ottla.client.runtime.ports import current_ports
-from ottla.host.system_calls import boot_id
+from ottla.host.file_locks import try_lock
+from ottla.host.system_calls import boot_id, is_private, user_id
 from ottla.protocol.uuid import uuid_text
 from ottla.streams.settings import StreamsSettings, UnusableSetting
-from ottla.streams.state.task_directory import try_lock
 
 _log = logging.getLogger("ottla.streams")
 
@@ -105,15 +104,14 @@ def _default_root() -> Path:
 def _temporary_root() -> Path:
     """Return a temporary directory that only this user can access. Raises UnusableSetting."""
     try:
-        root = Path(gettempdir()) / f"ottla-streams-{os.getuid()}"
+        root = Path(gettempdir()) / f"ottla-streams-{user_id()}"
         root.mkdir(mode=0o700, exist_ok=True)
     except OSError:
         raise UnusableSetting(
             "The state can't be stored, because neither the home directory nor a temporary directory "
             "can be written. Set state_dir to a writable directory, or state_store to 'memory'."
         ) from None
-    found = root.lstat()
-    if found.st_uid != os.getuid() or found.st_mode & (stat.S_IRWXG | stat.S_IRWXO):
+    if not is_private(root.lstat()):
         raise UnusableSetting(f"Other users can access {root}. Delete it, or set state_dir.")
     return root
 

@@ -39,6 +39,7 @@ class DiskState:
     def _open(self) -> None:
         self._environment = lmdb.open(
             str(self._directory.path),
+            create=False,  # it exists. On Windows, lmdb would fail if the path is not ASCII
             map_size=_SIZE_MAX,
             max_dbs=len(self._stores) + 1,
             sync=self._syncs,

@@ -1,10 +1,10 @@
 """Checks the open-file limit. Connections and tasks with on-disk state both use file descriptors."""
 
 import os
-import resource
 from contextlib import suppress
 from typing import Final
 
+from ottla.host.system_calls import open_files_limit
 from ottla.streams.state.task_state import StateFailed
 
 TOO_MANY_FILES: Final = (
@@ -17,7 +17,7 @@ _RESERVE: Final = 32
 
 def check_reserve() -> None:
     """Raise StateFailed if the process has almost reached its limit of open files."""
-    limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+    limit = open_files_limit()
     with suppress(FileNotFoundError):
-        if limit != resource.RLIM_INFINITY and len(os.listdir("/dev/fd")) + _RESERVE > limit:  # noqa: PTH208
+        if limit is not None and len(os.listdir("/dev/fd")) + _RESERVE > limit:  # noqa: PTH208
             raise StateFailed(TOO_MANY_FILES)

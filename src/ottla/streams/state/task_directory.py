@@ -1,7 +1,6 @@
 """The state directory of a task, and the format of its offsets, for both LMDB and RocksDB."""
 
 import errno
-import fcntl
 import json
 import logging
 import os
@@ -10,8 +9,9 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
-from typing import IO, Any, BinaryIO, Final
+from typing import BinaryIO, Final
 
+from ottla.host.file_locks import touch, try_lock
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.state.open_files import TOO_MANY_FILES, check_reserve
 from ottla.streams.state.task_state import StateFailed
@@ -46,7 +46,7 @@ class TaskDirectory:
                 self._lock.close()
         except OSError as error:
             raise StateFailed(self._failure_text(error)) from error
-        os.utime(self._lock.fileno())
+        touch(self._lock)
         # A copy has another inode. If the original was in use, the copy has parts of different commits.
         self._valid_for = json.dumps(valid_for | {"inode": os.fstat(self._lock.fileno()).st_ino})
         self._counts_as_crash = False
@@ -88,6 +88,8 @@ class TaskDirectory:
     def record_sizes(self, files: Iterable[Path]) -> None:
         """Record the sizes of `files`, so that the next `open` can detect truncation."""
         sizes = {str(file.relative_to(self.path)): file.stat().st_size for file in files}
+        if self._read("sizes") == json.dumps(sizes):
+            return  # as always on Windows, where a virus scanner can prevent the replacement of a new file
         (self.path / "sizes.new").write_text(json.dumps(sizes))
         (self.path / "sizes.new").replace(self.path / "sizes")
 
@@ -130,7 +132,7 @@ class TaskDirectory:
             with self._lock, self.reporting_failures():
                 close_database()
                 self.forget_crashes()
-                os.utime(self._lock.fileno())
+                touch(self._lock)
         except StateFailed as error:
             _log.warning("%s", error)
 
@@ -153,21 +155,12 @@ def delete_if_unused(path: Path, since_s: float) -> bool:
     """Delete a task's directory if it is unused since this Unix time. Returns whether it was deleted."""
     with _open_lock(path) as lock:
         if not try_lock(lock):
-            os.utime(lock.fileno())  # record the use now, in case the holder of the lock is killed
+            touch(lock)  # record the use now, in case the holder of the lock is killed
             return False
         if os.fstat(lock.fileno()).st_mtime > since_s:
             return False
         _delete(path)
         return True
-
-
-def try_lock(file: IO[Any]) -> bool:
-    """Lock a file until it is closed. Returns False if it is locked already."""
-    try:
-        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return False
-    return True
 
 
 def _open_lock(path: Path) -> BinaryIO:

@@ -10,6 +10,7 @@ from ottla.cli.toolkit.addresses import BROKERS
 from ottla.cli.toolkit.options import FILE
 from ottla.cli.toolkit.service_command import service_options, service_target
 from ottla.connect.config.worker_config import DistributedConfig
+from ottla.host.windows import require_unix
 
 _FILES = "files"
 _DEFAULTS = {
@@ -39,6 +40,7 @@ def command(**options: Any) -> int:
     FILE has properties, as for connect-distributed.sh. Without FILE, the worker writes JSON without schemas,
     and lets connectors use the directory ./files.
     """
+    require_unix("A Connect worker")
     from ottla.cli.shared.connect.process import run_until_signal  # slow, and only this subcommand needs it
 
     return run_until_signal(lambda: (_configure(options), []), _announce)

@@ -1,7 +1,6 @@
 """Reads lines from standard input without blocking the event loop."""
 
 import asyncio
-import os
 import threading
 from collections.abc import AsyncIterator, Callable
 from queue import SimpleQueue
@@ -53,12 +52,14 @@ class _Chunks:
         return await future
 
     def _read(self) -> None:
-        while True:
-            future = self._asked.get()
-            chunk = os.read(_STDIN, _CHUNK)
-            self._loop.call_soon_threadsafe(_settle, future, chunk)
-            if not chunk:
-                return
+        # Unlike `os.read`, a file object returns UTF-8 from a console of Windows.
+        with open(_STDIN, "rb", buffering=0, closefd=False) as stdin:
+            while True:
+                future = self._asked.get()
+                chunk = stdin.read(_CHUNK)
+                self._loop.call_soon_threadsafe(_settle, future, chunk)
+                if not chunk:
+                    return
 
 
 def _settle(future: "asyncio.Future[bytes]", chunk: bytes) -> None:

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from ottla.cli.catalogue import run_tool
+from ottla.host.windows import require_unix
 
 _USAGE: Final = "USAGE: kafka-run-class.sh [-daemon] [-name servicename] [-loggc] classname [opts]\n"
 COMMANDS: Final = {
@@ -63,6 +64,7 @@ def run(arguments: list[str]) -> int:
         )
         return 1
     if daemon:
+        require_unix("A daemon")
         _leave_running([command, *words[1:]], service)
         return 0
     return run_tool(command, words[1:])

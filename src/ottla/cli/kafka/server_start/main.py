@@ -4,6 +4,7 @@ import os
 import sys
 
 from ottla.config.config_exception import ConfigException
+from ottla.host.windows import require_unix
 
 USAGE = "USAGE: kafka-server-start.sh [-daemon] server.properties [--override property=value]*\n"
 
@@ -18,6 +19,7 @@ def run(arguments: list[str]) -> int:
 
         sys.stdout.write(f"{KAFKA_VERSION} (Ottla {__version__})\n")
         return 0
+    require_unix("A node")
     from ottla.server.node.system.garbage_collection import frozen_objects
 
     with frozen_objects():

@@ -11,6 +11,7 @@ from typing import Final
 from ottla.cli.java.exceptions import Ended
 from ottla.cli.shared.console_consumers.formatters import Formatter
 from ottla.client.core.consumer.record import RawRecord
+from ottla.host.signals import add_signal_handler
 
 _POLL_RECORDS: Final = 500
 """The default of max.poll.records."""
@@ -75,7 +76,7 @@ def run_until_terminated(work: Coroutine[None, None, None]) -> int:
             terminated.set()
             task.cancel()
 
-        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, terminate)
+        add_signal_handler(signal.SIGTERM, terminate)
         with suppress(asyncio.CancelledError):
             await task
         return _TERMINATED if terminated.is_set() else 0

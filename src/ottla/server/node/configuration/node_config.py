@@ -1,6 +1,6 @@
 """The configuration of a node: server.properties after validation."""
 
-import os
+import posixpath  # a simulated node has the paths of Unix, also on Windows
 from collections.abc import Iterable, Mapping
 from typing import Literal, NamedTuple
 
@@ -38,8 +38,8 @@ class NodeConfig(NamedTuple):
     def with_absolute_paths(self) -> "NodeConfig":
         """Return this configuration with the directories as a running node reports and compares them."""
         return self._replace(
-            log_dirs=tuple(map(os.path.abspath, self.log_dirs)),
-            metadata_log_dir=os.path.abspath(self.metadata_log_dir),
+            log_dirs=tuple(map(posixpath.abspath, self.log_dirs)),
+            metadata_log_dir=posixpath.abspath(self.metadata_log_dir),
         )
 
     @property

@@ -1,10 +1,10 @@
 """Locks log directories against other processes, including Apache Kafka, by the file `.lock`."""
 
-import fcntl
 import os
 from collections.abc import Iterable
 from types import TracebackType
 
+from ottla.host.file_locks import lock_like_java
 from ottla.server.node.storage.log_directories import StorageError
 
 LOCK_FILE = ".lock"
@@ -41,7 +41,7 @@ class DirectoryLocks:
             raise StorageError(f"Can't write to the log directory {directory}: {error.strerror}") from error
         self._files.append(file)
         try:
-            fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            lock_like_java(file)
         except OSError:
             self.close()
             raise StorageError(

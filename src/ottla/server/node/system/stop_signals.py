@@ -1,8 +1,10 @@
 """The signals that stop a node."""
 
-import asyncio
 import signal
 from collections.abc import Callable
+from functools import partial
+
+from ottla.host.signals import add_signal_handler, stop_signals
 
 
 def on_stop_signal(stop: Callable[[signal.Signals], object]) -> None:
@@ -10,7 +12,5 @@ def on_stop_signal(stop: Callable[[signal.Signals], object]) -> None:
 
     SIGHUP is sent when the terminal is closed. It stays ignored if `nohup` started the node.
     """
-    loop = asyncio.get_running_loop()
-    for stop_signal in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
-        if stop_signal is not signal.SIGHUP or signal.getsignal(stop_signal) is not signal.SIG_IGN:
-            loop.add_signal_handler(stop_signal, stop, stop_signal)
+    for stop_signal in stop_signals():
+        add_signal_handler(stop_signal, partial(stop, stop_signal))

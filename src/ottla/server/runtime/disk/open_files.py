@@ -1,7 +1,8 @@
 """Divides the process's open-file limit between logs and connections."""
 
-import resource
 from typing import Final, NamedTuple
+
+from ottla.host.system_calls import open_files_limit
 
 _UNLIMITED: Final = 1_048_576
 
@@ -21,9 +22,7 @@ class OpenFiles(NamedTuple):
 
 def divide_open_files(log_files_max: int = 1_024) -> OpenFiles:
     """Divide the process's current open-file limit among its uses."""
-    limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if limit == resource.RLIM_INFINITY:
-        limit = _UNLIMITED
+    limit = open_files_limit() or _UNLIMITED
     logs = min(log_files_max, limit // 4)
     syncs = limit // 16
     return OpenFiles(logs=logs, checkpoints=logs // 4, syncs=syncs, connections=limit - 2 * logs - syncs)

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from ottla.host.system_calls import full_sync
 
-_NEW = os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC
+_NEW = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
 
 
 class Replacement(NamedTuple):

@@ -1,0 +1,53 @@
+"""Applications need nothing that only Unix has. `tests/system/windows` runs them in Windows' Python."""
+
+import re
+import subprocess
+import sys
+
+from tests.support.nodes.start_command import environment
+from tests.support.paths import ROOT
+
+PACKAGE = ROOT / "src/ottla"
+ONLY_UNIX = re.compile(
+    r"^(import|from) (fcntl|resource|pwd|grp|termios|readline|uvloop)\b"
+    r"|\bos\.(register_at_fork|fork|get\w*[ug]id|killpg|pread|pwrite|statvfs|uname|O_CLOEXEC|O_NO|O_DIRECTORY)"
+    r"|\bsignal\.SIG(?!INT|TERM|_)|\.(add|remove)_(signal_handler|reader|writer)\("
+    r"|select\.poll|AF_UNIX|shlex\.join",
+    re.MULTILINE,
+)
+MAY_USE_UNIX = (
+    "host/",
+    "ottla_command.py",
+    # Nodes, Connect workers, and what starts them
+    "server/",
+    "connect/",
+    "cli/shared/connect/process.py",
+    "cli/toolkit/migration/",
+    "cli/toolkit/on_demand.py",
+    "cli/toolkit/service_command.py",
+    "streams/program/pool.py",
+)
+IMPORT_WITHOUT_UNIX = """
+import asyncio, concurrent.futures.thread, mmap, os, random, sys
+import ottla.host.windows
+ottla.host.windows.IS_WINDOWS = True
+sys.modules.update(fcntl=None, resource=None, uvloop=None)
+del os.register_at_fork, os.fork, os.O_CLOEXEC, mmap.MAP_PRIVATE
+import ottla.client.blocking, ottla.client.schemas, ottla.streams, ottla.testing.streams
+"""
+
+
+def test_applications_and_commands_call_unix_only_through_the_host_folder() -> None:
+    users = [file for file in PACKAGE.rglob("*.py") if ONLY_UNIX.search(file.read_text())]
+    assert [file for file in users if not str(file.relative_to(PACKAGE)).startswith(MAY_USE_UNIX)] == []
+
+
+def test_applications_can_be_imported_without_the_modules_of_unix() -> None:
+    subprocess.run([sys.executable, "-c", IMPORT_WITHOUT_UNIX], env=environment(), check=True)
+
+
+def test_windows_can_check_out_each_file() -> None:
+    forbidden = re.compile(r'[<>:"|?*\\]|[. ]$|^(con|prn|aux|nul|com\d|lpt\d)(\.|$)', re.IGNORECASE)
+    folders = ("bin", "deploy", "docs", "src", "tests", "tools")
+    files = [file for folder in folders for file in (ROOT / folder).rglob("*")]
+    assert [file for file in files if forbidden.search(file.name) and "node_modules" not in file.parts] == []
