@@ -57,7 +57,7 @@ nightly: export OTTLA_EFFORT = $(EFFORT)
 nightly: export OTTLA_ENGINE = $(ENGINE)
 nightly: export OTTLA_KUBERNETES = $(KUBERNETES)
 nightly: export OTTLA_IMAGES = $(if $(ENGINE)$(KUBERNETES),$(or $(IMAGES),of unknown origin))
-nightly: $(VENV)/integration $(VENV)/release compiled $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS) build/peers/nestjs/complete
+nightly: $(VENV)/integration $(VENV)/release compiled $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS) build/peers/nestjs/complete build/wine/complete
 ifdef ARGS
 	$(RUN) $(PYTEST) --slow $(ARGS)
 else
@@ -229,6 +229,12 @@ build/peers/nestjs/complete: tools/peers/nestjs/package-lock.json
 	@if command -v npm >/dev/null 2>&1; then \
 	  rm -rf $(@D) && mkdir -p $(@D) && cp -R $(<D)/. $(@D) && (cd $(@D) && npm ci --silent) && touch $@; \
 	else echo "npm is missing: tests with NestJS are skipped"; fi
+
+# Wine with Windows' Python, for the tests of applications on Windows.
+build/wine/complete: tools/wine/install constraints.txt | $(VENV)/bin/uv
+	@if command -v mmdebstrap >/dev/null 2>&1 && command -v micromamba >/dev/null 2>&1; then \
+	  echo "Downloading $(@D) …" && $< && touch $@; \
+	else echo "mmdebstrap or micromamba is missing: tests under Wine are skipped"; fi
 
 # The test driver of Kafka Streams, to compare topologies with.
 build/kafka/streams-test-utils/complete: $(KAFKA)/complete

@@ -223,6 +223,8 @@ def _why_missing(need: str) -> str | None:
     if need.startswith("python3"):  # pyenv has commands for versions that are not active
         is_installed = shutil.which(need) and not subprocess.run([need, "-V"], capture_output=True).returncode
         return None if is_installed else f"{need} is not installed"
+    if need == "wine":
+        return _why_not_made(ROOT / "build/wine/complete")
     if need == "frameworks":
         return _why_not_made(FRAMEWORKS / need)
     if shutil.which(need) is None:

@@ -59,3 +59,15 @@ jobs:
       - name: Run all quick tests, some of which still assume Linux
         run: ulimit -n 1024 && make test
         continue-on-error: true
+
+  windows:
+    runs-on: windows-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: python -m pip install --constraint constraints.txt ".[streams,server]" pytest
+      - name: Run the tests that need no broker. The nightly runs the others under Wine
+        run: python -m pytest --noconftest -o pythonpath= tests/system/windows/inside/without_broker.py

@@ -21,6 +21,10 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - name: Give Compose the name that the README uses
         run: sudo ln -sf /usr/libexec/docker/cli-plugins/docker-compose /usr/local/bin/
+      - name: Let Wine come from Debian, and run in a namespace
+        run: |
+          sudo apt-get update && sudo apt-get install -y debian-archive-keyring
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - name: Start a Kubernetes that has the image
         run: |
           docker build --tag ottla .

@@ -47,6 +47,7 @@ _SUBJECTS = {
     "tests/system/interchange": "Mixed clusters with Apache Kafka, and each other's data directories",
     "tests/system/monitoring": "Each alert fires in a real Prometheus",
     "tests/system/tiering": "Tiered storage, also in S3 and beside Apache Kafka",
+    "tests/system/windows": "Applications and commands in Windows' Python, under Wine",
     "tests": "All other tests",
 }
 """A test belongs to the longest path that contains it."""

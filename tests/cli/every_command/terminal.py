@@ -94,14 +94,14 @@ class Terminal:
         self.services.append(process)
         wait_for_output(process, output, ready)
 
+    def _execute(self, words: list[str], stdin: str) -> int:
+        if not stdin:
+            return run(words)
+        return subprocess.run([*_OTTLA, *words], input=stdin, text=True, env=environment()).returncode
+
     def _mismatch(self, words: list[str], step: Step) -> str:
         """Run a command. Return how its result differs from the expected one, or an empty string."""
-        if step.stdin:
-            code = subprocess.run(
-                [*_OTTLA, *words], input=step.stdin, text=True, env=environment()
-            ).returncode
-        else:
-            code = run(words)
+        code = self._execute(words, step.stdin)
         out, err = self.capture.readouterr()
         found = re.search(step.prints, out + err, re.DOTALL)
         if code != step.code or not found:

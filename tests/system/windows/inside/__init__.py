@@ -1,0 +1,1 @@
+"""Tests and programs that run in Windows' Python, with an installed Ottla and `pytest --noconftest`."""
