@@ -29,6 +29,14 @@ from tests.support.own_process import in_own_process
 READ_NOWAIT = "ottla.server.runtime.disk.local_file.read_nowait"
 
 
+def test_a_snapshot_that_apache_kafka_has_made_read_only_is_read(tmp_path: Path) -> None:
+    snapshot = tmp_path / "00000000000000000000-0000000000.checkpoint"
+    snapshot.write_bytes(b"records")
+    snapshot.chmod(0o444)
+    with closing(LocalDisk(print)) as disk:
+        assert disk.open(str(snapshot)).read(0, 7) == b"records"
+
+
 def test_creating_and_deleting_a_partition_syncs_nothing_on_the_event_loop(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

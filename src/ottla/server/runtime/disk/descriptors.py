@@ -4,9 +4,13 @@ import os
 from collections import OrderedDict
 from collections.abc import Callable
 
+from ottla.server.core.raft import snapshots
+
 
 def _open(path: str) -> int:
-    return os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
+    is_snapshot = path.endswith(snapshots.SUFFIX)  # immutable, and Apache Kafka removes its write permission
+    access = os.O_RDONLY if is_snapshot else os.O_RDWR
+    return os.open(path, access | os.O_CREAT | os.O_CLOEXEC, 0o644)
 
 
 class Descriptors:
