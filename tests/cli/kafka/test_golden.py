@@ -14,7 +14,7 @@ import pytest
 from tests.cli.kafka import our_tools
 from tests.cli.kafka.steps import Node, addresses, change_node, write_file
 from tests.cli.kafka.transcript import DATA, GOLDEN, Output, Step, brokers_of, read_transcript, settings_of
-from tests.support.nodes.ottla_node import OttlaNode, both_listeners
+from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.nodes.our_cluster import our_cluster
 from tests.support.waiting import wait_until
 
@@ -49,7 +49,10 @@ def our_nodes(directory: Path, brokers: int, settings: Mapping[str, str]) -> Ite
     elif brokers:
         node = OttlaNode(directory / "node")
         node.overrides = [
-            *both_listeners(node.port, node.controller_port),
+            # The transcripts show clients at 127.0.0.1, but localhost may also mean ::1.
+            f"listeners=PLAINTEXT://127.0.0.1:{node.port},CONTROLLER://127.0.0.1:{node.controller_port}",
+            f"advertised.listeners=PLAINTEXT://localhost:{node.port}",
+            f"controller.quorum.bootstrap.servers=127.0.0.1:{node.controller_port}",
             *_SETTINGS_OF_APACHE_NODE,
             *(f"{key}={value}" for key, value in settings.items()),
         ]
