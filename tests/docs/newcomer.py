@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from threading import Event, Thread
-from urllib.request import urlopen
+from urllib.request import ProxyHandler, build_opener
 
 from tests.support.waiting import wait_until
 
@@ -79,7 +79,7 @@ def _make(target: str, expected: str) -> Iterator[Terminal]:
 
 
 def _is_hospital_green() -> bool:
-    with urlopen("http://localhost:8403/state", timeout=60) as response:
+    with build_opener(ProxyHandler({})).open("http://localhost:8403/state", timeout=60) as response:
         return bool(json.load(response)["check"]["state"] == "green")
 
 

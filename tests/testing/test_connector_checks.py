@@ -90,8 +90,10 @@ def test_a_source_that_does_not_stop_is_found() -> None:
         async def close(self) -> None:
             await released.wait()
 
+    source = SourceDriver(Stubborn, {}, timeout_ms=60_000)
+    source._timeout_s = 0.5  # only the stop should time out
     with pytest.raises(TimeoutError, match=r"did not stop within 0\.5 s(.|\n)*Stubborn\.close"):
-        SourceDriver(Stubborn, {}, timeout_ms=500).close()
+        source.close()
 
 
 class Positioned(Source):

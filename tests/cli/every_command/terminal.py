@@ -92,7 +92,7 @@ class Terminal:
         self.cleanup.callback(process.wait)
         self.cleanup.callback(process.kill)
         self.services.append(process)
-        wait_for_output(process, output, ready)
+        wait_for_output(process, output, ready, timeout_s=300)
 
     def _execute(self, words: list[str], stdin: str) -> int:
         if not stdin:

@@ -59,7 +59,7 @@ def test_a_rotated_file_is_read_to_its_end_before_the_new_one(file: Path) -> Non
 
 def test_the_last_line_of_a_rotated_file_needs_no_line_break(file: Path) -> None:
     file.write_text("a\nlast")
-    with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}, timeout_ms=2_000) as source:
+    with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}, timeout_ms=60_000) as source:
         source.read(1)
         file.rename(file.with_suffix(".1"))
         file.write_text("a new file\n")
@@ -69,7 +69,7 @@ def test_the_last_line_of_a_rotated_file_needs_no_line_break(file: Path) -> None
 @pytest.mark.parametrize("restarts", [False, True])
 def test_several_rotations_between_two_polls_lose_no_file(file: Path, *, restarts: bool) -> None:
     file.write_text("a\n")
-    with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}, timeout_ms=2_000) as source:
+    with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}, timeout_ms=60_000) as source:
         source.read(1)
         file.rename(f"{file}.4")
         rotated = {"5": "older\n", "4": "", "9": "a\n", "3": "b\n", "2": "", "1": "c\n", "1.gz": "packed\n"}

@@ -113,8 +113,11 @@ def test_requests_keep_their_rate(server: WebServer) -> None:
 def test_no_request_is_sent_before_retry_after(server: WebServer) -> None:
     server.answer = lambda _: Reply(429, headers={"Retry-After": "60"})
     config = keys(http_api_url=server.url, retry_backoff_ms=0)
-    with SinkDriver(HttpSink, config, timeout_ms=300) as driver, pytest.raises(TimeoutError):
-        driver.write(1)
+    with SinkDriver(HttpSink, config, timeout_ms=60_000) as driver:
+        driver._timeout_s = 0.3  # only the write should time out
+        with pytest.raises(TimeoutError):
+            driver.write(1)
+        driver._timeout_s = 60
     assert len(server.calls) <= 1
 
 
