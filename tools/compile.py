@@ -43,7 +43,7 @@ def compile_into(folder: Path, cache: Path | None = None) -> None:
             env=os.environ | {"CFLAGS": _C_FLAGS},
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
-            text=True,
+            errors="replace",
             check=True,
         )
         with suppress(OSError):  # another process was faster

@@ -140,7 +140,7 @@ def _compile() -> None:
         install("compile")
         with progress(label):
             command = [f"{_VENV}/bin/python", "-m", "tools.compile", str(_COMPILED)]
-            compiler = subprocess.run(command, capture_output=True, text=True, check=False)
+            compiler = subprocess.run(command, capture_output=True, errors="replace", check=False)
         if compiler.returncode > 0:  # after a signal, the next command tries again
             _COMPILED.mkdir(exist_ok=True)
             _failure_log().write_text(compiler.stderr)
