@@ -79,8 +79,11 @@ def _time_callbacks() -> None:
 
 if __name__ == "__main__":
     from ottla.cli.main import main
+    from ottla.server.node.roles import preloading
 
     sys.modules["uvloop"] = None  # type: ignore[assignment]  # its callbacks can't be timed
+    # The fuzzer registers other nodes. So import the modules during the start, as a node of a cluster does.
+    preloading._has_other_node = lambda image, node_id: True
     _time_callbacks()
     if bug := os.environ.get("PLANTED_BUG"):
         from tests.system.fuzz.planted_bugs import plant
