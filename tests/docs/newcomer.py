@@ -1,6 +1,6 @@
 """Run the README's commands in a new clone, as a new user does, and print their times.
 
-    python3 -m tests.docs.newcomer [--at-once] [--hospital]
+    python3 -m tests.docs.newcomer [--at-once | --compiled] [--hospital]
 
 It needs only Python and make. The commands use their default ports.
 """
@@ -86,6 +86,7 @@ def _is_hospital_green() -> bool:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--at-once", action="store_true", help="start the tests before the node is ready")
+    parser.add_argument("--compiled", action="store_true", help="start the tests after the compiler")
     parser.add_argument("--hospital", action="store_true", help="also run make hospital")
     options = parser.parse_args()
     if Path(".venv").exists() or Path("data").exists():
@@ -94,12 +95,14 @@ def main() -> None:
     with _make("start", "localhost:9092; console http://localhost:9021") as node:
         if not options.at_once:
             node.wait_for_output()
+        if options.compiled:
+            subprocess.run(["make", "compiled"], check=True)
         with _make("test", " passed") as tests:
             node.wait_for_output()
             tests.wait_for_output(timeout_s=1_800)
             if tests.process.wait():
                 sys.exit("make test has failed.")
-        subprocess.run([".venv/bin/python", "-c", _ROUND_TRIP], check=True)
+        subprocess.run([".venv/bin/python", "-I", "-c", _ROUND_TRIP], check=True)
     if options.hospital:
         with _make("hospital", "Ctrl-C") as hospital:
             hospital.wait_for_output()
