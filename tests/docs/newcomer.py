@@ -44,7 +44,11 @@ class Terminal:
         self._started_s = time.monotonic()
         self._has_printed = Event()
         self.process = subprocess.Popen(
-            ["make", target], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, process_group=0
+            ["make", target],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            errors="replace",
+            process_group=0,
         )
         self._reader = Thread(target=self._copy_output, args=[expected], daemon=True)
         self._reader.start()
