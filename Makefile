@@ -28,6 +28,8 @@ export PYTHONPATH := src
 unexport PYTHONDONTWRITEBYTECODE
 # These would hide tools/, remove assertions or change pytest's options. tests/conftest.py removes all others.
 unexport PYTHONSAFEPATH PYTHONOPTIMIZE $(filter PYTEST_%,$(.VARIABLES))
+# These would install outside the checkout, or hide pip's settings from uv.
+unexport PIP_TARGET PIP_PREFIX PIP_ROOT PIP_QUIET
 
 .PHONY: start test integration coverage check lint types wheel messages docs diagrams site bench budgets simulate chaos fuzz
 .PHONY: endurance screenshots hospital buttons nightly oracle peers lock clean python compiled

@@ -31,7 +31,7 @@ _LOG = Path("build/python.log")
 _IS_SET_UP = """
 import os, sys, sysconfig
 if os.path.exists(sysconfig.get_path("purelib") + "/ottla.pth"):
-    print(os.path.realpath(sys.executable))
+    print(sys.executable)
 """
 _IS_TESTED = f"""
 import ensurepip, os, ssl, sys
@@ -55,7 +55,7 @@ def _find_tested() -> str:
     """Return the path of a tested Python, or an empty string. An active environment hides no other Python."""
     names = ["python3", *(f"python{version}" for version in _VERSIONS), "python"]
     installed = [Path(directory, name) for name in names for directory in os.get_exec_path()]
-    for python in (Path(_VENV_PYTHON), *installed, *_DOWNLOADS.glob("cpython-*/bin/python3")):
+    for python in (*installed, *_DOWNLOADS.glob("cpython-*/bin/python3")):
         if path := _probe(python, _IS_TESTED):
             return path
     return ""
@@ -79,7 +79,9 @@ def _download() -> None:
 
 def _choose() -> str:
     """Return the Python of a working `.venv`, or else a tested Python. Exits if there is none."""
-    if python := _probe(_VENV_PYTHON, _IS_SET_UP) or _find_tested():
+    if _probe(_VENV_PYTHON, _IS_SET_UP) or _probe(_VENV_PYTHON, _IS_TESTED):
+        return os.path.realpath(_VENV_PYTHON)
+    if python := _find_tested():
         return python
     if not find_spec("ensurepip"):
         sys.exit(VENV_IS_MISSING)

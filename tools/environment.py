@@ -91,6 +91,8 @@ def _create(venv: Path) -> None:
     if _VERSION not in TESTED.split():
         print(f"Python {_VERSION} is untested. If a package fails, run make without PYTHON.", flush=True)
     clear = [] if _has_this_python(venv) else ["--clear"]
+    if clear and _is_foreign(venv):
+        sys.exit(f"{venv} is your own environment, for another Python. Rename it, and try again.")
     # `venv` would install the same pip, but spend seconds on compiling all of it to bytecode.
     options = ["--quiet", "--no-compile", "--disable-pip-version-check", f"--constraint={_CONSTRAINTS}"]
     with progress(f"Creating {venv}"):
@@ -100,6 +102,13 @@ def _create(venv: Path) -> None:
         ):
             if subprocess.call(command):
                 sys.exit(f"{venv} could not be created. Fix the cause above, and try again.")
+
+
+def _is_foreign(venv: Path) -> bool:
+    """Return whether emptying the environment could delete files that `make` has not installed."""
+    if venv.is_symlink():
+        return any(venv.glob("*"))
+    return any(venv.glob("lib/*/site-packages/*.dist-info")) and not (venv / "bin/uv").exists()
 
 
 def _bundled_pip() -> Path | None:

@@ -61,6 +61,16 @@ def test_an_environment_of_another_python_is_replaced(clone: Path) -> None:
     assert (clone / ".venv/bin/python").resolve() == Path(sys.executable).resolve()
 
 
+@pytest.mark.parametrize("directory", [".venv", "elsewhere"])
+def test_an_environment_of_the_user_is_never_emptied(clone: Path, directory: str) -> None:
+    package = clone / directory / "lib/python3.10/site-packages/ward-1.dist-info"
+    package.mkdir(parents=True)
+    if directory != ".venv":
+        (clone / ".venv").symlink_to(directory)
+    assert "Rename it" in make(clone)
+    assert package.exists()
+
+
 def test_the_installation_needs_no_writable_cache(clone: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", f"{os.devnull}/cache")
     assert "Error" not in make(clone)
