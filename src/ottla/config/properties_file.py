@@ -19,7 +19,7 @@ def parse_properties(content: bytes, encoding: str = "latin-1") -> dict[str, str
 def properties_text(properties: Mapping[str, str], wall_ms: int) -> bytes:
     """Return a properties file with sorted keys, after a comment with the time."""
     lines = ["#", f"#{_date(wall_ms)}"]
-    lines += [f"{_escape(key, key=True)}={_escape(value)}" for key, value in sorted(properties.items())]
+    lines += [f"{escape(key, key=True)}={escape(value)}" for key, value in sorted(properties.items())]
     return "".join(line + "\n" for line in lines).encode("latin-1")
 
 
@@ -53,17 +53,18 @@ def _split(line: str) -> tuple[str, str]:
 
 
 def _unescape(text: str) -> str:
-    def replaced(escape: re.Match[str]) -> str:
-        if escape[1] is not None:
-            return chr(int(escape[1], 16))
-        if escape[2] == "u":
+    def replaced(found: re.Match[str]) -> str:
+        if found[1] is not None:
+            return chr(int(found[1], 16))
+        if found[2] == "u":
             raise ValueError("Malformed \\uxxxx encoding.")
-        return _ESCAPES.get(escape[2], escape[2])
+        return _ESCAPES.get(found[2], found[2])
 
     return re.sub(r"\\(?:u([0-9a-fA-F]{4})|(.))", replaced, text, flags=re.DOTALL)
 
 
-def _escape(text: str, *, key: bool = False) -> str:
+def escape(text: str, *, key: bool = False) -> str:
+    """Return a value or a key as ASCII, for a line of a properties file."""
     out = []
     for at, char in enumerate(text):
         if char in _WRITTEN:

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from ottla.cli.main import run
+from ottla.config.properties_file import parse_properties
 
 
 def certificates(*arguments: str) -> "subprocess.CompletedProcess[str]":
@@ -63,3 +64,10 @@ def test_a_damaged_authority_is_reported(tmp_path: Path, capsys: pytest.CaptureF
     (tmp_path / "authority.pem").write_text("damaged")
     assert run(["certificates", str(tmp_path), "ben"]) == 2
     assert "the authority is damaged" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("name", ["Año 2028", r"C:\temp"])
+def test_the_properties_name_the_key_in_any_directory(name: str, tmp_path: Path) -> None:
+    assert run(["certificates", str(tmp_path / name), "ana"]) == 0
+    properties = parse_properties((tmp_path / name / "ana.properties").read_bytes())
+    assert Path(properties["ssl.keystore.location"]).exists()

@@ -6,6 +6,7 @@ from secrets import token_urlsafe
 from typing import Final
 
 from ottla.config.config_exception import ConfigException
+from ottla.config.properties_file import escape
 from ottla.net.sasl.jaas import parse_jaas
 from ottla.server.node.configuration.files import file_properties
 from ottla.server.node.first_start.quick_start import Ports
@@ -67,7 +68,7 @@ def _client_configuration(directory: str, password: str) -> str:
     return (
         "security.protocol=SASL_SSL\n"
         "ssl.truststore.type=PEM\n"
-        f"ssl.truststore.location={directory}/{AUTHORITY}\n"
+        f"ssl.truststore.location={escape(directory)}/{AUTHORITY}\n"
         "sasl.mechanism=PLAIN\n"
         f'sasl.jaas.config={_PLAIN} username="{_ADMIN}" password="{password}";\n'
     )

@@ -3,6 +3,8 @@
 import os
 from collections.abc import Iterable
 
+from ottla.config.properties_file import escape
+
 AUTHORITY = "authority.pem"
 _AUTHORITY_KEY = "authority.key"
 
@@ -42,7 +44,7 @@ def create_client_properties(directory: str, name: str) -> str:
         "ssl.keystore.type": "PEM",
         "ssl.keystore.location": f"{absolute}/{name}.pem",
     }
-    write_private(path, "".join(f"{key}={value}\n" for key, value in properties.items()).encode())
+    write_private(path, "".join(f"{key}={escape(value)}\n" for key, value in properties.items()).encode())
     return path
 
 
