@@ -67,7 +67,9 @@ def command(target: TargetCluster, directory: str, user: str | None) -> None:
     try:
         for path, text in files.items():
             (root / path).parent.mkdir(parents=True, exist_ok=True)
-            (root / path).write_text(text, encoding="utf-8")
+            # Where file names ignore case, two subjects can have the same file.
+            with (root / path).open("x", encoding="utf-8") as file:
+                file.write(text)
     except OSError as error:
         raise click.ClickException(f"Can't write {error.filename or root}: {error.strerror}.") from None
     print(f"Wrote {', '.join(f'{name}.yaml' for name in written)} to {root}.")
