@@ -4,6 +4,7 @@ import sys
 from typing import Final
 
 IS_WINDOWS: Final = sys.platform == "win32"
+END_OF_INPUT: Final = "Ctrl+Z with Enter" if IS_WINDOWS else "Ctrl+D"
 
 
 class NeedsUnix(RuntimeError):

@@ -19,6 +19,7 @@ from ottla.cli.toolkit.record_schemas import record_schemas
 from ottla.client.blocking import Producer
 from ottla.client.configuring.properties import client_properties
 from ottla.client.serdes.serde import RegistryError
+from ottla.host.windows import END_OF_INPUT
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.drafts import Draft, encode
 from ottla.overview.records.export import ExportedPart, ExportedRecord, parse_json_line
@@ -80,7 +81,7 @@ def command(
         return _write_tombstones(target, topic, _read_keys(source.key, keys), headers=encoded_headers)
     count = 0
     if is_typed := sys.stdin.isatty():
-        click.echo(f"Type one record per line, {values}. Ctrl+D ends the input.", err=True)
+        click.echo(f"Type one record per line, {values}. {END_OF_INPUT} ends the input.", err=True)
     with nullcontext() if is_typed else progress(f"Writing to {topic}"), _producer(target) as producer:
         write = producer.send if is_typed else producer.enqueue
         for number, line in _numbered_lines():
@@ -179,7 +180,7 @@ def _check_schemas(target: TargetCluster, topic: str, written: dict[str, _Serial
 def _read_keys(key: str | None, serialize: _Serializer) -> list[bytes]:
     """Return the encoded key of `--key`, or else those of all lines."""
     if key is None and sys.stdin.isatty():
-        click.echo(f"Type one key per line, {serialize}. Ctrl+D ends the input.", err=True)
+        click.echo(f"Type one key per line, {serialize}. {END_OF_INPUT} ends the input.", err=True)
     keys = []
     for number, line in _numbered_lines() if key is None else [(1, os.fsencode(key))]:
         try:

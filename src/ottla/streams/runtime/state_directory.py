@@ -46,10 +46,7 @@ def locked_state_directory(settings: StreamsSettings, application_id: str) -> It
                 yield StateDirectory(path, _own_id(file, path, new_id))
                 return
         if settings.state_dir:
-            raise UnusableSetting(
-                f"Another program uses {path}. Choose another state_dir, or start one program with "
-                "`run --processes 2` to have several processes."
-            )
+            raise UnusableSetting(f"Another program uses {path}. Choose another state_dir.")
 
 
 def existing_state_directories(settings: StreamsSettings, application_id: str) -> list[Path]:
