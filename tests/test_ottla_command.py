@@ -35,7 +35,7 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (folder / "site-packages").mkdir()
     (folder / "site-packages/ottla").symlink_to(ROOT / "src/ottla")
     (folder / "scripts").mkdir()
-    (folder / "scripts/ottla").touch(0o755)
+    (folder / "scripts/ottla").symlink_to(sys.executable)  # executable even in a `noexec` directory
     return folder
 
 
