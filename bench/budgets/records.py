@@ -10,7 +10,6 @@ from typing import Any
 from bench.budgets.calls import Calls, count_calls
 from bench.budgets.cluster import GROUP, INPUT, LOGIN_MODULE, OUTPUT, PASSWORD, USER
 from ottla.client import Consumer, Producer, Topic
-from ottla.client.runtime.ports import PORTS, current_ports
 from ottla.connect import Sink, SinkRecord, Source, SourceRecord
 from ottla.connect.config.plugins import Plugins
 from ottla.connect.config.worker_config import WorkerConfig
@@ -155,7 +154,6 @@ async def _count_records(
             await asyncio.sleep(_BATCH_INTERVAL_S)
 
     context = context_of(_HOST)
-    context.run(PORTS.set, current_ports())
     async with asyncio.TaskGroup() as tasks:
         running = tasks.create_task(application, context=context)
         await handle_batch()

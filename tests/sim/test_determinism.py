@@ -7,22 +7,26 @@ from pathlib import Path
 
 import pytest
 
+from tests.sim.scenarios.worlds import WORLDS
 from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.integration
 
 _SOURCE = ROOT / "src"
-_SHORT_FORM = ("node 3",)
-_RUNS = (*_SHORT_FORM, "node 12", "cluster 9", "security 3", "streams 2")
+_RUNS = ("node 3", "node 12", "cluster 9", "security 3", "streams 2")
+_KINDS = (*WORLDS, "diagnosis")
+"""A diagnosis includes a case of `tests/sim/availability`."""
 _PYTHONS = ("python3.11", "python3.12", "python3.13", "python3.14")
 _RUN = """
 import logging, sys
+from tests.sim.availability.cases import CASES
+from tests.sim.diagnosis.judge import judge
 from tests.sim.scenarios.worlds import Run
 
 logging.disable()
 for run in sys.argv[1:]:
     world, seed = run.split()
-    print(Run(world, int(seed)).outcome().trace)
+    print(judge(CASES[0], int(seed)) if world == "diagnosis" else Run(world, int(seed)).outcome().trace)
 """
 
 
@@ -37,8 +41,12 @@ def _traces(python: str, hash_seed: str, runs: tuple[str, ...] = _RUNS) -> list[
     return subprocess.check_output(command, cwd=ROOT, env=environment, text=True).split()
 
 
-def test_two_processes_simulate_the_same() -> None:
-    assert _traces(sys.executable, "0", _SHORT_FORM) == _traces(sys.executable, "4711", _SHORT_FORM)
+@pytest.mark.parametrize(
+    "kind", [pytest.param(kind, marks=() if kind == "node" else pytest.mark.slow) for kind in _KINDS]
+)
+def test_two_processes_simulate_the_same(kind: str) -> None:
+    runs = (f"{kind} 3",)
+    assert _traces(sys.executable, "0", runs) == _traces(sys.executable, "4711", runs)
 
 
 @pytest.mark.slow

@@ -4,7 +4,7 @@ from asyncio import create_task, sleep
 
 import pytest
 
-from ottla.client.runtime.ports import PORTS
+from ottla.client.runtime.ports import PORTS, current_ports
 from ottla.sim.invariants import Violation
 from ottla.sim.world import SimWorld
 
@@ -39,3 +39,12 @@ def test_an_exception_that_is_retrieved_late_does_not_fail_the_run() -> None:
         assert task.exception()
 
     SimWorld(seed=1).run(live())
+
+
+def test_a_client_on_any_host_has_the_simulated_clock_and_random_numbers() -> None:
+    world = SimWorld(1)
+
+    async def check() -> None:
+        assert current_ports() == (world.entropy, world.wall_s)
+
+    world.run(world.loop.on("laptop", check()))

@@ -11,7 +11,7 @@ import asyncio
 import heapq
 import selectors
 from collections.abc import Coroutine, Mapping
-from contextvars import Context, ContextVar
+from contextvars import Context, ContextVar, copy_context
 from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
@@ -23,8 +23,11 @@ Result = TypeVar("Result")
 
 
 def context_of(host: str) -> Context:
-    """Return a context for callbacks of `host`. Everything that they schedule belongs to the host too."""
-    context = Context()
+    """Return a context for callbacks of `host`. Everything that they schedule belongs to the host too.
+
+    It is a copy of the caller's context, so that clients keep the simulated clock and random numbers.
+    """
+    context = copy_context()
     context.run(_host.set, host)
     return context
 

@@ -30,8 +30,8 @@ _FILE_REMOVAL_S = 12.0
 """The same for full disks, whose logs are reported as smaller before their files are removed."""
 
 
-def judge(case: Case, seed: int) -> None:
-    """Raise AssertionError if a statement or an exit code is wrong."""
+def judge(case: Case, seed: int) -> str:
+    """Return the hash of all events. Raises AssertionError if a statement or an exit code is wrong."""
     world = SimWorld(seed)
 
     async def live() -> None:
@@ -43,7 +43,7 @@ def judge(case: Case, seed: int) -> None:
         await cluster.start(case.release)
         await _Trial(cluster, case).run()
 
-    world.run(live())
+    return world.run(live())
 
 
 class _Trial:

@@ -8,7 +8,6 @@ from typing import Any, Final
 from ottla.client import Consumer, Producer
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.runtime.ports import PORTS, current_ports
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError
 from ottla.sim.cluster.group_checker import GROUP
@@ -70,7 +69,6 @@ class CopyingMember:
         self.has_faulty_handler = True
         """Whether the handler is slow, and fails for some records."""
         context = context_of(host)
-        context.run(PORTS.set, current_ports())
         self.running = world.loop.create_task(self._run(), context=context)
 
     async def stop(self) -> None:

@@ -11,7 +11,6 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.share_groups import fetch_share_offsets
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.consumer.share_session import Acknowledgement
-from ottla.client.runtime.ports import PORTS, current_ports
 from ottla.client.share_consumer import AcknowledgedOffsets, ShareConsumer
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError
@@ -154,7 +153,6 @@ class ShareWorkers:
         loop = self._world.loop
         context = context_of(host)
         ending = asyncio.Event()
-        context.run(PORTS.set, current_ports())
         working = loop.create_task(self._work(host, ending), context=context)
         await asyncio.wait([working], timeout=self._random.expovariate(1 / _MEAN_LIFE_S))
         fate = self._random.choice(["stop", "kill", "freeze"])
