@@ -28,7 +28,7 @@ def test_keys_that_only_java_clients_use_are_accepted() -> None:
     check_client_properties(dict.fromkeys(names, ""))
 
 
-def test_a_login_module_that_java_clients_can_not_use_is_refused() -> None:
+def test_a_login_module_that_java_clients_can_not_use_is_named() -> None:
     check_client_properties({"sasl.mechanism": "PLAIN", "sasl.jaas.config": PLAIN})
     with pytest.raises(ConfigException, match=r"but SCRAM-SHA-512 needs .*\.ScramLoginModule"):
         check_client_properties({"sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": PLAIN})

@@ -146,3 +146,29 @@ def test_no_form_of_the_command_creates_a_topic() -> None:
         cluster = resolve_target({"bootstrap_server": kafka.bootstrap})
         view = run_connected(cluster, lambda connected: connected.refresh(None))
     assert set(view.topics) == {"visits-dlt", "last"}
+
+
+@pytest.mark.parametrize(
+    "properties",
+    [
+        "sasl.mechanisms=PLAIN",
+        "ssl.trustore.location=unused",
+        "sasl.mechanism=PLAIN\nsasl.jaas.config=org.example.LoginModule required;",
+        "sasl.mechanism=PLAIN\nsasl.jaas.config=",
+        "bootstrap.servers=PLAINTEXT://{address}",
+        "bootstrap.servers={address}, ,{address}",
+    ],
+)
+def test_a_file_that_other_commands_accept_is_accepted(node: Kafka, tmp_path: Path, properties: str) -> None:
+    config = tmp_path / "client.properties"
+    config.write_text(f"bootstrap.servers={node.bootstrap}\n{properties.format(address=node.bootstrap)}")
+    assert [run([command, "--command-config", str(config)]) for command in ("groups", "status")] == [0, 0]
+
+
+def test_a_misspelt_setting_gets_a_warning(
+    node: Kafka, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    config = tmp_path / "client.properties"
+    config.write_text("security.protocoll=SSL")
+    run(["status", node.bootstrap, "--command-config", str(config)])
+    assert f"Warning: {config}: Did you mean security.protocol by" in capsys.readouterr().err

@@ -106,27 +106,29 @@ def notice_logger(kind: str, client_id: str) -> Callable[[Notice], None]:
     return log_notice
 
 
+def parse_bootstrap(bootstrap: str) -> Iterator[tuple[str, Address]]:
+    """Yield each entry of a bootstrap list with its address. Raises ConfigException."""
+    for url in filter(None, map(str.strip, bootstrap.split(","))):
+        parts = _HOST_PORT.fullmatch(url)
+        if parts is None:
+            raise ConfigException(f"Invalid url in bootstrap.servers: {url}")
+        if int(parts[2]) > _PORT_MAX:
+            raise ConfigException(f"Invalid port in bootstrap.servers: {url}")
+        yield url, (parts[1], int(parts[2]))
+
+
 def addresses_of(bootstrap: str) -> list[Address]:
     """Return the resolvable addresses in a bootstrap list. Raises ConfigException."""
     found = []
-    for url in bootstrap.split(","):
-        word = url.strip()
-        if not word:
-            continue
-        parts = _HOST_PORT.fullmatch(word)
-        if parts is None:
-            raise ConfigException(f"Invalid url in bootstrap.servers: {word}")
-        if int(parts[2]) > _PORT_MAX:
-            raise ConfigException(f"Invalid port in bootstrap.servers: {word}")
-        if _ip(parts[1]) is None:
+    for url, (host, port) in parse_bootstrap(bootstrap):
+        if _ip(host) is None:
             log(
                 "WARN",
-                f"Couldn't resolve server {word} from bootstrap.servers as DNS resolution failed for "
-                f"{parts[1]}",
+                f"Couldn't resolve server {url} from bootstrap.servers as DNS resolution failed for {host}",
                 "org.apache.kafka.clients.ClientUtils",
             )
         else:
-            found.append((parts[1], int(parts[2])))
+            found.append((host, port))
     if not found:
         raise ConfigException("No resolvable bootstrap urls given in bootstrap.servers")
     return found

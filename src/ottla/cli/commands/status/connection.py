@@ -1,16 +1,17 @@
 """The first step of `ottla status`: finds out why a client can't connect."""
 
 from collections.abc import Iterable, Mapping
-from dataclasses import replace
 from typing import Any, Final
 
 import click
 
 from ottla.cli.shared.client_properties import ClientProperties
+from ottla.cli.shared.cluster_connection import parse_bootstrap
 from ottla.cli.toolkit.addresses import TargetCluster
 from ottla.cli.toolkit.output import Screen, styled
 from ottla.client.diagnostics.diagnosis import ConnectionCheck, StepResult, check_connection
 from ottla.config.config_exception import ConfigException
+from ottla.config.providers import resolve_variables
 from ottla.net.sasl.jaas import parse_jaas
 from ottla.ottla_command import with_runnable_commands
 from ottla.server.config.definitions import BROKER
@@ -30,16 +31,21 @@ _MODULES: Final = {
 
 async def check(target: TargetCluster) -> ConnectionCheck:
     """Check the client's settings and its connections. Raises ClickException if a setting is invalid."""
-    properties = target.properties()
+    source = target.command_config or "KAFKA_*"
     try:
-        check_client_properties(properties)
-        settings = ClientProperties(properties).settings("ottla-cli")
+        check_client_properties(resolve_variables(target.properties()))
+    except ConfigException as mistake:  # only a warning, because the other commands may work with it
+        click.echo(f"Warning: {source}: {mistake.sentence}", err=True)
+    try:
+        settings = ClientProperties(target.properties()).settings("ottla-cli")
     except ConfigException as error:
-        raise click.ClickException(f"{target.command_config or 'KAFKA_*'}: {error.sentence}") from None
+        raise click.ClickException(f"{source}: {error.sentence}") from None
     try:
-        addresses = replace(settings, bootstrap_servers=target.bootstrap.strip(",")).addresses
-    except ValueError as error:
-        raise click.UsageError(str(error)) from None
+        addresses = [address for _, address in parse_bootstrap(target.bootstrap)]
+    except ConfigException as error:
+        raise click.UsageError(f"{error}. An address looks like localhost:9092.") from None
+    if not addresses:
+        raise click.UsageError("Give the address of a broker, such as localhost:9092.")
     return await check_connection(addresses, settings)
 
 
