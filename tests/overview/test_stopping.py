@@ -7,6 +7,7 @@ import pytest
 from ottla.client.core.admin.topics import DescribedPartition
 from ottla.overview.cluster.state import ClusterState, NodeState
 from ottla.overview.cluster.stopping import obstacles_to_stop
+from ottla.overview.disks import Disk, DiskSurvey
 from tests.overview.states import BOTH, ORDERS
 
 NODES = [NodeState(node, BOTH, "", leads_quorum=node == 1, metadata_lag=0) for node in (1, 2, 3)]
@@ -65,3 +66,31 @@ def test_a_broker_that_responds_with_tls_runs_although_it_fails_the_plaintext_pr
 
 def test_an_unreadable_configuration_is_not_guessed() -> None:
     assert causes(replace(cluster(), min_isr={})) == [("permission", True)]
+
+
+def low_on_space(*brokers: int) -> ClusterState:
+    disks = [
+        Disk(broker, "/data", is_offline=False, total_bytes=1_000, usable_bytes=10, sizes={ORDERS: 990})
+        for broker in brokers
+    ]
+    return replace(cluster(), disk_survey=DiskSurvey(disks))
+
+
+@pytest.mark.parametrize("brokers", [(2,), (2, 2)], ids=["one directory", "two directories"])
+def test_a_broker_must_not_stop_while_one_other_is_low_on_space(brokers: tuple[int, ...]) -> None:
+    assert causes(low_on_space(*brokers)) == [("space", True)]
+
+
+@pytest.mark.parametrize(
+    "state",
+    [
+        pytest.param(low_on_space(1), id="the full broker itself"),
+        pytest.param(low_on_space(2, 3), id="two are full"),
+        pytest.param(replace(low_on_space(2), partitions={}), id="no replicas"),
+        pytest.param(
+            replace(low_on_space(2), nodes=[NODES[0]._replace(is_fenced=True), *NODES[1:]]), id="fenced"
+        ),
+    ],
+)
+def test_a_full_disk_is_no_obstacle_if_the_stop_refuses_no_further_producer(state: ClusterState) -> None:
+    assert not causes(state)

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from ottla.client.core.admin.reassignments import alter_reassignments
+from ottla.client.producer import Producer
 from ottla.overview.cluster.stop_check import check_stop
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 
@@ -90,5 +91,21 @@ def test_the_result_is_current_although_the_first_broker_has_old_metadata() -> N
         [obstacle] = await check_stop(cluster.client, 3)
         assert obstacle.topics == ("orders",)
         cluster.members.brokers[0].kill()
+
+    in_a_cluster(check)
+
+
+def test_no_other_broker_may_stop_until_a_full_disk_has_room_again() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        leader, full, _ = cluster.brokers
+        async with Producer(**cluster.members.settings("writer")) as producer:
+            await producer.send(ORDERS.topic, bytes(900_000))
+        full.disk.capacity_bytes = full.disk.used_bytes + 50_000
+        await asyncio.sleep(16)
+        [obstacle] = await check_stop(cluster.client, leader.config.node_id)
+        assert obstacle.what.startswith(f"Broker {full.config.node_id} is low on disk space")
+        full.disk.capacity_bytes *= 2
+        await asyncio.sleep(2)
+        assert not await check_stop(cluster.client, leader.config.node_id)
 
     in_a_cluster(check)

@@ -25,7 +25,7 @@ _POLL_S: Final = 1.0
 @click.option(
     "--accept-outage",
     is_flag=True,
-    help="Accept the outage of topics or a quorum that have no spare replica.",
+    help="Accept an outage for lack of spare replicas, controllers or disk space.",
 )
 @json_option
 def command(
@@ -34,7 +34,8 @@ def command(
     """Check whether the broker or controller ID may stop while clients continue to read and write.
 
     The exit code is 0 if it may, and 3 if topics or the quorum need it. Waiting can't help a topic that needs
-    all its replicas, or a quorum of one or two: --wait then waits for everything else, and exits with 3.
+    all its replicas, a quorum of one or two, or another broker that is low on disk space: --wait then waits
+    for everything else, and exits with 3.
     """
     node_id = node_id_of(node)
     if timeout is None:

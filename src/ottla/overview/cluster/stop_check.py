@@ -9,7 +9,7 @@ from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.fresh_reads import fresh_broker
 from ottla.overview.cluster.state import SILENT_CONTROLLER_MS, ClusterState, NodeState
 from ottla.overview.cluster.stopping import StopObstacle, obstacles_to_stop
-from ottla.overview.disks import fetch_disks, require_visible_topics
+from ottla.overview.disks import require_visible_topics, survey_disks
 from ottla.overview.findings import NotFound
 from ottla.overview.phrases import all_of
 
@@ -36,8 +36,9 @@ async def _obstacles(cluster: Cluster, node_id: int, bootstrap: str) -> list[Sto
     state = replace(await fetch_cluster(cluster), bootstrap=bootstrap)
     node = _node(state, node_id)
     if "broker" in node.roles:
-        disks = await fetch_disks(cluster, [node_id])
-        stored = {name.topic for disk in disks for name in disk.sizes}
+        survey = await survey_disks(cluster, sorted({node_id, *state.responding}))
+        state = replace(state, disk_survey=survey)
+        stored = {name.topic for disk in survey.disks if disk.broker == node_id for name in disk.sizes}
         await require_visible_topics(cluster, stored - {name.topic for name in state.partitions})
     return obstacles_to_stop(state, node)
 

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator
 from typing import Literal, NamedTuple
 
 from ottla.overview.cluster.state import SILENT_CONTROLLER_MS, ClusterState, NodeState
+from ottla.overview.explanations.explanation import command
 from ottla.overview.findings import Suggestion
 from ottla.overview.phrases import all_of, listed
 from ottla.overview.text import Text
@@ -12,7 +13,7 @@ from ottla.overview.text import Text
 class StopObstacle(NamedTuple):
     """A reason why a node must not stop now."""
 
-    cause: Literal["replicas", "quorum", "permission"]
+    cause: Literal["replicas", "space", "quorum", "permission"]
     what: str
     suggestion: Suggestion | None = None
     topics: tuple[str, ...] = ()
@@ -24,7 +25,7 @@ def obstacles_to_stop(state: ClusterState, node: NodeState) -> list[StopObstacle
     """Return the reasons why the node must not stop. It may stop if there are none.
 
     Without the node, each of its partitions must still have `min.insync.replicas` replicas in sync, and a
-    majority of the controllers must still be up to date.
+    majority of the controllers must still be up to date. The stop must not make a full disk refuse producers.
     """
     if state.is_quorum_hidden or any(name.topic not in state.min_isr for name in state.partitions):
         what = Text("The check needs Describe on the cluster, and DescribeConfigs on all topics.")
@@ -33,7 +34,7 @@ def obstacles_to_stop(state: ClusterState, node: NodeState) -> list[StopObstacle
         what = Text("No controller is active, so no other node can take over.")
         is_running = node.alive or node.id in state.responding  # a listener with TLS fails the probe
         return [StopObstacle("quorum", what)] if is_running else []
-    return [*_replica_obstacles(state, node), *_quorum_obstacles(state, node)]
+    return [*_replica_obstacles(state, node), *_space_obstacles(state, node), *_quorum_obstacles(state, node)]
 
 
 def more_replicas(state: ClusterState, topics: Iterable[str]) -> Suggestion:
@@ -72,6 +73,23 @@ def _replica_obstacles(state: ClusterState, node: NodeState) -> Iterator[StopObs
     if topics := tuple(sorted(without_spare)):
         what = Text("Writes to {topics} need every replica.", topics=listed(topics))
         yield StopObstacle("replicas", what, more_replicas(state, topics), topics, is_permanent=True)
+
+
+def _space_obstacles(state: ClusterState, node: NodeState) -> Iterator[StopObstacle]:
+    """Yield an obstacle if one other broker is short: leaders spare it only while no broker is fenced."""
+    short = {disk.broker for disk in state.disk_survey.disks if disk.is_short}
+    if len(short) != 1 or node.id in short or node.is_fenced or not state.replicas_at(node.id):
+        return
+    (broker,) = short
+    what = Text(
+        "Broker {id} is low on disk space. If another broker stops, producers are refused.", id=broker
+    )
+    advice = Text(
+        "Make room without a restart: enlarge its volume, or lower retention.ms or retention.bytes of its "
+        "largest topics. To see their sizes:"
+    )
+    sizes = command("log-dirs", state.bootstrap, "--describe", "--broker-list", broker)
+    yield StopObstacle("space", what, Suggestion(advice, sizes), is_permanent=True)
 
 
 def _quorum_obstacles(state: ClusterState, node: NodeState) -> Iterator[StopObstacle]:
