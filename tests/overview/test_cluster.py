@@ -1,12 +1,15 @@
 """Findings in the overview of a cluster."""
 
+from dataclasses import replace
+
 import pytest
 
 from ottla.client.core.admin.topics import DescribedPartition
 from ottla.overview.cluster.findings import findings
 from ottla.overview.cluster.state import ClusterState, NodeState
-from ottla.overview.findings import Severity
-from tests.overview.states import ORDERS, cluster
+from ottla.overview.findings import Severity, Suggestion
+from ottla.protocol.ids import TopicPartition
+from tests.overview.states import BROKER, ORDERS, cluster
 
 
 def findings_of(state: ClusterState) -> list[str]:
@@ -137,3 +140,47 @@ def test_a_replicated_topic_that_needs_all_its_replicas_is_at_risk() -> None:
     [finding] = findings(cluster(min_isr={"orders": 2}))
     assert finding.severity is Severity.RISKY
     assert finding.what.startswith("Stopping one broker blocks writes to orders")
+
+
+def advice_for_offline(*assignments: tuple[int, ...]) -> list[Suggestion]:
+    """Brokers 2 and 3 are fenced. Only the first replica of each partition has all records."""
+    nodes = [*cluster(down=2).nodes, NodeState(3, BROKER, "c:9092", is_fenced=True)]
+    partitions = {
+        TopicPartition("orders", number): DescribedPartition(number, None, replicas, (), replicas[:1], ())
+        for number, replicas in enumerate(assignments)
+    }
+    found = findings(ClusterState("id", "a:9092", nodes, partitions))
+    return [finding.suggestion for finding in found if finding.suggestion and "no leader" in finding.what]
+
+
+@pytest.mark.parametrize("replicas", [(2,), (2, 3), (2, 9)], ids=["none", "fenced", "unregistered"])
+def test_no_election_is_suggested_without_another_replica_that_runs(replicas: tuple[int, ...]) -> None:
+    [advice] = advice_for_offline(replicas)
+    assert not advice.command
+
+
+def test_an_election_is_only_for_a_partition_that_needs_it() -> None:
+    [advice] = advice_for_offline((2,), (2, 1))
+    assert advice.command[-5:] == ("unclean", "--topic", "orders", "--partition", "1")
+
+
+def test_brokers_that_have_different_partitions_must_all_start() -> None:
+    texts = [advice.text.partition(",")[0] for advice in advice_for_offline((2,), (3,), (2,))]
+    assert texts == ["Start broker 2", "Start broker 3"]
+
+
+def unreplicated(*topics: str) -> ClusterState:
+    partition = DescribedPartition(0, 1, (1,), (1,), None, None)
+    return replace(cluster(), partitions={TopicPartition(topic, 0): partition for topic in topics})
+
+
+def test_topics_with_one_replica_share_one_hint_with_the_remedy() -> None:
+    [finding] = findings(unreplicated("labs", "orders"))
+    assert finding.severity is Severity.UNTIDY
+    assert finding.suggestion is not None
+    assert "default.replication.factor=2" in finding.suggestion.text
+    assert " ".join(finding.suggestion.command[3:]) == "--topic labs --topic orders --replication-factor 2"
+
+
+def test_one_replica_is_enough_for_a_single_broker() -> None:
+    assert not findings(replace(unreplicated("orders"), nodes=cluster().nodes[:1]))

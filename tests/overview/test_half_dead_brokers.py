@@ -4,14 +4,17 @@ import asyncio
 
 import pytest
 
+from ottla.client.core.admin.configs import alter_configs
 from ottla.overview.cluster.fetching import fetch_cluster
 from ottla.overview.cluster.findings import findings
 from ottla.overview.explanations.questions import explain_cluster
+from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.records.batch import HEADER_SIZE
 from ottla.sim.loop import current_host
 from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster
 
 pytestmark = pytest.mark.integration
+_CHECKPOINTS = {"log.flush.interval.messages": "1", "log.flush.offset.checkpoint.interval.ms": "500"}
 
 
 async def problems(cluster: SmallCluster) -> list[str]:
@@ -76,6 +79,35 @@ def test_a_shortened_replica_is_named_as_the_reason_for_a_missing_leader() -> No
         assert ends == ["0.", "10.", "10."]
         assert "unclean" in explanation.suggestions[-1].command
 
-    in_a_cluster(
-        check, {"log.flush.interval.messages": "1", "log.flush.offset.checkpoint.interval.ms": "500"}
-    )
+    in_a_cluster(check, _CHECKPOINTS)
+
+
+@pytest.mark.parametrize("longest", [0, 2])
+def test_the_advice_saves_the_longest_log_if_all_replicas_are_withheld(longest: int) -> None:
+    async def check(cluster: SmallCluster) -> None:
+        brokers = cluster.brokers
+        best = brokers[longest]
+        segment = f"{best.config.log_dirs[0]}/{ORDERS}/{0:020}.log"
+        topic = ConfigResource(ConfigResourceType.TOPIC, ORDERS.topic)
+        await cluster.client.call(alter_configs(topic, {"min.insync.replicas": "3"}, ()))  # all stay eligible
+        await cluster.produce(10)
+        first_batch = best.disk.read_all(segment)
+        await cluster.produce(1)
+        for broker in brokers:
+            await broker.stop()
+        for broker in brokers:
+            broker.disk.replace(segment, first_batch if broker is best else b"")
+            await broker.start()
+        await asyncio.sleep(2)
+        finding, *_ = findings(await fetch_cluster(cluster.client))
+        (explanation,) = await explain_cluster(cluster.client)
+        (advice,) = explanation.suggestions
+        assert finding.suggestion == advice
+        assert f"Restart broker {best.config.node_id} cleanly" in advice.text
+        await best.stop()
+        await best.start()
+        await asyncio.sleep(2)
+        state = await fetch_cluster(cluster.client)
+        assert (state.log_ends, state.under_replicated()) == ({ORDERS: 10}, [])
+
+    in_a_cluster(check, _CHECKPOINTS)

@@ -4,9 +4,13 @@ import asyncio
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import product
+from typing import Any
 
 import pytest
 
+from ottla.overview.explanations import questions
+from ottla.overview.explanations.replica_facts import ReplicaFacts, fetch_replica_facts
+from ottla.sim.loop import current_host
 from ottla.sim.machine import SimMachine
 from tests.sim.availability.busy_cluster import PROMISE_S, BusyCluster
 from tests.sim.availability.case import Case
@@ -63,3 +67,18 @@ def _cases() -> Iterator[tuple[str, Case]]:
 )
 def test_the_diagnosis_says_only_what_is_true(case: Case, seed: int) -> None:
     judge(case, seed)
+
+
+def test_the_diagnosis_stays_true_if_the_last_broker_dies_during_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def story(cluster: BusyCluster) -> None:
+        async def kill_and_fetch(*arguments: Any) -> ReplicaFacts:
+            if current_host() == "inside":
+                cluster.leader.kill()
+            return await fetch_replica_facts(*arguments)
+
+        for follower in cluster.followers:
+            follower.kill()
+        await asyncio.sleep(1)
+        monkeypatch.setattr(questions, "fetch_replica_facts", kill_and_fetch)
+
+    judge(Case(0, story), seed=1)

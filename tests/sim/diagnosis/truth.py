@@ -23,7 +23,7 @@ _CLAIMS = {
     r"no leader that answers": "a partition has no leader",
     r"have waited for": "a client waits",
     r"on broker (\d+) is full": "the disk of {} is full",
-    r"has a vote|have a vote|can't be created": "the cluster is misconfigured",
+    r"has a vote|have a vote|can't be created|not registered": "the cluster is misconfigured",
 }
 """Patterns in findings and their advice, each with the fact that it needs."""
 
@@ -73,6 +73,8 @@ def facts(cluster: BusyCluster) -> Iterator[str]:
 def _quorum_facts(cluster: BusyCluster) -> Iterator[str]:
     active = find_holder(Role.ACTIVE, cluster.members)
     yield f"{active.config.node_id} is the active controller" if active else "no controller is active"
+    if not any(broker.node for broker in cluster.brokers):
+        yield "a broker lacks a working controller"  # only a broker can pass on a controller's response
     for machine in cluster.machines:
         is_cut_off = not active or cluster.world.network.is_cut(machine.host, active.host)
         if is_cut_off or not machine.node or machine.disk._hangs:  # a voter fetches only after its fsync

@@ -205,14 +205,14 @@ def _withheld(
     view: ClusterView,
     ends: Mapping[int, Mapping[TopicPartition, int]],
     leaderless: Mapping[TopicPartition, PartitionView],
-) -> dict[TopicPartition, int]:
+) -> dict[TopicPartition, dict[int, int]]:
     """Find replicas of leaderless partitions that are listed as offline, although their logs are readable."""
-    return {
-        name: broker
-        for name, partition in leaderless.items()
-        for broker in partition.offline
-        if broker in view.nodes and name in ends.get(broker, ())
-    }
+    withheld: dict[TopicPartition, dict[int, int]] = {}
+    for name, partition in leaderless.items():
+        for broker in partition.offline:
+            if broker in view.nodes and name in ends.get(broker, ()):
+                withheld.setdefault(name, {})[broker] = ends[broker][name]
+    return withheld
 
 
 async def fetch_min_isr(cluster: Cluster, topics: Sequence[str]) -> dict[str, int]:

@@ -3,22 +3,24 @@
 A missing response proves nothing about a node. Advice that can lose data needs the controller's own report.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from ottla.overview import disks
 from ottla.overview.cluster.high_watermarks import WATCH_S
+from ottla.overview.cluster.offline import offline_findings
 from ottla.overview.cluster.setup import setup_findings
 from ottla.overview.cluster.state import ClusterState, NodeState, Writes
 from ottla.overview.cluster.stopping import more_replicas
-from ottla.overview.explanations.explanation import explain_command
+from ottla.overview.explanations.explanation import command, explain_command
 from ottla.overview.findings import Finding, Severity, Suggestion
-from ottla.overview.phrases import all_of, duration_text, listed, one_of
+from ottla.overview.phrases import all_of, duration_text, listed
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 
 _METADATA_LATE_MS = 10_000
-_REMOTE_LOG_METADATA_REPLICAS = 3
+_ADVISED_REPLICAS = 3
+_NAMED_TOPICS_MAX = 5
 
 
 def findings(state: ClusterState) -> list[Finding]:
@@ -29,6 +31,7 @@ def findings(state: ClusterState) -> list[Finding]:
         *_writes(state, state.writes),
         *setup_findings(state),
         *_topics(state),
+        *_unreplicated_topics(state),
         *_backup(state),
     ]
     found += _unreachable_brokers(state)
@@ -243,12 +246,7 @@ def _is_late(node: NodeState) -> bool:
 def _partitions(state: ClusterState) -> Iterator[Finding]:
     offline = state.offline()
     under_min = state.under_min_isr()
-    if offline:
-        yield Finding(
-            Severity.BAD,
-            Text("Clients can't read or write {partitions}: no leader.", partitions=listed(offline)),
-            _recovery(state, offline),
-        )
+    yield from offline_findings(state)
     refusing = [name for name in under_min if name not in offline]
     if refusing:
         yield Finding(
@@ -278,7 +276,13 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
             Text("The preferred leader does not lead {partitions}.", partitions=listed(elsewhere)),
             Suggestion(
                 Text("The controller corrects this every few minutes. To do it now:"),
-                _election_command(state, "preferred"),
+                command(
+                    "leader-election",
+                    state.bootstrap,
+                    "--election-type",
+                    "preferred",
+                    "--all-topic-partitions",
+                ),
             ),
         )
     if state.moving:
@@ -306,10 +310,30 @@ def _topics(state: ClusterState) -> Iterator[Finding]:
         )
 
 
+def _unreplicated_topics(state: ClusterState) -> Iterator[Finding]:
+    """Find topics with one replica, such as those that clients create by writing, if they can get more."""
+    names = [name for name, partition in state.partitions.items() if len(partition.replicas) == 1]
+    topics = sorted({name.topic for name in names} - {REMOTE_LOG_METADATA_TOPIC})
+    factor = min(_ADVISED_REPLICAS, len(state.brokers) - len(state.fenced))
+    if not topics or factor < 2 or state.offline():
+        return
+    problem = Text(
+        "One broker's failure takes partitions of {topics} offline: they have only one replica.",
+        topics=listed(topics, most=_NAMED_TOPICS_MAX),
+    )
+    advice = Text(
+        "For new topics, start each node with default.replication.factor={factor}. To add replicas:",
+        factor=factor,
+    )
+    options = [word for topic in topics[:_NAMED_TOPICS_MAX] for word in ("--topic", topic)]
+    rebalance = command("rebalance", state.bootstrap, *options, "--replication-factor", factor)
+    yield Finding(Severity.UNTIDY, problem, Suggestion(advice, rebalance))
+
+
 def _remote_log_metadata(state: ClusterState) -> Iterator[Finding]:
     """Find out whether the cluster has grown since the brokers created the topic."""
     topic = REMOTE_LOG_METADATA_TOPIC
-    factor = min(_REMOTE_LOG_METADATA_REPLICAS, len(state.brokers))
+    factor = min(_ADVISED_REPLICAS, len(state.brokers))
     if any(name.topic == topic and len(found.replicas) < factor for name, found in state.partitions.items()):
         options = *_bootstrap_option(state), "--topic", topic, "--replication-factor", str(factor)
         yield Finding(
@@ -326,42 +350,3 @@ def _more_in_sync(state: ClusterState, partition: TopicPartition) -> Suggestion:
             explain_command(state.bootstrap, "topic", partition.topic),
         )
     return Suggestion(Text("Start or repair the fenced brokers."))
-
-
-def _recovery(state: ClusterState, offline: Sequence[TopicPartition]) -> Suggestion:
-    """Suggest an unclean election only for partitions whose complete replicas are all fenced."""
-    if state.withheld:
-        partition, broker = min(state.withheld.items())
-        text = Text(
-            "The log of {partition} on broker {id} has lost records. To compare the replicas, and elect one:",
-            partition=str(partition),
-            id=broker,
-        )
-        return Suggestion(text, explain_command(state.bootstrap, "topic", partition.topic))
-    fenced = state.fenced
-    holders = _holders(state, offline)
-    if holders and fenced.isdisjoint(holders):
-        return Suggestion(
-            Text("A broker with all records is unfenced, but its disk may have failed. To find out:"),
-            explain_command(state.bootstrap, "topic", offline[0].topic),
-        )
-    advice = Text(
-        "Start the fenced brokers, but stop any with a new disk. None is known to have all records."
-    )
-    if holders:
-        advice = Text("Start broker {ids}, which has all records if its disk is intact.", ids=one_of(holders))
-    if state.lacks_controller or not fenced.issuperset(holders):
-        return Suggestion(advice)
-    text = Text("{advice} To elect another replica and lose the newest records:", advice=advice)
-    return Suggestion(text, _election_command(state, "unclean"))
-
-
-def _holders(state: ClusterState, offline: Sequence[TopicPartition]) -> list[int]:
-    """Return the brokers that can lead without data loss: in-sync and eligible leader replicas (KIP-966)."""
-    partitions = [state.partitions[name] for name in offline]
-    return sorted({broker for partition in partitions for broker in (*partition.isr, *(partition.elr or ()))})
-
-
-def _election_command(state: ClusterState, kind: str) -> tuple[str, ...]:
-    options = *_bootstrap_option(state), "--election-type", kind, "--all-topic-partitions"
-    return "leader-election", *options

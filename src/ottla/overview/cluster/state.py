@@ -95,8 +95,8 @@ class ClusterState:
     """Why the status of the backup can't be read."""
     silent_brokers: frozenset[int] = frozenset()
     """Brokers that did not respond, although the controller has not fenced them."""
-    withheld: Mapping[TopicPartition, int] = field(default_factory=dict)
-    """For partitions without a leader, a running broker that can't lead because its log has lost records."""
+    withheld: Mapping[TopicPartition, Mapping[int, int]] = field(default_factory=dict)
+    """For leaderless partitions, the ends of the logs that have lost records and can't lead, by broker."""
     unknown_leaders: frozenset[TopicPartition] = frozenset()
     """Partitions that show no leader, although they may have one."""
     observers: frozenset[int] = frozenset()

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from ottla.overview.brokers import may_have_leader
+from ottla.overview.explanations.elections import longest_log, release_longest_log, unclean_election
 from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.replica_facts import ReplicaFacts
 from ottla.overview.findings import Severity, Suggestion
@@ -24,6 +25,8 @@ class _Diagnosis(NamedTuple):
     """For an offline partition, the brokers that have all committed records."""
     needs_election: bool = False
     """Whether the cluster reports that no complete replica can lead, while another replica could."""
+    to_release: int | None = None
+    """If all replicas are withheld, the broker with the longest log."""
 
 
 def explain_replicas(facts: ReplicaFacts, bootstrap: str) -> list[Explanation]:
@@ -32,6 +35,12 @@ def explain_replicas(facts: ReplicaFacts, bootstrap: str) -> list[Explanation]:
     for name in sorted(facts.partitions, key=lambda name: (name.topic.startswith("__"), name)):
         alike.setdefault(_diagnose(facts, name), []).append(name)
     return [_explain(facts, diagnosis, names, bootstrap) for diagnosis, names in alike.items()]
+
+
+def blames_only_fenced_brokers(explanation: Explanation) -> bool:
+    """Return whether an explanation is about partitions that lack only the replicas of fenced brokers."""
+    _, *reasons = explanation.cause.split("+")
+    return reasons == ["broker-fenced"]
 
 
 def refuses_writes(facts: ReplicaFacts, name: TopicPartition) -> bool:
@@ -45,6 +54,9 @@ def _diagnose(facts: ReplicaFacts, name: TopicPartition) -> _Diagnosis:
     failed = tuple(cause for cause in reasons.items() if cause[1] in _CANNOT_LEAD)
     if partition.leader < 0 and may_have_leader(partition):
         return _Diagnosis("leader-unknown", failed)
+    if set(reasons.values()) == {"log-shortened"}:
+        log_ends = {broker: facts.log_ends[broker, name] for broker in reasons}
+        return _Diagnosis("offline", failed, to_release=longest_log(log_ends))
     if partition.leader < 0:
         eligible = {*partition.isr, *facts.eligible.get(name, ())}
         complete = tuple(broker for broker in sorted(eligible) if reasons.get(broker) != "log-shortened")
@@ -101,6 +113,8 @@ def _explain(
         effect = Text("If it has failed, clients can't read or write.")
     causes = [_cause(broker, reason) for broker, reason in diagnosis.causes]
     suggestions = [_advice(facts, names[0], *cause, bootstrap) for cause in diagnosis.causes]
+    if diagnosis.to_release is not None:
+        suggestions = [release_longest_log(names[0], diagnosis.to_release, bootstrap)]
     if not facts.has_controller:
         causes.append(Text("No active controller responds, so leaders and in-sync replicas can't change."))
         start = Text("Check that more than half of the controllers run. To list them:")
@@ -108,7 +122,7 @@ def _explain(
     if diagnosis.state == "offline":
         causes.append(_holders(diagnosis.complete))
         if diagnosis.needs_election:
-            suggestions.append(_unclean_election(names[0], bootstrap))
+            suggestions.append(unclean_election(names[0], bootstrap))
     return Explanation(
         "+".join((diagnosis.state, *sorted({reason for _, reason in diagnosis.causes}))),
         severity,
@@ -166,7 +180,9 @@ def _cause(broker: int, reason: str) -> Text:
         case "broker-fenced":
             return Text("Broker {id} is fenced: it is down, cut off, or its disk hangs.", id=broker)
         case "broker-unlisted":
-            return Text("Broker {id} is not registered with this listener.", id=broker)
+            return Text(
+                "Broker {id} is not in the metadata: it may be fenced, or lack this listener.", id=broker
+            )
         case "broker-silent":
             return Text("Broker {id} is unreachable from here.", id=broker)
         case "disk-failed":
@@ -231,21 +247,6 @@ def _advice(
             id=broker,
         ),
         command("status", bootstrap, "--watch"),
-    )
-
-
-def _unclean_election(name: TopicPartition, bootstrap: str) -> Suggestion:
-    return Suggestion(
-        Text(
-            "As a last resort, elect another leader of {partition} and lose its newest records:",
-            partition=str(name),
-        ),
-        command(
-            "leader-election",
-            bootstrap,
-            *("--election-type", "unclean"),
-            *("--topic", name.topic, "--partition", name.partition),
-        ),
     )
 
 

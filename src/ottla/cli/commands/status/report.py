@@ -20,6 +20,13 @@ class Report(NamedTuple):
     fields: Mapping[str, Any]
     explanations: Sequence[Explanation]
     exit_code: int
+    repeats: Sequence[Explanation] = ()
+    """The explanations whose cause `lines` names already. Only the JSON has them."""
+
+    def screen(self, command_config: str | None = None) -> Screen:
+        state = self.lines[:-1] if self.lines[-1] == "" else self.lines
+        shown = [explanation for explanation in self.explanations if explanation not in self.repeats]
+        return [*state, *explanations.screen(shown, command_config)]
 
 
 def show_report(
@@ -35,16 +42,12 @@ def show_report(
             print(json.dumps(steps, indent=2))
         return EXIT_UNKNOWN
 
-    def screen(report: Report) -> Screen:
-        state = report.lines[:-1] if report.lines[-1] == "" else report.lines
-        return [*state, *explanations.screen(report.explanations, target.command_config)]
-
     def as_json(report: Report) -> dict[str, Any]:
         explained = explanations.as_json(report.explanations, target.command_config)
         return {**steps, **report.fields, "explanations": explained}
 
     overview = Overview(
-        screen,
+        lambda report: report.screen(target.command_config),
         as_json,
         has_problems=lambda report: report.exit_code == EXIT_PROBLEMS,
         is_unknown=lambda report: report.exit_code == EXIT_UNKNOWN or not check.succeeded,

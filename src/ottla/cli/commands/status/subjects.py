@@ -18,6 +18,7 @@ from ottla.overview.cluster.findings import topic_findings
 from ottla.overview.dead_letters import DeadLetterTopics
 from ottla.overview.explanations.explanation import Explanation
 from ottla.overview.explanations.questions import explain_cluster, explain_group, explain_topic
+from ottla.overview.explanations.replicas import blames_only_fenced_brokers
 from ottla.overview.findings import Finding, NotFound, Suggestion, verdict_of
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.topics import fetch_topics
@@ -45,6 +46,7 @@ async def cluster_reports(cluster: Cluster) -> AsyncIterator[Report]:
             fields=nodes.as_json(state) | {"explanationsError": failure},
             explanations=explanations,
             exit_code=_exit_code(hanging) or nodes.exit_code(state) or (EXIT_UNKNOWN if has_timed_out else 0),
+            repeats=list(filter(blames_only_fenced_brokers, explanations)) if state.fenced else (),
         )
 
 
