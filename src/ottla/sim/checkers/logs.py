@@ -19,17 +19,13 @@ def check_log(log: PartitionLog, *, lost_power: bool = False) -> None:
     """Check all batches of a log. Raises Violation.
 
     After a power loss the ends of segments may be missing, also with Apache Kafka.
-
-    Deleted records may be missing too. A leader that has deleted an epoch names its log start as the end of
-    that epoch, so a former leader may truncate its log in the middle of a batch.
     """
     end = log.segments.first.base_offset
     epoch = -1
     beginnings = log.segments.base_offsets if lost_power else []
     next_sequences: dict[tuple[int, int], int] = {}
     for header in _sound(log):
-        may_follow_gap = header.base_offset in beginnings or header.base_offset <= log.log_start_offset
-        if end < header.base_offset and may_follow_gap:
+        if end < header.base_offset and header.base_offset in beginnings:
             end = header.base_offset
             next_sequences.clear()
         if header.base_offset < end or (header.base_offset != end and not log.config.compacts):

@@ -1,11 +1,14 @@
 """A follower makes its log equal to the leader's."""
 
+import pytest
+
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.replication.follower import (
     AdvanceLogStart,
     Append,
+    Effect,
     FollowerReplica,
     LeaderResponse,
     Locate,
@@ -61,6 +64,24 @@ def test_a_diverging_log_is_truncated_to_the_end_of_the_last_common_epoch() -> N
 def test_a_follower_without_the_leader_s_epoch_truncates_to_the_end_of_the_previous_one() -> None:
     follower = a_follower(a_log_of_epochs(0, 0, 4))
     assert follower.step(LeaderResponse(3, diverging=(2, 9)), at()) == [TruncateTo(Offset(2))]
+
+
+@pytest.mark.parametrize(
+    ("own_start", "leader_start", "effect"),
+    [
+        (0, 2, TruncateFullyAndStartAt(Offset(2))),
+        (0, 3, TruncateFullyAndStartAt(Offset(3))),
+        (0, 1, TruncateTo(Offset(2))),
+        (2, 2, TruncateTo(Offset(2))),
+    ],
+)
+def test_a_diverging_log_restarts_if_only_the_leader_has_deleted_all_common_records(
+    own_start: int, leader_start: int, effect: Effect
+) -> None:
+    log = a_log_of_epochs(0, 0, 0, 0)
+    log.advance_log_start(Offset(own_start))
+    (found,) = a_follower(log).step(LeaderResponse(4, log_start=leader_start, diverging=(0, 2)), at())
+    assert (type(found), found) == (type(effect), effect)
 
 
 def test_a_log_longer_than_the_leader_s_is_truncated() -> None:

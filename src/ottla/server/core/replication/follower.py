@@ -199,7 +199,7 @@ class FollowerReplica:
         match response.error:
             case ErrorCode.NONE:
                 if response.diverging is not None:
-                    return self._truncate_to_common_offset(*response.diverging)
+                    return self._truncate_to_common_offset(*response.diverging, response.log_start)
                 return self._append(response)
             case ErrorCode.OFFSET_OUT_OF_RANGE:
                 return self._locate(OffsetSpec.LATEST)
@@ -219,13 +219,22 @@ class FollowerReplica:
             effects.append(AdvanceLogStart(Offset(response.log_start)))
         return effects
 
-    def _truncate_to_common_offset(self, leader_epoch: int, leader_end: int) -> list[Effect]:
-        """Truncate to the last offset that both logs can share."""
+    def _truncate_to_common_offset(
+        self, leader_epoch: int, leader_end: int, leader_start: int
+    ) -> list[Effect]:
+        """Truncate to the last offset that both logs can share.
+
+        The leader can't compare records that it has deleted. They may have diverged too, and may open a
+        transaction that no marker ends, so the follower removes them all. A follower that has deleted the
+        same records knew them as committed, and keeps the state of their producers.
+        """
         epoch, end = self._log.end_offset_for_epoch(LeaderEpoch(leader_epoch))
         if epoch == leader_epoch:
             end = min(end, leader_end)
         elif epoch == NO_EPOCH:
             end = leader_end
+        if end <= leader_start and self._log.log_start_offset != leader_start:
+            return self._truncate_fully(leader_start)
         return self._truncate(end)
 
     def _truncate(self, offset: int) -> list[Effect]:
@@ -233,6 +242,10 @@ class FollowerReplica:
         self._committed = min(self._committed, cut)
         assert self._committed <= self._log.log_end_offset, "the high watermark is at most the log end"
         return [TruncateTo(cut)]
+
+    def _truncate_fully(self, leader_start: int) -> list[Effect]:
+        self._committed = Offset(leader_start)
+        return [TruncateFullyAndStartAt(self._committed)]
 
     def _locate(self, spec: OffsetSpec) -> list[Effect]:
         assert not self._is_locating, "the leader is asked for one offset at a time"
@@ -249,10 +262,7 @@ class FollowerReplica:
         own_end = self._log.log_end_offset
         if spec is OffsetSpec.LATEST:
             return self._truncate(offset) if offset < own_end else self._locate(OffsetSpec.EARLIEST)
-        if offset <= own_end:
-            return []
-        self._committed = Offset(offset)
-        return [TruncateFullyAndStartAt(self._committed)]
+        return self._truncate_fully(offset) if offset > own_end else []
 
     def _back_off(self, now: Now) -> list[Effect]:
         assert not self._is_locating, "a follower backs off only after its request has ended"
