@@ -59,7 +59,7 @@ class FencedBroker:
 
     @property
     def _is_in_doubt(self) -> bool:
-        return self._lifecycle.may_be_fenced and not self._lifecycle.leaving
+        return self._lifecycle.may_be_fenced and not self._lifecycle.may_stop.is_set()
 
     async def _find_witnesses(self) -> list[int]:
         """Return the unfenced brokers that respond, unless one of them still lists this broker."""
