@@ -19,9 +19,11 @@ from ottla.client.runtime.ports import PORTS, current_ports
 from ottla.host.ports import StoreUnavailable
 from ottla.server.node.storage.formatter import FormatOptions
 from ottla.server.node.storage.log_directories import StorageError
+from ottla.sim.disk import SimDisk
 from ottla.sim.machine import SimMachine
 from ottla.sim.mount import Mount
 from tests.backup.site import ADDRESS, VITALS, Site, on_site
+from tests.sim.planted.planting import instead
 from tests.sim.scenarios.object_store import SimStore
 
 pytestmark = pytest.mark.integration
@@ -179,6 +181,13 @@ async def test_a_disk_that_is_too_small_is_refused_before_the_first_change(site:
     with pytest.raises(BackupError, match=r"needs at least 100,\d+ bytes"):
         await standby.follow()
     assert not standby.machine.disk._files
+
+
+@on_site()
+async def test_a_disk_that_reports_no_size_is_not_refused(site: Site) -> None:
+    with instead(SimDisk, "usage", lambda *_: (0, 0)):
+        standby = await follow_after(site, lambda: site.write("first"))
+    assert standby.has(b"first")
 
 
 @on_site()

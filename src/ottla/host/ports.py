@@ -140,7 +140,7 @@ class Disk(Protocol):
     def sync_dir(self, path: str) -> None: ...
 
     def usage(self, path: str) -> tuple[int, int]:
-        """Return the total and usable bytes of the volume with `path`."""
+        """Return the total and usable bytes of the volume with `path`. A total of 0 means unknown."""
 
     def sync_later(self, files: Sequence[File], done: Done, directories: Sequence[str] = ()) -> None:
         """Fsync `files`, then `directories`, in the background. Then call `done` on the event loop."""

@@ -10,6 +10,7 @@ from ottla.backup.restoring.filling import plan, reading_for
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.node import NodeToRestore
 from ottla.backup.restoring.staged_logs import StagedLogs
+from ottla.protocol.disk_reserve import writable_bytes
 
 
 async def check_space(repository: Repository, cluster: NewCluster, stages: Sequence[StagedLogs]) -> None:
@@ -34,7 +35,7 @@ def _free_bytes(node: NodeToRestore) -> int:
     total = 0
     for log_dir in map(PurePosixPath, node.config.log_dirs):
         existing = next(filter(node.disk.exists, map(str, (log_dir, *log_dir.parents))), "/")
-        total += node.disk.usage(existing)[1]
+        total += writable_bytes(*node.disk.usage(existing))
     return total
 
 

@@ -140,10 +140,11 @@ class TaskDirectory:
         if os.strerror(errno.EMFILE) in str(error):  # RocksDB's errors have no errno
             return TOO_MANY_FILES
         disk = next(directory for directory in self.path.absolute().parents if os.access(directory, os.F_OK))
+        usage = shutil.disk_usage(disk)
+        free = f" On its disk, {usage.free // 10**6} MB are free." if usage.total else ""
         return (
-            f"The state in {self.path} can't be used: {error}. On its disk, "
-            f"{shutil.disk_usage(disk).free // 10**6} MB are free. If the disk is full or broken, free some "
-            "space or choose another state_dir. The next start restores the state from its changelogs."
+            f"The state in {self.path} can't be used: {error}.{free} If the disk is full or broken, free "
+            "some space or choose another state_dir. The next start restores the state from its changelogs."
         )
 
     def _read(self, name: str) -> str:

@@ -32,7 +32,7 @@ class LogDir(NamedTuple):
     error: ApiError | None
     replicas: dict[TopicPartition, ReplicaInfo]
     total_bytes: int | None = None
-    """The size of its volume (KIP-827)."""
+    """The size of its volume (KIP-827), or None if the broker or its file system reports none."""
     usable_bytes: int | None = None
 
 
@@ -60,8 +60,8 @@ def _described(response: DescribeLogDirsResponse) -> list[LogDir]:
                 for topic in result.topics
                 for one in topic.partitions
             },
-            None if result.total_bytes < 0 else result.total_bytes,
-            None if result.usable_bytes < 0 else result.usable_bytes,
+            result.total_bytes if result.total_bytes > 0 else None,
+            result.usable_bytes if result.total_bytes > 0 else None,
         )
         for result in response.results
     ]

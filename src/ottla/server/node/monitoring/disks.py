@@ -9,14 +9,15 @@ from ottla.server.runtime.partitions.log_directory import LogDirectory
 
 
 def space(disk: Disk, paths: Iterable[str]) -> list[Family]:
-    """Return the size and the free space of the volume of each directory. It may block."""
+    """Return the size and the free space of the volume of each directory, if known. It may block."""
     totals = []
     usables = []
     for path in paths:
         with suppress(OSError):  # `failures` shows a directory that has failed
             total, usable = disk.usage(path)
-            totals.append(({"directory": path}, total))
-            usables.append(({"directory": path}, usable))
+            if total:
+                totals.append(({"directory": path}, total))
+                usables.append(({"directory": path}, usable))
     return [
         gauge("ottla_disk_total_bytes", "Size of the volume of a directory.", totals),
         gauge("ottla_disk_usable_bytes", "Free space on the volume of a directory.", usables),

@@ -7,6 +7,7 @@ from contextlib import closing
 from functools import partial
 
 from ottla.host.ports import Disk
+from ottla.protocol.disk_reserve import writable_bytes
 from ottla.protocol.records.work import Job
 from ottla.server.core.log.cleanable import Cleanable, cleanable, filthiest, must_roll
 from ottla.server.core.log.cleaner import Cleaned, Cleaning, CleaningAborted, NoRoomToClean, clean
@@ -165,8 +166,7 @@ class Cleaner:
         usage = None if directory is None else await directory.measure()
         if usage is None:
             raise CleaningAborted(f"{log.partition} was deleted, or its directory has failed")
-        _, free_bytes = usage
-        self._room_bytes = free_bytes // 2
+        self._room_bytes = writable_bytes(*usage) // 2
 
     def _count_io(self, size: int) -> None:
         if 0 < self.bytes_per_s < UNLIMITED:

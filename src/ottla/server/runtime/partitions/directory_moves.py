@@ -19,6 +19,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import NamedTuple
 
+from ottla.protocol.disk_reserve import writable_bytes
 from ottla.protocol.ids import Offset, TopicPartition
 from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, wait_for, when_cached
 from ottla.server.core.log.partition_log import PartitionLog
@@ -193,7 +194,7 @@ class DirectoryMoves:
 
 def _check_space(target: LogDirectory, remaining_bytes: int) -> None:
     """Raise OSError before the copy fills the volume, which would fail the appends to its other logs."""
-    _, usable = target.usage()
+    usable = writable_bytes(*target.usage())
     needed = remaining_bytes + _SLICE_BYTES
     if usable < needed:
         raise OSError(errno.ENOSPC, f"It needs {needed} more bytes, but only {usable} are free")

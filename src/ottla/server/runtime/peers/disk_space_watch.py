@@ -4,7 +4,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Sequence
 
-from ottla.protocol.disk_reserve import RESERVE_BYTES_MAX
+from ottla.protocol.disk_reserve import RESERVE_BYTES_MAX, writable_bytes
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDirsRequest
@@ -69,7 +69,7 @@ class DiskSpaceWatch:
         measured = []
         for directory in self._directories.all():
             if (usage := await directory.measure()) is not None:
-                _, free_bytes = usage
+                free_bytes = writable_bytes(*usage)
                 sizes = directory.sizes() if free_bytes < RESERVE_BYTES_MAX else {}
                 measured.append(DirectorySpace(directory.path, free_bytes, sizes))
         return measured
@@ -98,7 +98,7 @@ class DiskSpaceWatch:
         return [
             DirectorySpace(
                 result.log_dir,
-                result.usable_bytes,
+                writable_bytes(result.total_bytes, result.usable_bytes),
                 {
                     TopicPartition(topic.name, partition.partition_index): partition.partition_size
                     for topic in result.topics
@@ -107,7 +107,7 @@ class DiskSpaceWatch:
                 },
             )
             for result in response.results
-            if not result.error_code and result.usable_bytes >= 0
+            if not result.error_code
         ]
 
     def _update(self, broker: int, directories: Sequence[DirectorySpace]) -> None:
