@@ -12,6 +12,7 @@ _WITHOUT_FSYNC = {"log.flush.interval.messages": str(2**63 - 1)}
 _ONE_LISTENER = {"inter.broker.listener.name": "CLIENTS"}
 _TWO_DISKS = {"log.dirs": "/data,/second"}
 _TIERED = {"ottla.remote.log.storage.url": "/store", "remote.log.manager.task.interval.ms": "5000"}
+_BUSY_CLEANER = {"log.cleaner.backoff.ms": "1000", "log.cleaner.io.max.bytes.per.second": "100000"}
 _ALL = 1_000
 
 CASES = [
@@ -27,6 +28,9 @@ CASES = [
         acks1_losses_max=2,
         settings=_ONE_LISTENER,
     ),
+    Case(
+        3, lost_nodes.a_broker_that_is_cut_from_the_controllers_is_stopped, acks1_losses_max=2, is_slow=False
+    ),
     Case(4, hanging_disks.all_disks_hang, no_harm=True),
     Case(4, hanging_disks.the_disks_of_all_brokers_hang, no_harm=True, is_slow=False),
     Case(4, hanging_disks.all_brokers_need_2_to_14_s_for_each_fsync),
@@ -36,6 +40,7 @@ CASES = [
     Case(6, lost_nodes.the_quorum_is_lost, no_harm=True),
     Case(6, lost_nodes.the_quorum_is_lost, no_harm=True, is_combined=True, is_slow=False),
     Case(6, lost_nodes.all_brokers_are_cut_from_the_controllers, no_harm=True),
+    Case(6, lost_nodes.a_broker_is_stopped_while_the_quorum_is_lost, no_harm=True, acks1_losses_max=1),
     Case(6, lost_nodes.all_nodes_restart_in_turn, no_harm=True, acks1_losses_max=1),
     Case(6, lost_nodes.a_leader_freezes_for_6_s, no_harm=True),
     Case(7, lost_nodes.no_other_broker_reaches_a_leader, no_harm=True),
@@ -53,9 +58,11 @@ CASES = [
     _SmallDisks(10, full_disks.the_disks_of_the_followers_fill_first),
     _SmallDisks(10, full_disks.three_disks_fill_one_after_the_other),
     _SmallDisks(10, full_disks.two_disks_fill_one_after_the_other),
+    _SmallDisks(10, full_disks.a_second_disk_fills_while_a_node_is_stopped, is_combined=True),
     _SmallDisks(11, full_disks.only_one_disk_fills, no_harm=True),
     _SmallDisks(11, full_disks.only_one_disk_fills_after_an_empty_broker_has_left, no_harm=True),
     _SmallDisks(12, full_disks.other_files_fill_96_percent_of_80_gib, no_harm=True, is_slow=False),
+    Case(12, full_disks.all_file_systems_report_a_size_of_0, no_harm=True, is_slow=False),
     _SmallDisks(13, full_disks.transactions_end_and_groups_commit_with_full_disks),
     _SmallDisks(13, full_disks.a_refusal_ends_between_the_first_batches_of_a_producer, is_slow=False),
     _SmallDisks(13, full_disks.handlers_wait_for_full_disks_beyond_their_timeouts),
@@ -63,6 +70,8 @@ CASES = [
     _SmallDisks(13, full_disks.records_are_deleted_from_full_disks),
     _SmallDisks(13, full_disks.compaction_would_need_more_room_than_full_disks_have),
     _SmallDisks(13, full_disks.compaction_makes_room_on_full_disks),
+    Case(13, full_disks.compaction_copies_a_full_segment_within_the_reserve),
+    Case(13, full_disks.a_producer_needs_the_room_that_compaction_could_use, settings=_BUSY_CLEANER),
     _SmallDisks(13, full_disks.tiering_makes_room_on_full_disks, settings=_TIERED),
     _SmallDisks(14, full_disks.other_files_fill_a_disk_at_once, no_harm=True),
     # Damaged replicas
@@ -76,6 +85,7 @@ CASES = [
     _Damage(18, damaged_replicas.a_bit_flips_in_the_only_replica, no_harm=True, loses="single-0"),
     _Damage(18, damaged_replicas.a_bit_flips_in_all_replicas, loses="triple-0"),
     _Damage(18, damaged_replicas.the_intact_replicas_are_gone_for_good, loses="triple-0"),
+    _Damage(18, damaged_replicas.an_empty_replica_is_the_last_to_be_withheld, loses="double-0"),
     _Damage(18, damaged_replicas.an_operator_removes_a_damaged_replica, no_harm=True),
     _Damage(19, damaged_replicas.a_write_is_torn_above_the_recovery_point, no_harm=True),
     _Damage(19, damaged_replicas.the_checkpoint_is_missing, no_harm=True),

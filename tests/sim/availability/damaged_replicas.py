@@ -82,6 +82,29 @@ async def the_intact_replicas_are_gone_for_good(cluster: BusyCluster) -> None:
     assert _state(cluster).leader == 1
 
 
+async def an_empty_replica_is_the_last_to_be_withheld(cluster: BusyCluster) -> None:
+    """The records that broker 1 has acknowledged alone are lost, but none that broker 2 has."""
+    double = TopicPartition("double", 0)
+    empty, longest, _ = cluster.brokers
+    election = elect_leaders(ElectionType.UNCLEAN, [double])
+    await _crash(cluster)
+    _flip(empty, double)
+    await _start_the_leader_last(cluster)
+    empty.kill()
+    await cluster_of(cluster.admin).call(election)
+    await asyncio.sleep(_SETTLE_S)
+    longest.kill()
+    longest.disk.replace(_CHECKPOINT, offsets_text({double: 1_000_000}))
+    await _start(longest)
+    await _start(empty)
+    await cluster_of(cluster.admin).call(election)
+    assert _leaderless(cluster) == [double], "no node knows which log is the longest"
+    await longest.stop()
+    await _start(longest)
+    await cluster_of(cluster.admin).call(election)
+    assert _state(cluster, double).leader == 2
+
+
 async def an_operator_removes_a_damaged_replica(cluster: BusyCluster) -> None:
     await asyncio.sleep(_SETTLE_S)
     _flip(cluster.leader)

@@ -10,6 +10,8 @@ from ottla.client.consumer import Consumer
 from ottla.client.core.admin.records import delete_records
 from ottla.client.core.call import Node
 from ottla.client.producer import Producer
+from ottla.overview.disks import fetch_disks
+from ottla.protocol import disk_reserve
 from ottla.protocol.errors import ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch_builder import build_batch
@@ -19,13 +21,17 @@ from ottla.protocol.wire.messages.produce_request import (
     ProduceRequest,
     TopicProduceData,
 )
+from ottla.sim.disk import SimDisk
 from ottla.sim.machine import SimMachine
 from tests.sim.availability.busy_cluster import BusyCluster
 from tests.sim.availability.traffic import FLOWS, read
+from tests.sim.planted.planting import instead
 
 VOLUME_BYTES = 4_000_000
 _BULK = TopicPartition("bulk", 0)
 _GIB = 2**30
+_SEGMENT_BYTES = 2**20
+_RECORD_BYTES = 100_000
 
 
 async def equal_disks_fill(cluster: BusyCluster) -> None:
@@ -99,6 +105,50 @@ async def other_files_fill_96_percent_of_80_gib(cluster: BusyCluster) -> None:
         broker.disk.capacity_bytes = 80 * _GIB
         broker.disk.foreign_bytes = 77 * _GIB
     assert not (await cluster.observe(5)).paused(1)
+
+
+async def all_file_systems_report_a_size_of_0(cluster: BusyCluster) -> None:
+    """An unlimited tmpfs does that, and some file systems of FUSE."""
+    with instead(SimDisk, "usage", lambda *_: (0, 0)):
+        await _write_segments(cluster, ["0"] * 30)
+        await cluster.admin.alter_configs(_BULK.topic, {"cleanup.policy": "compact"})
+        assert not (await cluster.observe(20)).paused(1)
+        disks = await fetch_disks(cluster_of(cluster.admin), [1])
+    assert [(disk.usable_bytes, disk.is_short) for disk in disks] == [(None, False)]
+    assert disks[0].sizes[_BULK] < 2 * _SEGMENT_BYTES, "the log is compacted"
+
+
+async def a_second_disk_fills_while_a_node_is_stopped(cluster: BusyCluster) -> None:
+    _enlarge(cluster.leader)
+    await cluster.brokers[2].stop()
+    await fill(cluster, [1, 2])
+    assert not cluster.halts, "the quorum needs the second node"
+    await cluster.admin.alter_configs(_BULK.topic, {"retention.bytes": "1"})
+    await cluster.wait_for_all_flows(within_s=25)
+
+
+async def compaction_copies_a_full_segment_within_the_reserve(cluster: BusyCluster) -> None:
+    """One MiB stands for one GiB, the default size of a segment."""
+    with instead(disk_reserve, "RESERVE_BYTES_MAX", disk_reserve.RESERVE_BYTES_MAX // 1024):
+        await _write_segments(cluster, [str(min(number, 10)) for number in range(250)])
+        for broker in cluster.brokers:
+            _leave_free(broker, disk_reserve.reserve_bytes(250 * _RECORD_BYTES) - _RECORD_BYTES)
+        await asyncio.sleep(16)
+        assert (await cluster.observe(5)).paused(3) == FLOWS
+        await cluster.admin.alter_configs(_BULK.topic, {"cleanup.policy": "compact"})
+        await cluster.wait_for_all_flows()
+
+
+async def a_producer_needs_the_room_that_compaction_could_use(cluster: BusyCluster) -> None:
+    """One MiB stands for one GiB: a disk has 1.2 GiB free, and gets 10 MiB each second."""
+    await _write_segments(cluster, [str(number) for number in range(11)])
+    _leave_free(cluster.brokers[2], int(1.2 * _SEGMENT_BYTES))
+    await cluster.admin.alter_configs(_BULK.topic, {"cleanup.policy": "compact"})
+    async with Producer(bootstrap_servers=cluster.bootstrap) as producer:
+        for _ in range(60):
+            await producer.send(_BULK.topic, bytes(10 * 1024), key="10")
+            await asyncio.sleep(1)
+    assert not cluster.halts
 
 
 async def transactions_end_and_groups_commit_with_full_disks(cluster: BusyCluster) -> None:
@@ -214,12 +264,12 @@ async def other_files_fill_a_disk_at_once(cluster: BusyCluster) -> None:
 
 async def fill(cluster: BusyCluster, replicas: list[int], keys: int = 1_000) -> None:
     """Start a producer that never stops. Return when it has tried to write more than `VOLUME_BYTES`."""
-    configs = {"segment.bytes": "1048576", "min.insync.replicas": str(len(replicas) - 1)}
+    configs = {"segment.bytes": str(_SEGMENT_BYTES), "min.insync.replicas": str(len(replicas) - 1)}
     await cluster.admin.create_topic(_BULK.topic, assignment={0: replicas}, configs=configs)
     producer = Producer(bootstrap_servers=cluster.bootstrap)
     await producer.start()
     for number in range(32):
-        await producer.send(_BULK.topic, bytes(100_000), key=str(number % keys))
+        await producer.send(_BULK.topic, bytes(_RECORD_BYTES), key=str(number % keys))
 
     async def write_100_kb_each_second() -> None:
         for number in count(32):
@@ -230,6 +280,18 @@ async def fill(cluster: BusyCluster, replicas: list[int], keys: int = 1_000) -> 
     cluster.repairs.callback(asyncio.create_task(write_100_kb_each_second()).cancel)
     cluster.repairs.callback(_enlarge, *cluster.brokers)
     await asyncio.sleep(12)
+
+
+async def _write_segments(cluster: BusyCluster, keys: list[str]) -> None:
+    """Write a record for each key. Ten records fill a segment."""
+    await cluster.admin.create_topic(_BULK.topic, 1, 3, configs={"segment.bytes": str(_SEGMENT_BYTES)})
+    async with Producer(bootstrap_servers=cluster.bootstrap) as producer:
+        for key in keys:
+            await producer.send(_BULK.topic, bytes(_RECORD_BYTES), key=key)
+
+
+def _leave_free(machine: SimMachine, free_bytes: int) -> None:
+    machine.disk.capacity_bytes = machine.disk.used_bytes + free_bytes
 
 
 def _enlarge(*machines: SimMachine) -> None:

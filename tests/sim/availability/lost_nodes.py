@@ -12,6 +12,23 @@ async def a_broker_is_cut_from_the_controllers(cluster: BusyCluster) -> None:
     assert seen.paused(4) == seen.unreadable == {"single-0"}, seen
 
 
+async def a_broker_that_is_cut_from_the_controllers_is_stopped(cluster: BusyCluster) -> None:
+    cluster.cut(cluster.leader, cluster.controllers)
+    stopping = asyncio.create_task(cluster.leader.stop())
+    seen = await cluster.observe()
+    assert seen.paused(4) == {"single-0"}, seen
+    cluster.repairs.close()
+    await stopping
+
+
+async def a_broker_is_stopped_while_the_quorum_is_lost(cluster: BusyCluster) -> None:
+    for controller in cluster.controllers:
+        controller.cut_power()
+    stopping = asyncio.create_task(cluster.leader.stop())
+    await cluster.observe()
+    await asyncio.gather(stopping, *(controller.start() for controller in cluster.controllers))
+
+
 async def both_followers_lose_power(cluster: BusyCluster) -> None:
     for follower in cluster.followers:
         follower.cut_power()

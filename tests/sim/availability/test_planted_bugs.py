@@ -2,14 +2,22 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 from typing import Any
 
 import pytest
 
 from ottla.client.connecting.second_opinion import SecondOpinion
+from ottla.protocol import disk_reserve
+from ottla.protocol.uuid import LOST_DIRECTORY
+from ottla.server.core.log.partition_log import PartitionLog
+from ottla.server.core.metadata.brokers import BrokersImage
+from ottla.server.core.metadata.partitions import PartitionRegistration
 from ottla.server.core.replication.disk_space import DirectorySpace, DiskSpace, Shortage
 from ottla.server.core.replication.leader import LeaderReplica
+from ottla.server.core.replication.shortened import must_withhold
 from ottla.server.runtime.partitions.cleaning import Cleaner
+from ottla.server.runtime.peers import directory_assignments
 from ottla.server.runtime.peers.directory_assignments import DirectoryAssignments
 from ottla.server.runtime.peers.disk_space_watch import DiskSpaceWatch
 from ottla.server.runtime.peers.fenced_broker import FencedBroker
@@ -18,6 +26,7 @@ from tests.sim.availability.cases import CASES
 from tests.sim.planted.planting import Plant, all_of, instead
 
 pytestmark = pytest.mark.integration
+_slow = partial(pytest.param, marks=pytest.mark.slow)
 
 
 def a_leader_steps_down_without_being_overtaken() -> Plant:
@@ -57,6 +66,26 @@ def the_cleaner_ignores_the_free_space() -> Plant:
     return instead(Cleaner, "_measure_room", measure_room)
 
 
+def the_reserve_is_at_most_1_gib() -> Plant:
+    return instead(disk_reserve, "RESERVE_BYTES_MAX", 2**30)
+
+
+def the_cleaner_uses_nine_tenths_of_a_smaller_reserve() -> Plant:
+    measure_half = Cleaner._measure_room
+
+    async def measure_room(self: Cleaner, log: PartitionLog) -> None:
+        await measure_half(self, log)
+        self._room_bytes = 2 * self._room_bytes * 9 // 10
+
+    return all_of(the_reserve_is_at_most_1_gib(), instead(Cleaner, "_measure_room", measure_room))
+
+
+def a_broker_is_spared_whenever_another_is_in_sync() -> Plant:
+    return instead(
+        DiskSpace, "_can_spare_one", lambda self, leader: len(self.shortages) == 1 and len(leader.isr) > 1
+    )
+
+
 def reports_are_slower_than_heartbeats() -> Plant:
     send = DirectoryAssignments._send
 
@@ -72,6 +101,14 @@ def a_shortened_replica_is_reported_after_the_unfencing() -> Plant:
         reports_are_slower_than_heartbeats(),
         instead(DirectoryAssignments, "wait_until_withheld", lambda _: asyncio.sleep(0)),
     )
+
+
+def a_replica_is_released_if_all_are_withheld() -> Plant:
+    def withhold(broker: int, partition: PartitionRegistration, brokers: BrokersImage, **facts: bool) -> bool:
+        are_all_withheld = set(partition.directories) == {LOST_DIRECTORY}
+        return not are_all_withheld and must_withhold(broker, partition, brokers, **facts)
+
+    return instead(directory_assignments, "must_withhold", withhold)
 
 
 def a_client_aborts_without_asking() -> Plant:
@@ -91,6 +128,19 @@ def a_client_aborts_without_asking() -> Plant:
             damaged_replicas.a_bit_flips_in_the_last_leader,
         ),
         (a_client_aborts_without_asking, silent_brokers.a_broker_is_slow),
+        _slow(the_reserve_is_at_most_1_gib, full_disks.compaction_copies_a_full_segment_within_the_reserve),
+        _slow(
+            the_cleaner_uses_nine_tenths_of_a_smaller_reserve,
+            full_disks.a_producer_needs_the_room_that_compaction_could_use,
+        ),
+        _slow(
+            a_broker_is_spared_whenever_another_is_in_sync,
+            full_disks.a_second_disk_fills_while_a_node_is_stopped,
+        ),
+        _slow(
+            a_replica_is_released_if_all_are_withheld,
+            damaged_replicas.an_empty_replica_is_the_last_to_be_withheld,
+        ),
     ],
 )
 def test_a_case_finds_a_planted_bug(

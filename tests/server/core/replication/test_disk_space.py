@@ -3,8 +3,13 @@
 import pytest
 
 from ottla.protocol.ids import TopicPartition
-from ottla.server.core.metadata.image import EMPTY
+from ottla.protocol.uuid import Uuid
+from ottla.protocol.wire.messages.partition_record import PartitionRecord
+from ottla.protocol.wire.messages.topic_record import TopicRecord
+from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.replication.disk_space import DirectorySpace, DiskSpace, check_interval_s
+from tests.server.core.metadata.histories import image_of
+from tests.server.core.replication.a_partition import a_leader
 
 GIB = 2**30
 VITALS = TopicPartition("vitals", 0)
@@ -13,7 +18,14 @@ ORDERS = TopicPartition("orders", 0)
 
 @pytest.fixture
 def space() -> DiskSpace:
-    return DiskSpace(lambda: EMPTY)
+    topic = TopicRecord(name=VITALS.topic, topic_id=Uuid(b"t" * 16))
+    image = image_of(
+        [
+            topic,
+            PartitionRecord(partition_id=0, topic_id=topic.topic_id, replicas=[1, 2, 3], isr=[1], leader=1),
+        ]
+    )
+    return DiskSpace(lambda: image)
 
 
 @pytest.mark.parametrize(
@@ -37,6 +49,22 @@ def test_a_directory_stays_short_until_the_files_of_deleted_segments_are_removed
     for free_bytes, log_bytes, is_short in ((90, 1_000, True), (90, 10, True), (1_080, 10, False)):
         space.update(1, [DirectorySpace("/data", free_bytes, {VITALS: log_bytes})])
         assert space.is_short(1, VITALS) == is_short
+
+
+def test_one_broker_is_spared_only_if_the_isr_is_larger_than_its_minimum(space: DiskSpace) -> None:
+    space.update(2, [DirectorySpace("/data", 1, {VITALS: GIB})])
+    space.check_room(VITALS, a_leader(isr=(1, 2, 3), min_isr=2))
+    with pytest.raises(AppendRefused):
+        space.check_room(VITALS, a_leader(isr=(1, 2), min_isr=2))
+
+
+def test_full_disks_still_accept_the_records_of_internal_topics(space: DiskSpace) -> None:
+    internal = TopicPartition("__remote_log_metadata", 0)
+    for broker in (1, 2, 3):
+        space.update(broker, [DirectorySpace("/data", 1, {VITALS: GIB, internal: GIB})])
+    space.check_room(internal, a_leader())
+    with pytest.raises(AppendRefused):
+        space.check_room(VITALS, a_leader())
 
 
 @pytest.mark.parametrize(("free_gib", "interval_s"), [(0, 1), (5, 1), (8, 6), (900, 15)])
