@@ -60,6 +60,9 @@ OBSTACLES: Final = {
         "The consumer can't read the original message. "
         "For a connector, its producer needs Read on that topic."
     ),
+    ReplayObstacle.OTHER_TOPIC: Text(
+        "It names a topic other than the source's. It is forged, or the source's settings have changed."
+    ),
 }
 _ALREADY_WAITING: Final = Text("Its replay is already requested.")
 _TOO_MANY: Final = Text("Too many replays are waiting. Try again when the consumer has handled them.")

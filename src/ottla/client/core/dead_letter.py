@@ -40,6 +40,7 @@ class ReplayObstacle(StrEnum):
     NOT_ACCEPTED = "not-accepted"
     TABLE = "table"
     UNREADABLE = "unreadable"
+    OTHER_TOPIC = "other-topic"
 
 
 class LetterId(NamedTuple):

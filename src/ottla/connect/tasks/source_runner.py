@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import AbstractAsyncContextManager, ExitStack, suppress
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, Protocol, runtime_checkable
 
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.dead_letters.replays import ReplayTarget
@@ -38,6 +38,14 @@ _BACKLOG_CHECK_S: Final = 0.2
 _RECOVERY_S: Final = 1.0
 _ATTEMPT_S_MAX: Final = 20.0
 """Limits the time until a recovery is noticed, which must stay below `task.stuck.timeout.ms`."""
+
+
+@runtime_checkable
+class _SingleTopicSource(Protocol):
+    """A source whose records all have one topic, before any transformation."""
+
+    @property
+    def only_topic(self) -> str: ...
 
 
 class SourceRunner(BaseRunner, ReplayTarget):
@@ -78,6 +86,10 @@ class SourceRunner(BaseRunner, ReplayTarget):
         self._writer: SourceWriter
         self._writing: asyncio.Task[None] | None = None
         self.requests = Requests()
+        self._replay_topic: str | None = None
+        """The only topic that replays may write to, if it is known. A forged letter can name any topic."""
+        if isinstance(self._source, _SingleTopicSource) and not configured.config.transforms:
+            self._replay_topic = self._source.only_topic
         self._replaying = asyncio.Lock()
         self._unstored: dict[Hashable, SourceOffset] = {}
 
@@ -271,7 +283,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
             self._dead_letters.restore(letter)
         except (ConnectError, ValueError):
             return ReplayObstacle.NO_CONTENT
-        return None
+        return None if self._replay_topic in (None, letter.origin.topic) else ReplayObstacle.OTHER_TOPIC
 
     async def replay(self, replays: Sequence[Replay]) -> None:
         self._check_running()

@@ -105,6 +105,11 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         reason = "MllpSource needs dead letters, because many senders never repeat a refused message"
         return with_dead_letters(properties, f"{topic}.failed", reason)
 
+    @property
+    def only_topic(self) -> str:
+        """The task refuses to replay dead letters to any other topic, unless it has transformations."""
+        return self.topic
+
     def check_offset(self, partition: Position | None, offset: Position) -> None:
         if not is_offset(offset):
             raise ConnectError("The offsets only identify the last messages. You can delete them.")
