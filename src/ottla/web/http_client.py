@@ -73,7 +73,7 @@ class HttpClient:
         from yarl import URL
 
         url = urlsplit(base_url)
-        if url.scheme != "https" and not (self._allows_plain or is_loopback(url.hostname or "")):
+        if not (self._allows_plain or is_private(base_url)):
             raise PeerUnreachable(f"{base_url} is not asked, because it has no TLS.", may_have_arrived=False)
         if self._session is None:
             self._session = ClientSession(cookie_jar=DummyCookieJar(), max_field_size=_HEADER_BYTES_MAX)
@@ -137,6 +137,12 @@ def _reason(error: BaseException) -> str:
     if isinstance(error, OSError) and error.errno:
         return error_text(error)
     return type(error).__name__
+
+
+def is_private(url: str) -> bool:
+    """Return whether a user's credentials may be sent to a URL: only with TLS, or on loopback."""
+    parts = urlsplit(url)
+    return parts.scheme == "https" or is_loopback(parts.hostname or "")
 
 
 async def own_authorization(settings: ClientSettings) -> dict[str, str]:

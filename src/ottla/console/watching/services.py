@@ -4,16 +4,15 @@ import asyncio
 from functools import cached_property
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Final, TypeVar
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote
 
 import msgspec
 
 from ottla.console.config import ConsoleConfig
-from ottla.net.listening import is_loopback
 from ottla.overview.records.registered import Schemas
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
-from ottla.web.http_client import HttpClient, PeerUnreachable
+from ottla.web.http_client import HttpClient, PeerUnreachable, is_private
 from ottla.web.rest_client import RestClient, UnexpectedResponse
 from ottla.web.tls import peer_context, tls_settings
 from ottla.web.users import Credentials
@@ -49,8 +48,8 @@ class RestService:
             }
             self.keys |= {prefix + key.removeprefix("kafka."): text for key, text in trust.items()}
         name, _, password = self.keys.get(f"{prefix}basic.auth.user.info", "").partition(":")
-        is_private = all(map(_is_private, self.urls))
-        self.credentials = user if user and is_private and not name else Credentials(name, password)
+        are_private = all(map(is_private, self.urls))
+        self.credentials = user if user and are_private and not name else Credentials(name, password)
         tls = peer_context(tls_settings(self.keys, prefix))
         headers = {"Authorization": value} if (value := self.credentials.authorization) else {}
         self._client = RestClient(self.urls, HttpClient(tls, response_bytes_max=_RESPONSE_BYTES_MAX), headers)
@@ -139,7 +138,3 @@ class Services:
 def _is_rebalancing(error: HttpError) -> bool:
     """Return whether the error means that Apache Kafka's Connect workers are rebalancing."""
     return error.status == HTTPStatus.CONFLICT or "a rebalance is expected" in str(error)
-
-
-def _is_private(url: str) -> bool:
-    return url.startswith("https://") or is_loopback(urlsplit(url).hostname or "")

@@ -16,9 +16,11 @@ from ottla.client.schemas.rest_client import Login, RegistryClient
 from ottla.client.serdes.serde import RegistryError
 from ottla.config.config_exception import ConfigException
 from ottla.ottla_command import ottla_command
+from ottla.web.http_client import is_private
 from ottla.web.tls import tls_settings
 
 _TIMEOUT_S = 30
+_NO_TLS = "Your login is not sent to the registry, because it has no TLS."
 
 
 class Output(NamedTuple):
@@ -53,11 +55,24 @@ def with_registry(work: Callable[..., Output], *, is_change: bool = False) -> Ca
 
 def registry_client(endpoint: HttpEndpoint) -> RegistryClient:
     properties = endpoint.target.properties()
-    given = sasl_arguments(properties) if "SASL" in properties.get("security.protocol", "").upper() else {}
-    login = Login(given.get("sasl_username"), given.get("sasl_password"), given.get("sasl_oauth_token"))
+    tls = tls_settings(properties, "schema.registry.")
+    return RegistryClient(endpoint.url, _login(endpoint, properties), tls, _TIMEOUT_S)
+
+
+def _login(endpoint: HttpEndpoint, properties: dict[str, str]) -> Login:
+    """Choose the credentials. Only those that are configured for the registry may travel unencrypted."""
+    are_private = all(is_private(url.strip()) for url in endpoint.url.split(","))
     if endpoint.user:
-        login = Login(endpoint.user, endpoint.password())
-    elif user_info := properties.get("basic.auth.user.info"):
+        if not are_private:
+            raise click.ClickException(f"{_NO_TLS} Use https://, or set basic.auth.user.info.")
+        return Login(endpoint.user, endpoint.password())
+    if user_info := properties.get("basic.auth.user.info"):
         name, _, password = user_info.strip().partition(":")
-        login = Login(name, password)
-    return RegistryClient(endpoint.url, login, tls_settings(properties, "schema.registry."), _TIMEOUT_S)
+        return Login(name, password)
+    if "SASL" not in properties.get("security.protocol", "").upper():
+        return Login()
+    if not are_private:
+        click.echo(_NO_TLS, err=True)
+        return Login()
+    given = sasl_arguments(properties)
+    return Login(given.get("sasl_username"), given.get("sasl_password"), given.get("sasl_oauth_token"))

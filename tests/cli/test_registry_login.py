@@ -1,0 +1,60 @@
+"""Commands send a user's Kafka login to a registry only with TLS, or on loopback."""
+
+from collections.abc import Callable
+from email.message import Message
+from io import BytesIO
+from pathlib import Path
+from urllib.error import HTTPError
+from urllib.request import OpenerDirector, Request
+
+import pytest
+
+from ottla.cli.main import run
+from ottla.web.users import Credentials
+
+SASL = """security.protocol=SASL_PLAINTEXT
+sasl.mechanism=PLAIN
+sasl.jaas.config=PlainLoginModule required username="ana" password="secret";
+"""
+Logins = Callable[..., list[str | None]]
+
+
+@pytest.fixture
+def logins(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Logins:
+    """Runs `ottla schemas` without a network, and returns the `Authorization` header of each request."""
+    sent: list[str | None] = []
+
+    def refuse(_: OpenerDirector, request: Request, **_options: object) -> None:
+        sent.append(request.get_header("Authorization"))
+        raise HTTPError(request.full_url, 403, "", Message(), BytesIO())
+
+    def list_schemas(url: str, *options: str, settings: str = SASL) -> list[str | None]:
+        (tmp_path / "client").write_text(settings)
+        assert (
+            run(["schemas", "list", f"--registry={url}", f"--command-config={tmp_path}/client", *options])
+            == 1
+        )
+        return sent
+
+    monkeypatch.setattr(OpenerDirector, "open", refuse)
+    monkeypatch.setenv("OTTLA_PASSWORD", "secret")
+    return list_schemas
+
+
+@pytest.mark.parametrize("url", ["https://registry.example", "http://localhost:1", "http://[::1]:1"])
+def test_a_private_connection_gets_the_kafka_login(url: str, logins: Logins) -> None:
+    assert logins(url) == [Credentials("ana", "secret").authorization]
+
+
+@pytest.mark.parametrize("url", ["http://registry.example", "https://a.example, http://b.example"])
+def test_an_unencrypted_registry_is_asked_without_the_kafka_login(url: str, logins: Logins) -> None:
+    assert logins(url) == [None]
+
+
+def test_a_typed_password_is_not_sent_unencrypted(logins: Logins) -> None:
+    assert logins("http://registry.example", "--user=ana") == []
+
+
+def test_a_login_that_is_configured_for_the_registry_is_always_sent(logins: Logins) -> None:
+    sent = logins("http://registry.example", settings=f"{SASL}basic.auth.user.info=own:key")
+    assert sent == [Credentials("own", "key").authorization]
