@@ -267,6 +267,7 @@ def _secure(directory: str, ports: "Ports") -> dict[str, str]:
 
 def _directory(given: StartArguments) -> str:
     """Return the data directory. Create it, so that it can be locked before anything is written."""
+    from ottla.host.file_modes import DATA_DIRECTORY_MODE
     from ottla.server.node.process import CannotStart
 
     if given.temporary:
@@ -275,7 +276,7 @@ def _directory(given: StartArguments) -> str:
         return mkdtemp(prefix="ottla-")
     directory = given.directory or "data"
     try:
-        os.makedirs(directory, exist_ok=True)
+        os.makedirs(directory, DATA_DIRECTORY_MODE, exist_ok=True)
     except OSError as error:
         raise CannotStart(
             f"Can't make the directory {directory}: {error.strerror}. Choose another with --dir."

@@ -18,6 +18,7 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.core.entries import Entry
 from ottla.connect.storage.log import Apply, apply_or_skip
 from ottla.host.file_locks import try_lock
+from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.host.system_calls import full_sync
 
 _HASH_MAP: Final = (
@@ -48,7 +49,7 @@ class FileLog:
     async def reading(self, apply: Apply) -> AsyncIterator[None]:
         """Read the file, and keep other workers from using it. Raises ConnectError and OSError."""
         self._apply = apply
-        self._path.parent.mkdir(parents=True, exist_ok=True)
+        self._path.parent.mkdir(DATA_DIRECTORY_MODE, parents=True, exist_ok=True)
         with self._path.with_name(f"{self._path.name}.lock").open("w") as lock:
             if not try_lock(lock):
                 text = f"Another worker uses {self._path}. Choose another offset.storage.file.filename."

@@ -10,6 +10,7 @@ from ottla.cli.toolkit.addresses import BROKERS
 from ottla.cli.toolkit.options import FILE
 from ottla.cli.toolkit.service_command import service_options, service_target
 from ottla.connect.config.worker_config import DistributedConfig
+from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.host.windows import require_unix
 
 _FILES = "files"
@@ -50,7 +51,7 @@ def _configure(options: dict[str, Any]) -> DistributedConfig:
     config = DistributedConfig.configured(_properties(options))
     config.settings_files = [Path(name) for name in (options["file"], options["command_config"]) if name]
     if options["file"] is None and config.allowed_paths == [_FILES]:
-        Path(_FILES).mkdir(exist_ok=True)
+        Path(_FILES).mkdir(DATA_DIRECTORY_MODE, exist_ok=True)
     return config
 
 

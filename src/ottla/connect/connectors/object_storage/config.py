@@ -19,6 +19,7 @@ from ottla.connect.connectors.object_storage.time_folders import TimeFolders, ch
 from ottla.connect.connectors.object_storage.views import Part, View
 from ottla.connect.connectors.proxies import proxy_url
 from ottla.extras import install_command
+from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.host.proxies import add_this_machine_to_no_proxy
 
 if TYPE_CHECKING:
@@ -309,7 +310,7 @@ class StorageConfig(Configurable):
 
     def new_store(self) -> Store:
         if self.store_folder is not None:
-            self.store_folder.mkdir(parents=True, exist_ok=True)
+            self.store_folder.mkdir(DATA_DIRECTORY_MODE, parents=True, exist_ok=True)
             return Store(LocalStore(self.store_folder), self.s3_part_size)
         add_this_machine_to_no_proxy()
         config: Any = {"region": self.s3_region}

@@ -11,6 +11,7 @@ from obstore.exceptions import AlreadyExistsError, BaseError
 from obstore.store import LocalStore, ObjectStore
 
 from ottla.connect.connectors.object_storage.errors import translated
+from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.host.system_calls import full_sync
 
 _REQUESTS_MAX: Final = 16
@@ -36,6 +37,7 @@ class Store:
 
     async def put(self, path: str, content: bytes) -> None:
         async with self._request("write"):
+            await self._make_top_folder(path)
             is_large = len(content) > self._part_bytes
             await self._store.put_async(path, content, use_multipart=is_large, chunk_size=self._part_bytes)
             await self._sync(path)
@@ -43,6 +45,7 @@ class Store:
     async def create(self, path: str, content: bytes) -> bool:
         """Write an object unless it exists. Return whether it now has this content."""
         async with self._request("write"):
+            await self._make_top_folder(path)
             with suppress(AlreadyExistsError):
                 await self._store.put_async(path, content, mode="create")
                 await self._sync(path)
@@ -64,6 +67,7 @@ class Store:
 
     async def copy(self, source: str, target: str) -> None:
         async with self._request("copy"):
+            await self._make_top_folder(target)
             await self._store.copy_async(source, target)
             await self._sync(target)
 
@@ -77,6 +81,12 @@ class Store:
         async with self._request("delete"):
             with suppress(FileNotFoundError):  # another task has begun, and deletes the rest
                 await self._store.delete_async(paths)
+
+    async def _make_top_folder(self, path: str) -> None:
+        """Create the first folder of a path, because the library would leave it open to other accounts."""
+        top, slash, _ = path.partition("/")
+        if self._folder is not None and slash:
+            await asyncio.to_thread((self._folder / top).mkdir, DATA_DIRECTORY_MODE, exist_ok=True)
 
     async def _sync(self, path: str) -> None:
         if self._folder is not None:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import properties_text
 from ottla.host.entropy import SystemEntropy
+from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.protocol.uuid import uuid_text
 from ottla.server.core.raft.election_state import QUORUM_STATE_FILE, QuorumStateError, is_of_dynamic_quorum
 from ottla.server.node.configuration.files import file_properties
@@ -117,7 +118,7 @@ def prepare(nodes: Sequence[LocalNode]) -> None:
     )
     for node in nodes:
         now_ms = Clock().now().wall_ms
-        node.directory.mkdir(parents=True, exist_ok=True)
+        node.directory.mkdir(DATA_DIRECTORY_MODE, parents=True, exist_ok=True)
         node.properties.write_bytes(properties_text(node.settings, now_ms))
         format_node(node_config(node.settings), options, disk, entropy, now_ms, lambda line: None)
 

@@ -8,6 +8,7 @@ from concurrent.futures import Executor, Future
 from copy import copy
 from functools import partial
 
+from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.host.ports import Disk, Done
 from ottla.host.ports import File as FilePort
 from ottla.host.system_calls import full_sync
@@ -60,9 +61,9 @@ class LocalDisk:
 
     def make_dir(self, path: str) -> None:
         try:
-            os.mkdir(path)
+            os.mkdir(path, DATA_DIRECTORY_MODE)
         except OSError:
-            os.makedirs(path, exist_ok=True)
+            os.makedirs(path, DATA_DIRECTORY_MODE, exist_ok=True)
 
     def read_all(self, path: str) -> bytes:
         fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
