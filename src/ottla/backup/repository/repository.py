@@ -16,6 +16,7 @@ from ottla.backup.repository.read_ahead import READS_MAX, Read, Result, read_ahe
 from ottla.backup.repository.sealing import Checksums, Encryption
 from ottla.host.ports import ObjectStore, StoreUnavailable
 from ottla.protocol.records.buffer import Buffer
+from ottla.protocol.topics import METADATA_TOPIC, name_refusal
 
 FORMAT_VERSION: Final = 1
 _HEADER: Final = "backup.json"
@@ -112,12 +113,17 @@ class Repository:
             await self.content(last.history_object)
 
     async def manifest(self, series: int, number: int) -> Manifest:
-        return unpack(await self.content(_manifest_path(series, number)), Manifest)
+        path = _manifest_path(series, number)
+        manifest = unpack(await self.content(path), Manifest)
+        _check_topic_names(path, manifest.topics)
+        return manifest
 
     async def history(self, manifest: Manifest) -> MirroredHistory:
         if not manifest.history_object:
             return MirroredHistory()
-        return unpack(await self.content(manifest.history_object), MirroredHistory)
+        history = unpack(await self.content(manifest.history_object), MirroredHistory)
+        _check_topic_names(manifest.history_object, {copy.partition.topic for copy in history.copies})
+        return history
 
     async def read(
         self, series: int, numbers: Iterable[int], needed: dict[int, int] | None = None
@@ -246,6 +252,12 @@ class Repository:
         if content is None:
             raise DamagedObject(f"The object {path} is {'missing' if sealed is None else 'damaged'}.")
         return content
+
+
+def _check_topic_names(path: str, topics: Iterable[str]) -> None:
+    """Raise DamagedObject for a name that no cluster allows, because a restore builds paths from names."""
+    if any(name_refusal(topic) or topic == METADATA_TOPIC for topic in topics):
+        raise DamagedObject(f"The object {path} has an invalid topic name.")
 
 
 def _needed_size(manifest: Manifest, needed: dict[int, int] | None) -> int:

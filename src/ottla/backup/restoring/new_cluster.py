@@ -5,6 +5,7 @@ from functools import cached_property
 from hashlib import sha256
 from typing import Final, TypeGuard
 
+from ottla.backup.errors import DamagedObject
 from ottla.backup.repository.manifest import TIERED, Manifest, MirroredHistory, PartitionCopy
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.ids import EPOCHS_PER_RESTORE, Offset, TopicPartition, epoch_of_restore
@@ -57,7 +58,10 @@ def tiered_topics(manifest: Manifest) -> list[str]:
 
 
 def _stored_records(manifest: Manifest) -> list[Message]:
-    return [decode_metadata_record(record)[0] for record in manifest.restore_point.metadata]
+    records = [decode_metadata_record(record)[0] for record in manifest.restore_point.metadata]
+    if any(isinstance(record, TopicRecord) for record in records):  # its name would escape validation
+        raise DamagedObject("The restore point defines a topic among its settings, which no backup does.")
+    return records
 
 
 def _sets_tiering(record: Message) -> TypeGuard[ConfigRecord]:

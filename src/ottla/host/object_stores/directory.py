@@ -1,11 +1,13 @@
 """An `ObjectStore` in a directory, such as a network share."""
 
 import os
+import stat
 from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 
+from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.host.object_stores.threads import consume_in_thread, in_daemon_thread
 from ottla.host.ports import StoreUnavailable
 from ottla.host.system_calls import full_sync
@@ -17,25 +19,31 @@ class DirectoryObjects:
     def __init__(self, root: Path, *, is_private: bool = False, creates: bool = False) -> None:
         """`store_at` describes the options. Raises StoreUnavailable."""
         self._root = root.absolute()
-        self._opener = partial(os.open, mode=0o600 if is_private else 0o666)
+        self._file_mode = 0o600 if is_private else 0o666
         if creates:
             with self._using(needs_root=False):
                 make_directory(self._root)
 
     async def put(self, key: str, parts: AsyncIterator[bytes]) -> None:
-        await consume_in_thread(parts, partial(self._put, self._root / key))
+        await consume_in_thread(parts, partial(self._put, self._path(key)))
 
     async def create(self, key: str, content: bytes | bytearray) -> bool:
-        return await in_daemon_thread(partial(self._create, self._root / key, content))
+        return await in_daemon_thread(partial(self._create, self._path(key), content))
 
     async def get(self, key: str, positions: range | None = None) -> bytes | None:
-        return await in_daemon_thread(partial(self._read, self._root / key, positions))
+        return await in_daemon_thread(partial(self._read, self._path(key), positions))
 
     async def names(self, directory: str) -> list[str]:
-        return await in_daemon_thread(partial(self._list, self._root / directory))
+        return await in_daemon_thread(partial(self._list, self._path(directory)))
 
     async def delete(self, keys: Sequence[str]) -> None:
         await in_daemon_thread(partial(self._delete, keys))
+
+    def _path(self, key: str) -> Path:
+        """Return the file of a key. Keys can come from the store's content, which is not trusted."""
+        if Path(key).anchor or ".." in Path(key).parts or "\0" in key:
+            raise StoreUnavailable(f"{key!r} is not a name within the directory {self._root}.")
+        return self._root / key
 
     def _put(self, path: Path, parts: Iterable[bytes]) -> None:
         with self._using():
@@ -57,10 +65,13 @@ class DirectoryObjects:
 
     def _write(self, path: Path, parts: Iterable[bytes | bytearray]) -> None:
         make_directory(path.parent)
-        with open(path, "wb", opener=self._opener) as file:
+        with open(path, "wb", opener=self._open_unless_link) as file:
             file.writelines(parts)
             file.flush()
             full_sync(file.fileno())
+
+    def _open_unless_link(self, path: str, flags: int) -> int:
+        return os.open(path, flags | os.O_NOFOLLOW, self._file_mode)
 
     def _read(self, path: Path, positions: range | None) -> bytes | None:
         with self._using(), suppress(FileNotFoundError), path.open("rb") as file:
@@ -77,11 +88,26 @@ class DirectoryObjects:
 
     def _delete(self, keys: Sequence[str]) -> None:
         with self._using():
-            for key in keys:
-                (self._root / key).unlink(missing_ok=True)
+            for path in map(self._path, keys):
+                with suppress(FileNotFoundError), self._opened(path.parent) as directory:
+                    os.unlink(path.name, dir_fd=directory)
             for parent in sorted({parent for key in keys for parent in Path(key).parents[:-1]}, reverse=True):
-                with suppress(OSError):  # it is not empty
-                    (self._root / parent).rmdir()
+                with suppress(OSError), self._opened(self._root / parent.parent) as directory:
+                    os.rmdir(parent.name, dir_fd=directory)  # fails unless it is empty
+
+    @contextmanager
+    def _opened(self, directory: Path) -> Iterator[int]:
+        """Yield the descriptor of a directory. No link below the root is followed, not even a new one."""
+        flags = os.O_RDONLY | os.O_DIRECTORY
+        with ExitStack() as stack:
+            descriptor = os.open(self._root, flags)
+            stack.callback(os.close, descriptor)
+            for name in directory.relative_to(self._root).parts:
+                if stat.S_ISLNK(os.lstat(name, dir_fd=descriptor).st_mode):
+                    raise StoreUnavailable(f"{directory} leads through a symbolic link. Remove the link.")
+                descriptor = os.open(name, flags | os.O_NOFOLLOW, dir_fd=descriptor)
+                stack.callback(os.close, descriptor)
+            yield descriptor
 
     @contextmanager
     def _using(self, *, needs_root: bool = True) -> Iterator[None]:
@@ -97,7 +123,7 @@ def make_directory(path: Path) -> None:
     """Create a directory and its parents durably."""
     if not path.is_dir():
         make_directory(path.parent)
-        path.mkdir(exist_ok=True)
+        path.mkdir(DATA_DIRECTORY_MODE, exist_ok=True)
         sync_directory(path.parent)
 
 
