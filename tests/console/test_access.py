@@ -352,5 +352,5 @@ def test_a_token_names_its_user_and_ends_the_login(tmp_path: Path, monkeypatch: 
         visitor.post("/login", token=provider.new_token(email="ana@ward.example"))
         assert '"user": "ana@ward.example"' in (tmp_path / "audit").read_text()
         assert visitor.get("/topics").status == 200
-        monkeypatch.setattr("ottla.console.access.tokens.wall_ms", lambda: (time.time() + 601) * 1000)
+        monkeypatch.setattr("ottla.web.tokens.wall_ms", lambda: (time.time() + 601) * 1000)
         assert visitor.get("/topics").status == 401

@@ -39,6 +39,7 @@ _ROUTES = [
     Route("GET", "/topics/{topic}", _read),
     Route("GET", "/fail/{key}", _fail),
     Route("GET", "/hang", _hang),
+    Route("PUT", "/hang", _hang),
 ]
 
 

@@ -40,7 +40,6 @@ class ConsoleConfig(ServiceConfig):
     audit_topic: str = ""
     connect_url: list[str] = setting(default=[])
     schema_registry_url: list[str] = setting(default=[])
-    user_claim: str = setting(default="sub", key="sasl.oauthbearer.sub.claim.name")
     masks: DisplayMasks = field(init=False)
 
     def __post_init__(self) -> None:

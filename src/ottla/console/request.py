@@ -180,3 +180,7 @@ class Page(NamedTuple):
     """Whether the page needs neither authentication nor the cluster."""
     only_reads: bool = False
     """Whether the page uses POST only because its parameters can be too long for a URL."""
+
+    @property
+    def is_change(self) -> bool:
+        return self.method == "POST" and not (self.is_public or self.only_reads)

@@ -9,7 +9,6 @@ from importlib import import_module
 from typing import Final
 
 from ottla.console import pages
-from ottla.console.access.tokens import has_expired
 from ottla.console.request import Console, ConsoleRequest, Page
 from ottla.overview.findings import NotFound
 from ottla.overview.records.cursor import ReadRefused
@@ -25,6 +24,7 @@ from ottla.protocol.errors import (
 from ottla.web.errors import HttpError
 from ottla.web.messages import Request, Response, error_response
 from ottla.web.routes import Route
+from ottla.web.tokens import has_expired
 from ottla.web.users import unauthenticated
 
 _PUBLIC_BODY_BYTES_MAX: Final = 2**16
@@ -74,9 +74,15 @@ def routes(console: Console) -> list[Route]:
             partial(_respond, console, page),
             is_public=page.is_public,
             body_bytes_max=_PUBLIC_BODY_BYTES_MAX if page.is_public else None,
+            is_audited=page.is_change,
+            name_in_body=None if "{" in page.path else partial(_name_in_form, console),
         )
         for page in all_pages()
     ]
+
+
+def _name_in_form(console: Console, http: Request) -> str:
+    return ConsoleRequest(console, http).form.get("name", "").strip()
 
 
 def error_page(console: Console, error: HttpError, headers: Mapping[str, str], address: str) -> Response:
@@ -95,7 +101,7 @@ async def _respond(console: Console, page: Page, http: Request) -> Response:
     if http.user.settings is not None and has_expired(http.credentials):
         raise unauthenticated("The token has expired.")  # the server remembers a login for some seconds
     request = ConsoleRequest(console, http)
-    is_change = page.method == "POST" and not (page.is_public or page.only_reads)
+    is_change = page.is_change
     try:
         if is_change and console.config.is_read_only:
             raise HttpError(HTTPStatus.FORBIDDEN, Text("This console is read-only."))

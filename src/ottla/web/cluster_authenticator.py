@@ -11,6 +11,7 @@ from ottla.client.core.settings import ClientSettings, SaslMechanism
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import AuthenticationFailed, KafkaError
 from ottla.web.errors import HttpError, unavailable
+from ottla.web.tokens import login_name
 from ottla.web.users import Credentials, User, unauthenticated
 
 _SCRAM: Final[tuple[SaslMechanism, ...]] = ("SCRAM-SHA-512", "SCRAM-SHA-256")
@@ -37,9 +38,10 @@ def has_http_credentials(settings: ClientSettings) -> bool:
 class ClusterAuthenticator:
     """Authenticates users at the Kafka listener that the service itself uses."""
 
-    def __init__(self, settings: ClientSettings) -> None:
+    def __init__(self, settings: ClientSettings, user_claim: str = "sub") -> None:
         """Users connect with the addresses and TLS of `settings`, but with their own credentials."""
         assert has_http_credentials(settings), "otherwise the brokers would not check the credentials"
+        self._user_claim = user_claim
         names = [
             field.name for field in fields(ClientSettings) if field.name.startswith(("ssl_", "bootstrap_"))
         ]
@@ -52,7 +54,8 @@ class ClusterAuthenticator:
     async def verify(self, credentials: Credentials) -> User:
         for settings in self._attempts(credentials):
             user = _ClusterUser(replace(settings, default_api_timeout_ms=_TIMEOUT_MS))
-            if await user.load([None]):
+            if await user.load([]):
+                user.name = login_name(credentials, self._user_claim)  # only a verified token is parsed
                 return user
         raise unauthenticated(_ADVICE)
 
@@ -76,6 +79,7 @@ class _ClusterUser(User):
     settings: ClientSettings
 
     def __init__(self, settings: ClientSettings) -> None:
+        super().__init__()
         self.settings = settings
         self._permissions: dict[str | None, frozenset[Operation]] = {}
 
@@ -86,25 +90,27 @@ class _ClusterUser(User):
             raise HttpError(HTTPStatus.FORBIDDEN, text)
 
     async def permitted(self, operation: Operation, topics: Collection[Any]) -> Collection[str]:
-        if not await self.load(topics):
+        missing = [topic for topic in topics if topic not in self._permissions]
+        if missing and not await self.load(missing):
             raise unauthenticated(_ADVICE)
         return {topic for topic in topics if operation in self._permissions.get(topic, ())}
 
     async def load(self, topics: Collection[str | None]) -> bool:
-        """Fetch uncached permissions. Returns False if authentication fails. Raises HttpError."""
-        if missing := [topic for topic in topics if topic not in self._permissions]:
-            cluster = Cluster(self.settings.addresses, self.settings, lambda _: None)
-            try:
-                if None in missing:
-                    self._permissions[None] = await cluster.call(cluster_permissions())
-                names = [topic for topic in missing if topic is not None]
-                for at in range(0, len(names), _TOPICS_PER_REQUEST):
-                    call = permissions_by_topic(names[at : at + _TOPICS_PER_REQUEST])
-                    self._permissions.update((await cluster.call(call)).items())
-            except AuthenticationFailed:
-                return False
-            except KafkaError as error:
-                raise unavailable(f"The cluster can't verify the credentials now: {error}") from None
-            finally:
-                await cluster.close()
+        """Log in, and fetch these permissions. Returns False if authentication fails. Raises HttpError."""
+        cluster = Cluster(self.settings.addresses, self.settings, lambda _: None)
+        try:
+            if not topics:
+                await cluster.refresh([])  # needs no permission, so the brokers log no denial
+            if None in topics:
+                self._permissions[None] = await cluster.call(cluster_permissions())
+            names = [topic for topic in topics if topic is not None]
+            for at in range(0, len(names), _TOPICS_PER_REQUEST):
+                call = permissions_by_topic(names[at : at + _TOPICS_PER_REQUEST])
+                self._permissions.update((await cluster.call(call)).items())
+        except AuthenticationFailed:
+            return False
+        except KafkaError as error:
+            raise unavailable(f"The cluster can't verify the credentials now: {error}") from None
+        finally:
+            await cluster.close()
         return True

@@ -51,6 +51,8 @@ class ServiceConfig(Configurable):
     """Whether a proxy protects the REST interface, so that it may run without TLS or authentication."""
     access_control_allow_origin: list[str] = setting(default=[])
     """Sites whose pages may call the REST interface, such as `https://portal.example`."""
+    user_claim: str = setting(default="sub", key="sasl.oauthbearer.sub.claim.name")
+    """The claim of a token that names the user in the log. Give it the same value as on the brokers."""
 
     @classmethod
     def of(cls, properties: Mapping[str, str]) -> Self:

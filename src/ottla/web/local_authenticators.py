@@ -9,7 +9,7 @@ from pathlib import Path
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.web.errors import HttpError, unavailable
-from ottla.web.users import ANYONE, Credentials, User, unauthenticated
+from ottla.web.users import Credentials, User, unauthenticated
 
 _log = logging.getLogger("ottla.web")
 
@@ -30,7 +30,7 @@ class PasswordFile:
             _log.error("%s", error)
             raise unavailable("The service can't read its password file.") from None
         if compare_digest(expected.encode(errors="replace"), credentials.password.encode()) and expected:
-            return ANYONE
+            return User(credentials.name)
         raise unauthenticated("Log in with a name and a password from the password file of this service.")
 
     def _read(self) -> dict[str, str]:
@@ -56,4 +56,4 @@ class CertificateAuthenticator:
             raise HttpError(HTTPStatus.UNAUTHORIZED, "Connect with HTTPS and a client certificate.")
         if self._subjects is not None and credentials.subject not in self._subjects:
             raise HttpError(HTTPStatus.FORBIDDEN, f"The certificate of {credentials.subject} has no access.")
-        return ANYONE
+        return User(credentials.subject)

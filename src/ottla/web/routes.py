@@ -22,6 +22,10 @@ class Route(NamedTuple):
     """Whether the route needs no authentication."""
     body_bytes_max: int | None = None
     """The body size limit of this route, or None to use the service's limit."""
+    is_audited: bool = True
+    """Whether a request other than GET is logged as a change. Validations and incoming records are not."""
+    name_in_body: Callable[[Request], str] | None = None
+    """Returns the name of the resource for that log line, if the path lacks it. It must not raise."""
 
 
 def find_route(routes: Sequence[Route], method: str, raw_path: str) -> tuple[Route, dict[str, str]]:

@@ -15,6 +15,7 @@ from aiohttp import web
 
 from ottla.net.listening import stop_listening
 from ottla.web import browsers
+from ottla.web.audit import handle_audited
 from ottla.web.connections import BoundedServer
 from ottla.web.errors import HttpError
 from ottla.web.listeners import Listener, bind
@@ -127,7 +128,8 @@ class _Stages:
         log_in = partial(self._user, address)
         user = ANYONE if route.is_public else await log_in(credentials)
         bytes_max = route.body_bytes_max or self._service.body_bytes_max
-        return await route.handler(
+        return await handle_audited(
+            route,
             Request(
                 method=route.method,
                 base_url=f"{self._listener.scheme}://{self._host(request)}{base_path}",
@@ -140,7 +142,7 @@ class _Stages:
                 credentials=credentials,
                 address=address,
                 log_in=log_in,
-            )
+            ),
         )
 
     def _host(self, request: web.BaseRequest) -> str:

@@ -56,5 +56,5 @@ def _authenticator(
     if password_file is not None:
         return PasswordFile(password_file)
     if has_http_credentials(cluster):
-        return ClusterAuthenticator(cluster)
+        return ClusterAuthenticator(cluster, config.user_claim)
     return CertificateAuthenticator() if tls is not None and tls.client_auth == "required" else None

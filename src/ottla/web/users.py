@@ -56,6 +56,10 @@ class User:
     settings: ClientSettings | None = None
     """The settings of a Kafka client that authenticates as this user."""
 
+    def __init__(self, name: str = "ANONYMOUS") -> None:
+        """`name` is the identity that the authenticator has verified."""
+        self.name = name
+
     async def require(self, operation: Operation, topic: str | None) -> None:
         """Raise HttpError unless Kafka authorizes this user for `operation` on `topic`.
 

@@ -1,5 +1,6 @@
 """The paths that create, read, change and delete connectors."""
 
+from contextlib import suppress
 from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import quote
@@ -66,7 +67,7 @@ async def create(context: Context, request: Request) -> Response:
     state = fields.get("initial_state")
     if state is not None and state.upper() not in _TARGETS:
         raise BadRequest(f"initial_state must be one of: {', '.join(_TARGETS)}")
-    name = fields.get("name", "").strip()
+    name = name_to_create(request)
     properties, nulls = _named(name, body["config"])
     await context.herder.check_leader()
     async with context.changing(name):
@@ -74,6 +75,15 @@ async def create(context: Context, request: Request) -> Response:
         target = None if state is None else _TARGETS[state.upper()]
         await context.herder.put_connector(name, properties, may_replace=False, target=target)
         return _created(context, request, name)
+
+
+def name_to_create(request: Request) -> str:
+    """Return the connector's name in a request to `create`, or an empty string if it has no valid one."""
+    with suppress(HttpError, BadRequest):
+        if isinstance(body := request.json(), dict):
+            fields, _ = read_properties({"name": body.get("name")})
+            return fields.get("name", "").strip()
+    return ""
 
 
 async def put_config(context: Context, request: Request) -> Response:

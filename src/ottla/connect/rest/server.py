@@ -70,6 +70,7 @@ _ADMIN_PATHS: Final[dict[str, _Handler]] = {
     "GET /admin/loggers/{logger}": loggers.get_level,
     "PUT /admin/loggers/{logger}": loggers.set_level,
 }
+_VALIDATIONS: Final = (plugins.validate, health.check_permission)
 _STATUSES: Final = {
     BadRequest: HTTPStatus.BAD_REQUEST,
     NotFound: HTTPStatus.NOT_FOUND,
@@ -99,7 +100,16 @@ async def serving(herder: Herder) -> AsyncIterator[str]:
 
 def _routes(context: Context, handlers: dict[str, _Handler]) -> list[Route]:
     lines = [(line.split(), handler) for line, handler in handlers.items()]
-    return [Route(method, path, partial(_respond, context, handler)) for (method, path), handler in lines]
+    return [
+        Route(
+            method,
+            path,
+            partial(_respond, context, handler),
+            is_audited=handler not in _VALIDATIONS,
+            name_in_body=connectors.name_to_create if handler is connectors.create else None,
+        )
+        for (method, path), handler in lines
+    ]
 
 
 async def _respond(context: Context, handler: _Handler, request: Request) -> Response:

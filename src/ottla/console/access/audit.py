@@ -9,12 +9,12 @@ from typing import Final
 
 from ottla.client import Admin, Producer
 from ottla.config.config_exception import ConfigException
-from ottla.console.access.tokens import token_claims
 from ottla.console.config import ConsoleConfig
 from ottla.overview.audit import audit_line
 from ottla.overview.text import Text
 from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.web.errors import unavailable
+from ottla.web.tokens import login_name
 from ottla.web.users import Credentials
 
 _TIMEOUT_MS: Final = 10_000
@@ -84,8 +84,7 @@ def user_name(credentials: Credentials, *, is_verified: bool, claim: str) -> str
     """
     if not is_verified:
         return credentials.subject
-    claims = token_claims(credentials)
-    return str(claims.get(claim) or claims.get("sub") or credentials.name or credentials.subject)
+    return login_name(credentials, claim) or credentials.subject
 
 
 def _append(config: ConsoleConfig, text: str) -> None:

@@ -79,6 +79,7 @@ _OTHERS: Final[dict[str, Handler]] = {
     "DELETE /mode/{subject}": config.delete_mode,
     "GET /ottla/missing-permissions/{subject}": subjects.list_missing_permissions,
 }
+_VALIDATIONS: Final = (subjects.look_up, subjects.check_compatibility)
 
 
 def routes(store: Store, settings: RegistryConfig) -> list[Route]:
@@ -111,7 +112,13 @@ def routes(store: Store, settings: RegistryConfig) -> list[Route]:
         )
 
     return [
-        Route(name.split()[0], name.split()[1], partial(respond_and_count, name, handler), name == "GET /")
+        Route(
+            name.split()[0],
+            name.split()[1],
+            partial(respond_and_count, name, handler),
+            is_public=name == "GET /",
+            is_audited=name in _OTHERS and handler not in _VALIDATIONS,
+        )
         for name, handler in (_UNCHANGING | _OTHERS).items()
     ] + [Route("GET", "/metrics", partial(get_metrics, store, responses))]
 

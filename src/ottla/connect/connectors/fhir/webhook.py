@@ -48,7 +48,7 @@ class FhirWebhookSource(ListeningSource):
     def routes(self) -> list[Route]:
         base = self.path.removesuffix("/")
         writes = [
-            Route(method, base + path, self.handle)
+            Route(method, base + path, self.handle, is_audited=False)
             for method in ("POST", "PUT", "DELETE")
             for path in ("/{type}", "/{type}/{id}", "/{type}/{id}/_history/{version}")
         ]

@@ -110,7 +110,10 @@ class ListeningSource(Source, TlsServerConfig):
         """Return the records of a request, and the response for when they are durable. Raises DataError."""
 
     def routes(self) -> list[Route]:
-        return [Route(method, self.path.removesuffix("/"), self.handle) for method in ("POST", "PUT")]
+        return [
+            Route(method, self.path.removesuffix("/"), self.handle, is_audited=False)
+            for method in ("POST", "PUT")
+        ]
 
     def authenticates_senders(self) -> bool:
         """Return whether a sender needs a password, a token or a certificate."""

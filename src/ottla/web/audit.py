@@ -1,0 +1,48 @@
+"""Logs one line for each change over HTTP: its author, action, resource and status, but never a value."""
+
+import json
+import logging
+from http import HTTPStatus
+from typing import Final
+from urllib.parse import unquote
+
+from ottla.web.errors import HttpError
+from ottla.web.messages import Request, Response
+from ottla.web.routes import Route
+
+_NAME_LENGTH_MAX: Final = 255
+_log = logging.getLogger("ottla.audit")
+
+
+async def handle_audited(route: Route, request: Request) -> Response:
+    """Call the route's handler. For a change, log the outcome, also if the handler fails or is cancelled."""
+    if route.method == "GET" or not route.is_audited:
+        return await route.handler(request)
+    status = None  # stays unknown after a timeout, or if the client disconnects
+    try:
+        response = await route.handler(request)
+        status = response.status
+    except Exception as error:
+        status = error.status if isinstance(error, HttpError) else HTTPStatus.INTERNAL_SERVER_ERROR
+        raise
+    finally:
+        _write(request, _resource(route, request), status)
+    return response
+
+
+def _resource(route: Route, request: Request) -> str:
+    path = unquote(request.raw_path).removesuffix("/")
+    name = route.name_in_body(request) if route.name_in_body else ""
+    return f"{path}/{name[:_NAME_LENGTH_MAX]}" if name else path
+
+
+def _write(request: Request, resource: str, status: int | None) -> None:
+    entry = {
+        "user": request.user.name,
+        "address": request.address,
+        "action": request.method,
+        "resource": resource,
+        "status": status,
+    }
+    # Unlike `info`, `handle` ignores the logger's level, which Connect's users can change over REST.
+    _log.handle(_log.makeRecord(_log.name, logging.INFO, __file__, 0, json.dumps(entry), (), None))
