@@ -10,6 +10,7 @@ from typing import Final
 
 from ottla.console import pages
 from ottla.console.request import Console, ConsoleRequest, Page
+from ottla.console.watching.denials import IS_POLLING
 from ottla.overview.findings import NotFound
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.text import Text
@@ -101,6 +102,7 @@ async def _respond(console: Console, page: Page, http: Request) -> Response:
     if http.user.settings is not None and has_expired(http.credentials):
         raise unauthenticated("The token has expired.")  # the server remembers a login for some seconds
     request = ConsoleRequest(console, http)
+    IS_POLLING.set(page.method == "GET" and ("X-Ottla-Script" in http.headers or page.path == "/metrics"))
     is_change = page.is_change
     try:
         if is_change and console.config.is_read_only:

@@ -41,7 +41,7 @@ async def call_once(cluster: Cluster, call: Call[Result], timeout_s: float = _AN
         async with asyncio.timeout(timeout_s):
             channel = await cluster.channel(call.to)
         version = call.version_max and min(call.version_max, channel.connection.version_of(call.request))
-        return call.read(await channel.request(call.request, version=version, timeout_s=timeout_s))
+        return call.read(await cluster.send(channel, call.request, version, timeout_s))
     except (Disconnected, TimeoutError) as error:
         raise CallTimedOut(f"The broker did not respond. Call: {call.name}") from error
     except RetriableError as error:

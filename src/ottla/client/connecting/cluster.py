@@ -181,6 +181,10 @@ class Cluster:
             request, timeout_s=(timeout_ms or self.settings.request_timeout_ms) / 1000
         )
 
+    async def send(self, channel: Channel, request: Message, version: int | None, timeout_s: float) -> Any:
+        """Make one attempt of a call on `channel`. A subclass can intercept it. Raises Disconnected."""
+        return await channel.request(request, version=version, timeout_s=timeout_s)
+
     async def channel(self, to: CallTarget, connection_name: str = "") -> Channel:
         """Return an open channel to `to`. Raises Disconnected, RetriableError and ApiError."""
         self.check_open()
@@ -252,7 +256,7 @@ class Cluster:
                 remaining_s = max(0.001, attempt.deadline_s - asyncio.get_running_loop().time())
                 timeout_s = min(self.settings.request_timeout_ms / 1000, remaining_s)
                 version = _version(call, channel)
-                return _read(call, await channel.request(call.request, version=version, timeout_s=timeout_s))
+                return _read(call, await self.send(channel, call.request, version, timeout_s))
             except (Disconnected, RetriableError) as error:
                 if isinstance(error, Disconnected) or error.code in MOVED:
                     with suppress(Disconnected, RetriableError):

@@ -91,7 +91,8 @@ async def _request(
     )
     try:
         channel = await cluster.channel(Node(cluster.view.leader(partition)))
-        response = await channel.request(
+        response = await cluster.send(
+            channel,
             request,
             version=min(_BY_NAME_MAX, channel.connection.version_of(request)),
             timeout_s=(cluster.settings.request_timeout_ms + wait_ms) / 1000,

@@ -8,9 +8,9 @@ from http import HTTPStatus
 from typing import Final
 
 from ottla.client.connecting.attempt import CallTimedOut
-from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.settings import ClientSettings
 from ottla.console.config import ConsoleConfig
+from ottla.console.watching.denials import IS_POLLING, DenialCachingCluster
 from ottla.console.watching.groups import GroupTracker
 from ottla.console.watching.history import SPAN_MS, History
 from ottla.console.watching.services import Services
@@ -50,7 +50,7 @@ class Watcher:
             request_timeout_ms=4_000,
             socket_connection_setup_timeout_ms=2_000,
         )
-        self.cluster = Cluster(settings.addresses, settings, lambda _: None)
+        self.cluster = DenialCachingCluster(settings)
         self.services = services
         self.user_name = user_name
         self.readers = asyncio.Semaphore(_READERS_MAX)
@@ -95,6 +95,7 @@ class Watcher:
 
     async def run(self) -> None:
         """Poll the cluster until this watcher has been unused for as long as the history reaches back."""
+        IS_POLLING.set(True)
         while not self._is_ended and _now_s() - self.used_s < SPAN_MS / 1000:
             self._is_wanted.clear()
             ended = self._next_poll
