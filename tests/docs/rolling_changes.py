@@ -12,6 +12,7 @@ HARMLESS_SETTINGS = {
     "min.insync.replicas": "1",
     "log.flush.interval.messages": "2",
     "auto.create.topics.enable": "true",
+    "ottla.audit.log.file": "/dev/stderr",
     "ottla.metrics.listener": "0.0.0.0:9404",
     "ssl.allow.san.changes": "false",
     "listener.name.external.ssl.allow.san.changes": "true",

@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 
+from ottla.config.properties_file import parse_properties
 from tests.cli.kafka.our_tools import output_of
 from tests.docs import systemctl
 from tests.docs.page import Block
@@ -98,6 +99,33 @@ def test_systemd_accepts_the_units(tmp_path: Path) -> None:
     done = subprocess.run(["systemd-analyze", "verify", *units], capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     assert "ottla" not in done.stderr  # an unknown key is only a warning
+
+
+def test_each_documented_audit_log_is_in_the_only_directory_that_the_unit_creates() -> None:
+    (state,) = re.findall(r"StateDirectory=(.*)", (ROOT / "deploy/systemd/ottla@.service").read_text())
+    pages = "".join(page.read_text() for page in ROOT.glob("docs/**/operations/*.md"))
+    directories = re.findall(r"^ottla.audit.log.file=(.*)/", pages, re.MULTILINE)
+    assert set(directories) == {f"/var/lib/{state}"}
+
+
+def test_nodes_in_containers_write_their_audit_log_to_standard_output() -> None:
+    settings = parse_properties((ROOT / "deploy/docker/production/node.properties").read_bytes())
+    assert settings["ottla.audit.log.file"] == "/dev/stdout"
+
+
+@pytest.mark.slow
+def test_a_rolling_upgrade_can_turn_on_the_audit_log(machine: Machine) -> None:
+    documented = {file: file.read_text() for file in machine.root.glob("etc/ottla/*.properties")}
+    for file, text in documented.items():
+        file.write_text(re.sub(r"ottla.audit.log.file=.*", "", text))
+    start(machine)
+    for file, text in documented.items():
+        file.write_text(text)
+    for node_id, node in enumerate(NODES, 1):
+        machine.page.run("Rolling upgrade", 0, node=node, id=node_id, version="new")
+    machine.tool("kafka-topics", "--create", "--topic", "patients")
+    logs = [machine.root / f"var/lib/ottla/{node}-audit.log" for node in NODES]
+    assert "patients" in "".join(log.read_text() for log in logs)
 
 
 @pytest.mark.slow

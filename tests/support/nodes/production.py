@@ -12,7 +12,7 @@ from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.paths import ROOT
 
 _PROPERTIES = ROOT / "deploy/docker/production/node.properties"
-_ONLY_IN_CONTAINERS = ("log.dirs", "ottla.metrics.listener")
+_ONLY_IN_CONTAINERS = ("log.dirs", "ottla.audit.log.file", "ottla.metrics.listener")
 _JAAS = "scram-sha-512.sasl.jaas.config"
 _USER = "hospital"
 _PASSWORD = "secret"
