@@ -348,6 +348,7 @@ class SourceWriter:
         try:
             return await self._steps.retry_stage(error, location, partial(self._pipeline.encode, record))
         except StageError as final:
+            final.__traceback__ = None  # a reference cycle that keeps the record until a garbage collection
             outgoing.has_offset &= not outgoing.is_offered
             if outgoing.is_offered and outgoing.original is None and final.is_invalid_record:
                 self._return_to_source(outgoing, final)
