@@ -2,7 +2,7 @@
 
 import socket
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from urllib.parse import urlsplit
 
 import pytest
@@ -108,6 +108,48 @@ def test_idle_connections_make_room_for_a_request(monkeypatch: pytest.MonkeyPatc
         idle = [stack.enter_context(connect(url)) for _ in range(3)]
         assert call(f"{url}/public").status == 200
         assert idle[0].recv(1) == b""
+
+
+def start_upload(url: str, size: int) -> socket.socket:
+    """Return a connection for whose body the service waits."""
+    client = connect(url)
+    client.sendall(
+        b"POST /echo HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: %d\r\n\r\n" % size
+    )
+    assert client.recv(100).startswith(b"HTTP/1.1 100")
+    return client
+
+
+def test_a_stalled_upload_is_evicted_before_an_older_one_that_continues(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(connections, "CONNECTIONS_MAX", 2)
+    with service_at() as url, start_upload(url, 2) as older, start_upload(url, 2) as stalled:
+        older.sendall(b"[")
+        assert call(f"{url}/public").status == 200
+        assert stalled.recv(1) == b""
+        older.sendall(b"]")
+        assert older.recv(100).startswith(b"HTTP/1.1 200")
+
+
+def test_a_stalled_body_makes_room_for_bodies_of_the_largest_size(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(connections, "BODIES_BYTES_MAX", 10)
+    with service_at() as url, start_upload(url, 2) as stalled:
+        stalled.sendall(b"[")
+        assert [call(f"{url}/echo", "POST", b"1234567890").body for _ in range(2)] == [1234567890] * 2
+        assert stalled.recv(1) == b""
+
+
+def test_headers_that_never_end_have_a_size_limit() -> None:
+    with service_at(idle_s=3_600) as url, connect(url) as client, suppress(ConnectionError):
+        client.sendall(b"GET /public HTTP/1.1\r\n" + b"Padding: %b\r\n" % (b"x" * 30_000) * 3)
+        assert client.recv(1) == b""
+
+
+def test_a_long_token_fits_beside_a_long_cookie(url: str) -> None:
+    assert (
+        call(f"{url}/public", headers=dict.fromkeys(["Authorization", "Cookie"], "x" * 32_000)).status == 200
+    )
 
 
 def test_a_service_that_others_can_reach_without_a_login_warns(caplog: pytest.LogCaptureFixture) -> None:

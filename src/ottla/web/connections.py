@@ -1,19 +1,23 @@
-"""Bounds the number of connections, and the time that they may spend without a request."""
+"""Bounds the number of connections, their idle time, and the memory of their unfinished bodies."""
 
 import asyncio
-import logging
 from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
 from aiohttp import web
 
-_SILENT = logging.Logger("aiohttp", logging.CRITICAL + 1)
-"""A silent logger for aiohttp, which would otherwise log the content of malformed requests."""
+from ottla.web.http_protocol import HttpProtocol
+
 CONNECTIONS_MAX: Final = 500
+BODIES_BYTES_MAX: Final = 2**28
+"""The limit for all unfinished bodies together. It is also the highest `body.max.bytes` of a connector."""
 
 
 class BoundedServer(web.Server):
-    """A server that closes idle connections. A connection is idle unless a handler runs for it."""
+    """A server that evicts the longest-idle connection when it reaches a limit.
+
+    A connection is idle while the server waits for its client: for a request, or for more of a body.
+    """
 
     def __init__(
         self,
@@ -23,21 +27,19 @@ class BoundedServer(web.Server):
         line_bytes_max: int,
     ) -> None:
         # Cancel a handler when its client disconnects, because it could wait long for another process.
-        super().__init__(
-            self._handle,
-            handler_cancellation=True,
-            access_log=None,
-            logger=_SILENT,
-            auto_decompress=False,
-            max_line_size=line_bytes_max,
-            max_field_size=2**15,  # a token can list hundreds of groups
-            max_headers=64,
-        )
+        super().__init__(self._handle, handler_cancellation=True)
+        self._line_bytes_max = line_bytes_max
         self._respond = respond
         self._idle_s = idle_s
         self._transports: dict[object, asyncio.Transport] = {}
         self._idle: dict[object, asyncio.TimerHandle] = {}
         """The timers of idle connections, oldest first."""
+        self._bodies: dict[object, bytearray] = {}
+        """The unfinished bodies that are not empty, longest idle first."""
+        self._bodies_bytes = 0
+
+    def __call__(self) -> HttpProtocol:
+        return HttpProtocol(self, self._line_bytes_max)
 
     def connection_made(self, handler: Any, transport: asyncio.Transport) -> None:
         super().connection_made(handler, transport)
@@ -49,7 +51,27 @@ class BoundedServer(web.Server):
     def connection_lost(self, handler: Any, exc: BaseException | None = None) -> None:
         super().connection_lost(handler, exc)
         self._set_busy(handler)
+        self._drop_body(handler)
         self._transports.pop(handler, None)
+
+    async def read_body(self, request: web.BaseRequest, bytes_max: int) -> bytes | None:
+        """Return the body, or None if it is too large. Raises ConnectionError and RequestPayloadError."""
+        handler = request.protocol
+        body = bytearray()
+        try:
+            while chunk := await self._read_chunk(request):
+                if len(body) + len(chunk) > bytes_max:
+                    return None
+                self._bodies.pop(handler, None)
+                self._bodies[handler] = body
+                body += chunk
+                self._bodies_bytes += len(chunk)
+                del chunk  # the limit does not count this copy
+                while self._bodies_bytes > BODIES_BYTES_MAX:
+                    self._abort(next(iter(self._bodies)))
+            return bytes(body)
+        finally:
+            self._drop_body(handler)
 
     async def aclose(self) -> None:
         """Give running requests a moment, and close all connections."""
@@ -68,6 +90,21 @@ class BoundedServer(web.Server):
         finally:
             self._set_idle(handler)
 
+    async def _read_chunk(self, request: web.BaseRequest) -> bytes:
+        self._set_idle(request.protocol)
+        try:
+            chunk = await request.content.readany()
+        finally:
+            self._set_busy(request.protocol)
+        if request.protocol not in self._transports:
+            raise ConnectionAbortedError  # the start of the body is dropped, so its rest must not be used
+        return chunk
+
+    def _drop_body(self, handler: object) -> None:
+        if (body := self._bodies.pop(handler, None)) is not None:
+            self._bodies_bytes -= len(body)
+            body.clear()  # a traceback can refer to the body until a garbage collection
+
     def _set_idle(self, handler: object) -> None:
         if handler in self._transports:
             self._idle[handler] = asyncio.get_running_loop().call_later(self._idle_s, self._abort, handler)
@@ -78,4 +115,5 @@ class BoundedServer(web.Server):
 
     def _abort(self, handler: object) -> None:
         self._set_busy(handler)
+        self._drop_body(handler)
         self._transports.pop(handler).abort()

@@ -10,6 +10,8 @@ from urllib.parse import urlsplit
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.net.listening import is_loopback
 
+BACKLOG = 4096
+"""How many connections may wait to be accepted. `socket.SOMAXCONN` is only 128 in some builds of Python."""
 _NO_SUCH_FAMILY = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT)
 """The errors of a machine that resolves `localhost` to `::1`, but has no IPv6."""
 

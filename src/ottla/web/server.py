@@ -13,11 +13,12 @@ from traceback import format_tb
 
 from aiohttp import web
 
-from ottla.net.listening import stop_listening
 from ottla.web import browsers
+from ottla.web.acceptor import Acceptor
 from ottla.web.audit import handle_audited
 from ottla.web.connections import BoundedServer
 from ottla.web.errors import HttpError
+from ottla.web.handshakes import Handshakes
 from ottla.web.listeners import Listener, bind
 from ottla.web.messages import Request, Response, error_response
 from ottla.web.proxies import client_address
@@ -26,7 +27,6 @@ from ottla.web.service import Service
 from ottla.web.sessions import Sessions
 from ottla.web.users import ANYONE, Credentials, User, read_credentials
 
-_HANDSHAKE_S = 10
 _log = logging.getLogger("ottla.web")
 
 
@@ -44,23 +44,19 @@ async def serving(service: Service, routes: Sequence[Route]) -> AsyncIterator[li
             stack.push_async_callback(sessions.aclose)
         listeners = []
         for listener in service.listeners:
-            server = BoundedServer(
-                _Stages(service, listener, routes, sessions).respond,
-                idle_s=service.idle_s,
-                line_bytes_max=service.line_bytes_max,
-            )
+            server = _Stages(service, listener, routes, sessions).server
             stack.push_async_callback(server.aclose)
-            listen = partial(asyncio.get_running_loop().create_server, server)
+            context = None
             if listener.scheme == "https":
                 from ottla.web.tls import listener_context  # imports cryptography
 
                 assert service.tls is not None, "the service checks its settings"
-                listen = partial(
-                    listen, ssl=listener_context(service.tls), ssl_handshake_timeout=_HANDSHAKE_S
-                )
+                context = listener_context(service.tls)
+            handshakes = Handshakes(server, context)
+            stack.push_async_callback(handshakes.aclose)
             bound = service.sockets or await bind(listener, sockets)
             for sock in bound:
-                stack.push_async_callback(stop_listening, await listen(sock=sock))
+                stack.push_async_callback(Acceptor(sock, handshakes).aclose)
             listeners.append(listener._replace(port=bound[0].getsockname()[1]))
             if lacks := service.weakness(listener):
                 _log.warning(
@@ -77,6 +73,9 @@ class _Stages:
         self._listener = listener
         self._routes = routes
         self._sessions = sessions
+        self.server = BoundedServer(
+            self.respond, idle_s=service.idle_s, line_bytes_max=service.line_bytes_max
+        )
 
     async def respond(self, request: web.BaseRequest) -> web.Response:
         headers = dict(browsers.HEADERS)
@@ -175,15 +174,13 @@ class _Stages:
             raise
 
     async def _body(self, request: web.BaseRequest, bytes_max: int) -> bytes:
-        body = bytearray()
         if request.headers.get("Expect", "").lower() == "100-continue":
             await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
         try:
-            while chunk := await request.content.readany():
-                body += chunk
-                if len(body) > bytes_max:
-                    text = f"The body is larger than {bytes_max} bytes. {self._service.size_advice}".rstrip()
-                    raise HttpError(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, text)
+            body = await self.server.read_body(request, bytes_max)
         except (web.RequestPayloadError, ConnectionError):
             raise HttpError(HTTPStatus.BAD_REQUEST, "The body is incomplete.") from None
-        return bytes(body)
+        if body is None:
+            text = f"The body is larger than {bytes_max} bytes. {self._service.size_advice}".rstrip()
+            raise HttpError(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, text)
+        return body

@@ -31,8 +31,11 @@ def tls_settings(properties: Mapping[str, str], prefix: str) -> TlsSettings:
     return TlsSettings(**settings, client_auth=client_auth)
 
 
-def listener_context(settings: TlsSettings) -> ssl.SSLContext:
-    """Return a context that gives each new connection the newest certificate. Raises ConfigException."""
+def listener_context(settings: TlsSettings) -> Callable[[], ssl.SSLContext]:
+    """Return a function that gives each new connection the current context. Raises ConfigException.
+
+    TLS sessions belong to their context, so a client can't resume one after the trust store has changed.
+    """
     if settings.client_auth != "none" and not (
         settings.truststore_location or settings.truststore_certificates
     ):
@@ -41,16 +44,9 @@ def listener_context(settings: TlsSettings) -> ssl.SSLContext:
             "Set ssl.truststore.location."
         )
     try:
-        current = CurrentContext(server_context, lambda: settings)
+        return CurrentContext(server_context, lambda: settings)
     except TlsError as error:
         raise ConfigException(str(error)) from None
-
-    def renew(connection: Any, _name: str | None, _first: object) -> None:
-        connection.context = current()
-
-    context = current()
-    context.sni_callback = renew
-    return context
 
 
 def peer_context(settings: TlsSettings) -> Callable[[], ssl.SSLContext]:

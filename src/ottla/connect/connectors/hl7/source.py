@@ -3,7 +3,6 @@
 import asyncio
 import logging
 import socket
-import ssl
 from contextlib import AsyncExitStack, ExitStack, suppress
 from datetime import UTC, datetime
 from functools import partial
@@ -31,10 +30,10 @@ from ottla.schemas.hl7.charsets import check_encoding
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.json_form import to_json
 from ottla.schemas.hl7.message import Message
-from ottla.web.listeners import Listener, bind
+from ottla.web.handshakes import Handshakes
+from ottla.web.listeners import BACKLOG, Listener, bind
 from ottla.web.tls import listener_context
 
-_HANDSHAKE_S: Final = 10
 _ACCEPT_RETRY_S: Final = 1
 _LARGE_BYTES: Final = 2**14
 """Larger messages are parsed in a thread, so that they do not block other senders."""
@@ -132,7 +131,6 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         """
         self._failure: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._accepting = Background(self._fail)
-        self._handshakes: set[socket.socket] = set()
         self._may_have_room = asyncio.Event()
         self._logged_ms = self._refused_count = 0
         async with AsyncExitStack() as stack:
@@ -162,11 +160,12 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     async def _listen(self, stack: AsyncExitStack) -> None:
         tls = self.tls_settings()
         listener = Listener("mllp", self.host, self.port)
-        context = tls and listener_context(tls)
+        self._handshakes = Handshakes(partial(inbound_protocol, self._accept), tls and listener_context(tls))
+        stack.push_async_callback(self._handshakes.aclose)
         for bound_socket in await bind(listener, stack.enter_context(ExitStack())):
             bound_socket.setblocking(False)
-            bound_socket.listen(socket.SOMAXCONN)
-            self._accepting.start(self._accept_all(bound_socket, context))
+            bound_socket.listen(BACKLOG)
+            self._accepting.start(self._accept_all(bound_socket, has_tls=tls is not None))
         stack.push_async_callback(self._accepting.stop)
         if not listener.is_local and self.ssl_client_auth != "required":
             lacks = "client certificates" if tls else "TLS and client certificates"
@@ -176,7 +175,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     def _name(self) -> str:
         return f"The connector {self.task.connector}"
 
-    async def _accept_all(self, listening: socket.socket, context: ssl.SSLContext | None) -> None:
+    async def _accept_all(self, listening: socket.socket, *, has_tls: bool) -> None:
         """Accept connections. While there is no room, the operating system queues them with their bytes."""
         while True:
             try:
@@ -192,22 +191,10 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                 ):
                     self._may_have_room.clear()
                     await self._may_have_room.wait()
-                connecting = self._accepting.start(
-                    self._connect(socket.socket(fileno=accepted.detach()), context)
-                )
-            await (asyncio.sleep(0) if context else connecting)  # a slow TLS handshake must not block others
-
-    async def _connect(self, accepted: socket.socket, context: ssl.SSLContext | None) -> None:
-        self._handshakes.add(accepted)
-        with suppress(OSError):  # the sender has left, or has failed the TLS handshake
-            await asyncio.get_running_loop().connect_accepted_socket(
-                partial(inbound_protocol, self._accept),
-                accepted,
-                ssl=context,
-                ssl_handshake_timeout=_HANDSHAKE_S if context else None,
-            )
-        self._handshakes.remove(accepted)
-        self._may_have_room.set()
+                connecting = self._handshakes.start(socket.socket(fileno=accepted.detach()))
+            connecting.add_done_callback(lambda _: self._may_have_room.set())
+            # A slow TLS handshake must not block others.
+            await (asyncio.sleep(0) if has_tls else asyncio.wait([connecting]))
 
     def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
@@ -287,7 +274,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                     message, record = await asyncio.to_thread(self._read, data)
             await self._write_once(record, digest_of(data))
         except Hl7Error as unparsed:
-            return await self._store(data, unparsed)
+            return await self._store(data, unparsed.with_traceback(None))  # a cycle would keep `data`
         except DataError as refused:
             return message, Hl7Error(str(refused))
         return message, None

@@ -1,0 +1,49 @@
+"""Parses the requests of one connection, with limits for their headers."""
+
+import asyncio
+import logging
+from typing import Final
+
+from aiohttp import EMPTY_PAYLOAD, StreamReader, web
+
+_SILENT = logging.Logger("aiohttp", logging.CRITICAL + 1)
+"""A silent logger for aiohttp, which would otherwise log the content of malformed requests."""
+_FIELD_BYTES_MAX: Final = 2**15
+"""The limit for one header. A token can list hundreds of groups."""
+_HEADERS_BYTES_MAX: Final = 2 * _FIELD_BYTES_MAX
+
+
+class HttpProtocol(web.RequestHandler):
+    """aiohttp's protocol, with a limit for unfinished headers. aiohttp alone would hold 4 MB of them."""
+
+    def __init__(self, server: web.Server, line_bytes_max: int) -> None:
+        super().__init__(
+            server,
+            loop=asyncio.get_running_loop(),
+            access_log=None,  # type: ignore[arg-type]  # aiohttp documents None
+            logger=_SILENT,
+            auto_decompress=False,
+            max_line_size=line_bytes_max,
+            max_field_size=_FIELD_BYTES_MAX,
+            max_headers=64,
+        )
+        self._head_bytes_max = line_bytes_max + _HEADERS_BYTES_MAX
+        self._head_bytes = 0
+        """Bytes received since the parser last produced a request, or a part of a body."""
+        self._last_body: StreamReader = EMPTY_PAYLOAD
+
+    def data_received(self, data: bytes) -> None:
+        before = self._progress()
+        super().data_received(data)
+        if self._messages:
+            _, self._last_body = self._messages[-1]
+        self._head_bytes = self._head_bytes + len(data) if self._progress() == before else 0
+        if self._head_bytes > self._head_bytes_max and self.transport is not None:
+            self.transport.abort()
+
+    def connection_lost(self, exc: BaseException | None) -> None:
+        super().connection_lost(exc)
+        self._last_body = EMPTY_PAYLOAD  # breaks a reference cycle
+
+    def _progress(self) -> tuple[int, int]:
+        return len(self._messages), self._last_body.total_bytes
