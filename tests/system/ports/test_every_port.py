@@ -1,0 +1,164 @@
+"""At every kind of port, a hostile client costs only itself, and the limits cut off no honest client."""
+
+import re
+import ssl
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from functools import cache, partial
+from typing import Any
+
+import pytest
+
+from ottla.host.system_calls import raise_open_files_limit
+from tests.support.http_calls import trusting
+from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
+from tests.system.ports.clients import Clients
+from tests.system.ports.deployment import Deployment, Endpoint
+from tests.system.ports.kinds import DEVICES, KINDS, OTHER_MODULES
+from tests.system.ports.protocols import PROBE
+
+_TLS_PORTS = [f"{name}+tls" for name, kind in KINDS.items() if kind.supports_tls]
+_PORTS = [*KINDS, *_TLS_PORTS]
+_UPLOAD_PORTS = [port for port in _PORTS if KINDS[port.removesuffix("+tls")].protocol is not PROBE]
+_MLLP = "mllp_for_devices+tls"
+_TOO_MANY = DEVICES + 60
+_PEAK_MIB_MAX = 640
+"""Enough for 256 MiB of bodies, the buffers of TLS, and the process itself."""
+_OVER_THE_PEAK = ["broker+tls", "controller+tls"]
+_KNOWN_GAP = pytest.mark.xfail(reason="a node needs 0.8 MB for each such client with TLS", strict=False)
+Starter = Callable[[str, bool], Endpoint]
+Attack = list[Callable[[], object]]
+"""What each hostile client does."""
+
+
+def _rows(ports: list[str], *values: object, short: str = "") -> list[Any]:
+    """Return the parameters of a test for each port. All but the port `short` are slow."""
+    return [pytest.param(port, *values, marks=() if port == short else pytest.mark.slow) for port in ports]
+
+
+@pytest.fixture(scope="module")
+def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
+    raise_open_files_limit()
+    with ExitStack() as stack:
+        deployment = Deployment(tmp_path_factory.mktemp("ports"), stack)
+        yield deployment
+        assert deployment.logs().count("Traceback") == 0
+
+
+@pytest.fixture(scope="module")
+def start_once(deployment: Deployment) -> Starter:
+    return cache(lambda name, has_tls: KINDS[name].start(deployment, has_tls))
+
+
+@pytest.fixture
+def clients(request: pytest.FixtureRequest, deployment: Deployment, start_once: Starter) -> Iterator[Clients]:
+    name = request.param.removesuffix("+tls")
+    has_tls = request.param in _TLS_PORTS
+    tls = trusting(deployment.own.authority, deployment.own.client) if has_tls else None
+    with ExitStack() as stack:
+        clients = Clients(KINDS[name], start_once(name, has_tls), tls, stack)
+        wait_until(clients.served_connection, details=lambda: deployment.logs()[-3_000:]).close()
+        yield clients
+
+
+def silent_connections(clients: Clients) -> Attack:
+    return [clients.connect] * 3_000
+
+
+def other_protocol(clients: Clients) -> Attack:
+    greeting = b"GET / HTTP/1.1\r\n\r\n" if clients.tls else b"\x16\x03\x01\0\0"
+    return [partial(clients.send_and_leave, greeting)] * 3_000
+
+
+def slow_headers(clients: Clients) -> Attack:
+    return [partial(clients.send_and_stall, clients.kind.protocol.request(0)[:3])] * _TOO_MANY
+
+
+def large_headers(clients: Clients) -> Attack:
+    return [partial(clients.send_and_stall, clients.kind.protocol.long_head)] * _TOO_MANY
+
+
+def slow_bodies(clients: Clients) -> Attack:
+    return [partial(clients.send_and_stall, clients.kind.protocol.request(2)[:-4])] * _TOO_MANY
+
+
+def large_bodies(clients: Clients) -> Attack:
+    request = clients.kind.protocol.request(clients.kind.protocol.padding_max)
+    return [partial(clients.send_and_stall, request[:-4])] * min(800, 700 * 2**20 // len(request))
+
+
+@pytest.mark.parametrize(
+    ("clients", "attack"),
+    [
+        *_rows(_PORTS, silent_connections, short=_MLLP),
+        *_rows(_PORTS, other_protocol),
+        *_rows(_PORTS, slow_headers),
+        *_rows(_PORTS, large_headers),
+        *_rows(_PORTS, slow_bodies, short="fhir"),
+        *_rows([port for port in _PORTS if port not in _OVER_THE_PEAK], large_bodies, short="fhir"),
+        *(pytest.param(port, large_bodies, marks=[pytest.mark.slow, _KNOWN_GAP]) for port in _OVER_THE_PEAK),
+    ],
+    indirect=["clients"],
+)
+def test_an_attack_neither_locks_out_an_honest_client_nor_exhausts_the_memory(
+    clients: Clients, attack: Callable[[Clients], Attack]
+) -> None:
+    for number, step in enumerate(attack(clients)):
+        step()
+        if number % min(40, clients.kind.clients_max) == 0:  # before the port's backlog overflows
+            assert clients.served_connection(), f"after {number} hostile clients"
+    assert clients.served_connection()
+    assert clients.peak_mib() < _PEAK_MIB_MAX
+
+
+@pytest.mark.parametrize("clients", _rows(_TLS_PORTS, short=_MLLP), indirect=True)
+@pytest.mark.parametrize("version", ["TLSv1_2", "TLSv1_3", "TLSv1_2 without tickets"])
+def test_a_certificate_of_a_withdrawn_authority_can_not_resume_its_session(
+    deployment: Deployment, clients: Clients, version: str
+) -> None:
+    context = trusting(deployment.own.authority, deployment.partner.client)
+    context.maximum_version = ssl.TLSVersion[version.split()[0]]
+    if version.endswith("without tickets"):
+        context.options |= ssl.OP_NO_TICKET
+    partners = Clients(clients.kind, clients.endpoint, context, clients.stack)
+    connection = partners.served_connection()
+    assert isinstance(connection, ssl.SSLSocket)
+
+    deployment.trust(deployment.own.authority)
+    clients.stack.callback(deployment.trust, deployment.own.authority, deployment.partner.authority)
+
+    assert not partners.served_connection(connection.session)
+    assert not partners.served_connection()
+    assert clients.served_connection()
+
+
+@pytest.mark.parametrize("clients", _rows(_PORTS, short=_MLLP), indirect=True)
+def test_devices_that_reconnect_at_once_are_all_served(clients: Clients) -> None:
+    count = clients.kind.clients_max
+    request = clients.kind.protocol.request(0)
+    connections = [clients.connect() for _ in range(count)]
+    devices = [clients.secure(connection) for connection in connections]
+    for device in devices:
+        device.sendall(request)
+    assert sum(map(clients.has_success, devices)) == count
+
+
+@pytest.mark.parametrize("clients", _rows(_UPLOAD_PORTS, short="fhir"), indirect=True)
+def test_a_slow_and_large_upload_outlasts_clients_that_have_stalled(clients: Clients) -> None:
+    request = clients.kind.protocol.request(clients.kind.protocol.padding_max)
+    piece_bytes = len(request) // 40 + 1
+    upload = clients.secure(clients.connect())
+    for start in range(0, len(request), piece_bytes):
+        clients.send_and_stall(request[:-4])
+        upload.sendall(request[start : start + piece_bytes])
+    assert clients.has_success(upload)
+
+
+def test_every_module_that_listens_has_its_kind_of_port() -> None:
+    package = ROOT / "src/ottla"
+    listens = re.compile(r"\.(start|create)_(unix_)?server\b|[ .(]serving\(|await bind\(")
+    found = {
+        str(path.relative_to(package)) for path in package.rglob("*.py") if listens.search(path.read_text())
+    }
+    assert found == {kind.module for kind in KINDS.values()} | OTHER_MODULES.keys()
