@@ -3,6 +3,9 @@
 import asyncio
 import json
 import os
+import socket
+import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -155,3 +158,14 @@ def test_the_audit_log_can_be_a_pipe_such_as_the_output_of_a_container(tmp_path:
     with os.fdopen(os.open(tmp_path / "pipe", os.O_RDONLY | os.O_NONBLOCK), "rb") as pipe:
         audit_file.append_line(str(tmp_path / "pipe"), "{}\n")
         assert pipe.read() == b"{}\n"
+
+
+@pytest.mark.parametrize("stream", ["stdout", "stderr"])
+def test_the_audit_log_can_be_a_standard_stream_that_cannot_be_opened_again(stream: str) -> None:
+    code = f"from {audit_file.__name__} import append_line; append_line('/dev/{stream}', 'event')"
+    journal, output = socket.socketpair()
+    with journal, output:
+        subprocess.run(
+            [sys.executable, "-c", code], stdout=output.fileno(), stderr=output.fileno(), check=True
+        )
+        assert journal.recv(100) == b"event"

@@ -15,6 +15,7 @@ BYTES_MAX: Final = 100 * 1024 * 1024
 _OLDER_FILES_MAX: Final = 9
 _MODE: Final = 0o640
 """File permissions. The owner's Unix group may read the file, for example to ship it to a central log."""
+_STANDARD_STREAMS: Final = {"/dev/stdout": 1, "/dev/stderr": 2}
 
 
 def open_audit_log(values: BrokerValues, clock: Clock) -> AuditLog:
@@ -38,8 +39,7 @@ def _append_or_report(path: str, line: str) -> None:
 
 def append_line(path: str, line: str) -> None:
     """Append to the file. It is opened for each line, so that other programs can rename it."""
-    opener = partial(os.open, mode=_MODE)
-    with open(path, "a", encoding="utf-8", errors="backslashreplace", opener=opener) as file:
+    with open(path, "a", encoding="utf-8", errors="backslashreplace", opener=_open) as file:
         file.write(line)
         # A pipe has no position, and a link such as /dev/stdout must not be renamed.
         is_full = file.seekable() and file.tell() >= BYTES_MAX and not os.path.islink(path)
@@ -48,3 +48,10 @@ def append_line(path: str, line: str) -> None:
             newer = f"{path}.{number - 1}" if number > 1 else path
             if os.path.exists(newer):
                 os.replace(newer, f"{path}.{number}")
+
+
+def _open(path: str, flags: int) -> int:
+    # Linux can't open a standard stream by its name if it is a socket, or a pipe of another user.
+    if path in _STANDARD_STREAMS:
+        return os.dup(_STANDARD_STREAMS[path])
+    return os.open(path, flags, _MODE)
