@@ -1,5 +1,6 @@
 """What each service does for all its requests."""
 
+import asyncio
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
@@ -8,6 +9,11 @@ from urllib.parse import urlsplit
 import pytest
 
 from ottla.web import connections
+from ottla.web.listeners import Listener
+from ottla.web.messages import Request, Response
+from ottla.web.routes import Route
+from ottla.web.server import serving
+from ottla.web.service import Service
 from tests.support.http_calls import call
 from tests.web.serving import service_at
 
@@ -144,6 +150,35 @@ def test_headers_that_never_end_have_a_size_limit() -> None:
     with service_at(idle_s=3_600) as url, connect(url) as client, suppress(ConnectionError):
         client.sendall(b"GET /public HTTP/1.1\r\n" + b"Padding: %b\r\n" % (b"x" * 30_000) * 3)
         assert client.recv(1) == b""
+
+
+def test_pipelined_requests_have_a_size_limit() -> None:
+    request = b"GET /hang HTTP/1.1\r\nHost: localhost\r\nPadding: %b\r\n\r\n" % (b"x" * 30_000)
+    with service_at(idle_s=3_600) as url, connect(url) as client, suppress(ConnectionError):
+        client.sendall(request * 10)
+        assert client.recv(1) == b""
+
+
+def test_pipelined_requests_are_all_served_but_do_not_delay_another_client() -> None:
+    served = []
+    all_served = asyncio.Event()
+
+    async def record(request: Request) -> Response:
+        served.append(request.parts["name"])
+        if len(served) == 31:
+            all_served.set()
+        return Response(204)
+
+    async def run() -> None:
+        service = Service(name="The service", listeners=[Listener("http", "127.0.0.1", 0)])
+        async with serving(service, [Route("GET", "/{name}", record)]) as (listener,):
+            with connect(listener.url) as greedy, connect(listener.url) as other:
+                greedy.sendall(b"GET /greedy HTTP/1.1\r\nHost: localhost\r\n\r\n" * 30)
+                other.sendall(b"GET /other HTTP/1.1\r\nHost: localhost\r\n\r\n")
+                await all_served.wait()
+
+    asyncio.run(asyncio.wait_for(run(), 60))
+    assert served[-1] == "greedy"
 
 
 def test_a_long_token_fits_beside_a_long_cookie(url: str) -> None:

@@ -83,6 +83,7 @@ class BoundedServer(web.Server):
         await asyncio.sleep(0)
 
     async def _handle(self, request: web.BaseRequest) -> web.StreamResponse:
+        await asyncio.sleep(0)  # aiohttp would serve all pipelined requests before any other connection
         handler = request.protocol
         self._set_busy(handler)
         try:

@@ -14,7 +14,7 @@ _HEADERS_BYTES_MAX: Final = 2 * _FIELD_BYTES_MAX
 
 
 class HttpProtocol(web.RequestHandler):
-    """aiohttp's protocol, with a limit for unfinished headers. aiohttp alone would hold 4 MB of them."""
+    """aiohttp's protocol, with a limit for unfinished headers and pipelined requests."""
 
     def __init__(self, server: web.Server, line_bytes_max: int) -> None:
         super().__init__(
@@ -27,9 +27,9 @@ class HttpProtocol(web.RequestHandler):
             max_field_size=_FIELD_BYTES_MAX,
             max_headers=64,
         )
-        self._head_bytes_max = line_bytes_max + _HEADERS_BYTES_MAX
-        self._head_bytes = 0
-        """Bytes received since the parser last produced a request, or a part of a body."""
+        self._backlog_bytes_max = line_bytes_max + _HEADERS_BYTES_MAX
+        self._backlog_bytes = 0
+        """Bytes received in a row that left headers unfinished, or several pipelined requests waiting."""
         self._last_body: StreamReader = EMPTY_PAYLOAD
 
     def data_received(self, data: bytes) -> None:
@@ -37,8 +37,9 @@ class HttpProtocol(web.RequestHandler):
         super().data_received(data)
         if self._messages:
             _, self._last_body = self._messages[-1]
-        self._head_bytes = self._head_bytes + len(data) if self._progress() == before else 0
-        if self._head_bytes > self._head_bytes_max and self.transport is not None:
+        is_backlog = self._progress() == before or len(self._messages) > 1
+        self._backlog_bytes = self._backlog_bytes + len(data) if is_backlog else 0
+        if self._backlog_bytes > self._backlog_bytes_max and self.transport is not None:
             self.transport.abort()
 
     def connection_lost(self, exc: BaseException | None) -> None:
