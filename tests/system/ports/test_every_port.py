@@ -25,8 +25,6 @@ _MLLP = "mllp_for_devices+tls"
 _TOO_MANY = DEVICES + 60
 _PEAK_MIB_MAX = 640
 """Enough for 256 MiB of bodies, the buffers of TLS, and the process itself."""
-_OVER_THE_PEAK = ["broker+tls", "controller+tls"]
-_KNOWN_GAP = pytest.mark.xfail(reason="a node needs 0.8 MB for each such client with TLS", strict=False)
 Starter = Callable[[str, bool], Endpoint]
 Attack = list[Callable[[], object]]
 """What each hostile client does."""
@@ -96,8 +94,7 @@ def large_bodies(clients: Clients) -> Attack:
         *_rows(_PORTS, slow_headers),
         *_rows(_PORTS, large_headers),
         *_rows(_PORTS, slow_bodies, short="fhir"),
-        *_rows([port for port in _PORTS if port not in _OVER_THE_PEAK], large_bodies, short="fhir"),
-        *(pytest.param(port, large_bodies, marks=[pytest.mark.slow, _KNOWN_GAP]) for port in _OVER_THE_PEAK),
+        *_rows(_PORTS, large_bodies, short="fhir"),
     ],
     indirect=["clients"],
 )

@@ -12,7 +12,11 @@ from typing import Final
 from ottla.net.listening import bind_hosts, stop_listening
 from ottla.server.core.quotas.rate import Windows
 from ottla.server.network.admission import Admission
-from ottla.server.network.authentication_memory import CONNECTION_BYTES, AuthenticationMemory
+from ottla.server.network.authentication_memory import (
+    CONNECTION_BYTES,
+    TLS_READ_AHEAD_BYTES,
+    AuthenticationMemory,
+)
 from ottla.server.network.connection import Connection
 from ottla.server.network.connection_handlers import Pipeline
 from ottla.server.network.connection_limits import ConnectionLimits
@@ -208,8 +212,9 @@ class Acceptor:
         elif pipeline.has_permission(connection):
             self._authentication_memory.remove(connection)
             connection.count_memory = None
-        else:
-            self._authentication_memory.grow(connection, 0, 0)  # `RequestMemory` counts its requests
+        else:  # `RequestMemory` counts its requests, but not what TLS reads ahead while they wait
+            reads_ahead = connection.held_bytes and connection.transport.get_extra_info("sslcontext")
+            self._authentication_memory.grow(connection, 0, TLS_READ_AHEAD_BYTES if reads_ahead else 0)
 
     def _opened_by_client(self, listener: Listener, connection: Connection) -> None:
         self._clients[connection] = None

@@ -26,6 +26,8 @@ all ready sockets before it serves any, which takes about 30 µs per socket.
 """
 HANDSHAKE_BYTES: Final = 320 * _KIB
 """Assumed memory of a TLS handshake. The node can't see how much the client sends during it."""
+TLS_READ_AHEAD_BYTES: Final = 768 * _KIB
+"""Estimated memory of the encrypted bytes that the event loop still reads from a paused connection."""
 _COPIES: Final = 4
 """How many copies of a client's bytes TLS and the SASL mechanism may keep."""
 _SMALL_BYTES_MAX: Final = 128 * _KIB

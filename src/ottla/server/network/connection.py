@@ -155,6 +155,9 @@ class Connection(asyncio.BufferedProtocol):
         return False
 
     def connection_lost(self, exc: Exception | None) -> None:
+        if self.transport.get_extra_info("sslcontext"):
+            # TLS keeps `get_buffer`. That reference cycle would hold its buffers until a garbage collection.
+            self.transport.set_protocol(asyncio.BufferedProtocol())
         self._state = self._state.after_socket_lost()
         self._end_if_drained()
 

@@ -117,10 +117,10 @@ class TlsListener:
                 ssl=self._context(),
                 ssl_handshake_timeout=self._handshake_s,
             )
-        except ConnectionResetError:
-            return  # the client has disconnected, like the health checks of load balancers
         except OSError as error:  # also ssl.SSLError and a timeout
-            self._log_failure(client_host, _reason(error))
+            error.__traceback__ = None  # a reference cycle that keeps the buffers until a garbage collection
+            if not isinstance(error, ConnectionResetError):  # health checks of load balancers disconnect
+                self._log_failure(client_host, _reason(error))
 
 
 def _reason(error: OSError) -> str:
