@@ -113,21 +113,33 @@ class Producer(TransactionMethods):
                 Default: until each record is written or exceeds `delivery_timeout_ms`.
         """
         check_ranges(timeout_ms=timeout_ms)
-        async with closing(self._sender.close, self._telemetry.close, self._cluster.close):
-            with suppress(TimeoutError):
-                async with asyncio.timeout(None if timeout_ms is None else timeout_ms / 1000):
-                    await self.buffer.close()
-                    await self._end_transaction()
-                    self.buffer.drain_inbox()
-                    await self._sender.flush()
+        await self._close(timeout_ms)
         self._deliveries.raise_failure()
+
+    async def _close(self, timeout_ms: int | None) -> None:
+        try:
+            async with closing(self._sender.close, self._telemetry.close, self._cluster.close):
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(None if timeout_ms is None else timeout_ms / 1000):
+                        await self.buffer.close()
+                        await self._end_transaction()
+                        self.buffer.drain_inbox()
+                        await self._sender.flush()
+        except asyncio.CancelledError:
+            self._deliveries.log_failure()
+            raise
 
     async def __aenter__(self) -> Self:
         await self.start()
         return self
 
     async def __aexit__(self, *error: object) -> None:
-        await self.close()
+        """Close the producer. After a cancellation, log lost records, because an error would replace it."""
+        if asyncio.CancelledError in error:
+            await self._close(timeout_ms=None)
+            self._deliveries.log_failure()
+        else:
+            await self.close()
 
     @overload
     async def send(

@@ -87,6 +87,11 @@ class Deliveries:
         if failure is not None:
             raise failure
 
+    def log_failure(self) -> None:
+        """Log the remembered error, for a cancelled caller that can't raise it."""
+        if self._failure is not None:
+            _log.error("A producer was cancelled, and records were lost. %s", self._failure)
+
 
 def settle(future: "asyncio.Future[RecordMetadata]", result: RecordMetadata | ApiError) -> None:
     """Set the result of a record whose caller waits for it. The caller may have been cancelled."""

@@ -487,8 +487,6 @@ class Runner:
             _log.warning("An input has changed, so the tasks start again at their last commit: %s", error)
             self._manager.restart()
         except (ApiError, CallTimedOut) as error:
-            if _is_cancelled():  # the error of the closing producer has replaced the CancelledError
-                raise asyncio.CancelledError from error
             if isinstance(error, ApiError) and not await self._can_repeat(error, consumer, producer):
                 raise
             _log.warning("A transaction was aborted. Its records are processed again: %s", error)
