@@ -17,6 +17,7 @@ import pytest
 from ottla.client.blocking import Admin
 from ottla.testing import Kafka, broker
 from tests.docs.page import blocks
+from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 
@@ -83,6 +84,24 @@ for pulse in (70, 71):
         assert client.put(f"/pulses/ana?pulse={pulse}").is_success
         while client.get("/pulses/ana").json() != pulse:
             assert client.get("/health").is_success
+"""
+TERMINATED_CHILD = """
+import asyncio, multiprocessing, sys
+from ottla.client import Consumer
+
+async def main():
+    context = multiprocessing.get_context(sys.argv[1])
+    ours, theirs = context.Pipe()
+    child = context.Process(target=exec, args=("pipe.send('started'); pipe.recv()", {"pipe": theirs}))
+    with Consumer("scans").stop_on_signals():
+        child.start()
+        ours.recv()
+        child.terminate()
+        ours.send("exit")
+        child.join()
+    print(child.exitcode)
+
+asyncio.run(main())
 """
 NOTEBOOK = """
 import sys
@@ -228,3 +247,19 @@ def test_a_supervisor_runs_both_consumers_until_sigterm(kafka: Kafka) -> None:
     Path("service.py").write_text(BEFORE_SUPERVISOR + SUPERVISOR)
     with running(f"python service.py {kafka.bootstrap}"):
         wait_until(send_and_check, interval_s=0.2)
+
+
+def test_several_web_workers_query_a_streams_application_that_runs_apart(kafka: Kafka) -> None:
+    [port] = free_ports(1)
+    Path("census.py").write_text(RECIPES["census.py"].replace("8080", str(port)))
+    with Admin(bootstrap_servers=kafka.bootstrap) as admin:
+        admin.create_topic("admissions", 2)
+    for ward in "abcdef":
+        kafka.produce("admissions", b"ana", key=ward.encode())
+    with running("python census.py run"), serving("uvicorn --fd {} --workers 2 census_api:api") as url:
+        wait_until(lambda: {call("GET", f"{url}/admissions/{ward}") for ward in "abcdef"}, equals={b"1"})
+
+
+@pytest.mark.parametrize(("method", "exit_code"), [("fork", 0), ("spawn", -signal.SIGTERM)])
+def test_under_stop_on_signals_only_a_forked_child_ignores_terminate(method: str, exit_code: int) -> None:
+    assert int(output_of(TERMINATED_CHILD, method)) == exit_code

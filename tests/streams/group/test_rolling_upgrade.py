@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from datetime import timedelta
-from typing import Any
+from typing import Any, NoReturn
 
 import pytest
 
@@ -36,6 +36,23 @@ def test_each_new_process_is_ready_before_an_old_one_stops(new_stores: list[str]
         await node.send(PULSES, ana=72)
         assert await node.read(OUT) == [("ana", 1), ("ana", 2), ("ana", 3)]
         assert str(new.runner.health) == "running"
+
+    with_a_node(check)
+
+
+def test_a_new_version_is_ready_before_it_constructs_a_processor() -> None:
+    def load_model(_context: object) -> NoReturn:
+        raise FileNotFoundError
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        old = await node.start(counting("counts"))
+        new = counting("counts", "more")
+        new.stream(PULSES).process(load_model)
+        assert (await node.start(new)).runner.health
+        await old.stop()
+        with pytest.raises(FileNotFoundError):
+            await node.settle()
 
     with_a_node(check)
 
