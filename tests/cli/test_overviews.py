@@ -39,7 +39,7 @@ def test_the_screen_of_a_healthy_cluster_shows_no_problems() -> None:
 
 def test_the_screen_makes_suggested_commands_runnable() -> None:
     *_, suggestion = render(screen(cluster(leader=2))).splitlines()
-    assert f"To do it now: {ottla_command('leader-election')} --bootstrap-server a:9092" in suggestion
+    assert f"now for orders-0: {ottla_command('leader-election')} --bootstrap-server a:9092" in suggestion
 
 
 def test_the_json_output_has_the_findings() -> None:

@@ -71,6 +71,12 @@ def test_a_suggested_command_names_the_cluster() -> None:
     )
 
 
+def test_a_preferred_election_names_a_partition_that_needs_it() -> None:
+    [finding] = findings(cluster(leader=2))
+    assert finding.suggestion is not None
+    assert finding.suggestion.command[5:] == ("--topic", "orders", "--partition", "0")
+
+
 def test_no_unclean_election_is_suggested_while_a_replica_in_sync_runs() -> None:
     worst, *_ = findings(cluster(leader=None, isr=(2, 1), down=2))
     assert worst.suggestion is not None
@@ -180,6 +186,15 @@ def test_topics_with_one_replica_share_one_hint_with_the_remedy() -> None:
     assert finding.suggestion is not None
     assert "default.replication.factor=2" in finding.suggestion.text
     assert " ".join(finding.suggestion.command[3:]) == "--topic labs --topic orders --replication-factor 2"
+
+
+def test_the_restart_of_a_third_broker_does_not_make_two_replicas_the_advice() -> None:
+    state = unreplicated("labs")
+    nodes = [*state.nodes, NodeState(4, BROKER, "d:9092", is_fenced=True)]
+    partitions = {**state.partitions, ORDERS: DescribedPartition(0, 1, (1, 2, 4), (1, 2), None, None)}
+    assert findings_of(replace(state, nodes=nodes, partitions=partitions)) == [
+        "Broker 4 (d:9092) is fenced, so its replicas of 1 partition are offline."
+    ]
 
 
 def test_one_replica_is_enough_for_a_single_broker() -> None:

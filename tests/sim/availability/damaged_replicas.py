@@ -4,6 +4,8 @@ import asyncio
 
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.elections import elect_leaders
+from ottla.overview.explanations.questions import explain_cluster
+from ottla.overview.findings import Suggestion
 from ottla.protocol.election_type import ElectionType
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import HEADER_SIZE
@@ -99,8 +101,12 @@ async def an_empty_replica_is_the_last_to_be_withheld(cluster: BusyCluster) -> N
     await _start(empty)
     await cluster_of(cluster.admin).call(election)
     assert _leaderless(cluster) == [double], "no node knows which log is the longest"
+    advice = await _last_advice(cluster)
+    assert "Restart broker 2 cleanly" in advice.text
+    assert "run the election" in advice.text
     await longest.stop()
     await _start(longest)
+    assert " ".join((await _last_advice(cluster)).command).endswith("unclean --topic double --partition 0")
     await cluster_of(cluster.admin).call(election)
     assert _state(cluster, double).leader == 2
 
@@ -190,6 +196,12 @@ async def _elect_a_follower(cluster: BusyCluster) -> None:
 async def _elect(cluster: BusyCluster) -> None:
     await cluster_of(cluster.admin).call(elect_leaders(ElectionType.UNCLEAN, [DAMAGED]))
     await asyncio.sleep(_SETTLE_S)
+
+
+async def _last_advice(cluster: BusyCluster) -> Suggestion:
+    """Return the last step that `status` suggests for the worst problem."""
+    worst, *_ = await explain_cluster(cluster_of(cluster.admin))
+    return worst.suggestions[-1]
 
 
 def _flip(broker: SimMachine, partition: TopicPartition = DAMAGED) -> None:

@@ -11,6 +11,7 @@ from ottla.overview.cluster.offline import offline_findings
 from ottla.overview.cluster.setup import setup_findings
 from ottla.overview.cluster.state import ClusterState, NodeState, Writes
 from ottla.overview.cluster.stopping import more_replicas
+from ottla.overview.explanations.elections import preferred_election
 from ottla.overview.explanations.explanation import command, explain_command
 from ottla.overview.findings import Finding, Severity, Suggestion
 from ottla.overview.phrases import all_of, duration_text, listed
@@ -274,16 +275,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
         yield Finding(
             Severity.UNTIDY,
             Text("The preferred leader does not lead {partitions}.", partitions=listed(elsewhere)),
-            Suggestion(
-                Text("The controller corrects this every few minutes. To do it now:"),
-                command(
-                    "leader-election",
-                    state.bootstrap,
-                    "--election-type",
-                    "preferred",
-                    "--all-topic-partitions",
-                ),
-            ),
+            preferred_election(elsewhere[0], state.bootstrap),
         )
     if state.moving:
         yield Finding(
@@ -315,7 +307,8 @@ def _unreplicated_topics(state: ClusterState) -> Iterator[Finding]:
     names = [name for name, partition in state.partitions.items() if len(partition.replicas) == 1]
     topics = sorted({name.topic for name in names} - {REMOTE_LOG_METADATA_TOPIC})
     factor = min(_ADVISED_REPLICAS, len(state.brokers) - len(state.fenced))
-    if not topics or factor < 2 or state.offline():
+    lacks_broker = any(state.replicas_at(broker) for broker in state.fenced)  # the factor would be too low
+    if not topics or factor < 2 or lacks_broker or state.offline():
         return
     problem = Text(
         "One broker's failure takes partitions of {topics} offline: they have only one replica.",

@@ -1,4 +1,4 @@
-"""The suggestions that give a partition a leader at the price of records."""
+"""The suggestions that give a partition another leader."""
 
 from collections.abc import Mapping
 
@@ -8,27 +8,33 @@ from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
 
-def unclean_election(name: TopicPartition, bootstrap: str) -> Suggestion:
-    return Suggestion(
-        Text(
-            "As a last resort, elect another leader of {partition} and lose its newest records:",
-            partition=str(name),
-        ),
-        command(
-            "leader-election",
-            bootstrap,
-            *("--election-type", "unclean"),
-            *("--topic", name.topic, "--partition", name.partition),
-        ),
+def preferred_election(name: TopicPartition, bootstrap: str) -> Suggestion:
+    text = Text(
+        "The controller corrects this every few minutes. To do it now for {partition}:", partition=str(name)
     )
+    return Suggestion(text, _election_command("preferred", name, bootstrap))
+
+
+def unclean_election(name: TopicPartition, bootstrap: str) -> Suggestion:
+    text = Text(
+        "As a last resort, elect another leader of {partition} and lose its newest records:",
+        partition=str(name),
+    )
+    return Suggestion(text, _election_command("unclean", name, bootstrap))
+
+
+def _election_command(election_type: str, name: TopicPartition, bootstrap: str) -> tuple[str, ...]:
+    options = ("--election-type", election_type, "--topic", name.topic, "--partition", name.partition)
+    return command("leader-election", bootstrap, *options)
 
 
 def release_longest_log(name: TopicPartition, broker: int, bootstrap: str) -> Suggestion:
     """Suggest the way out if all replicas are withheld. An election fails until a restart releases one."""
     text = Text(
         "All replicas of {partition} have lost records. Restart broker {id} cleanly, because it has the "
-        "longest log. It then leads all such partitions, so first save those whose log is longer on another "
-        "broker. To compare the logs:",
+        "longest log. It may then lead all such partitions, so first save those whose log is longer on "
+        "another broker. If a partition still has no leader after the restart, run the election that the "
+        "status then suggests. To compare the logs:",
         partition=str(name),
         id=broker,
     )
