@@ -15,6 +15,11 @@ def ward() -> TopologyTestDriver:
     return driver
 
 
+def wait(ward: TopologyTestDriver, seconds: int) -> None:
+    for _ in range(seconds):
+        ward.advance(timedelta(seconds=1))
+
+
 def test_a_pulse_belongs_to_the_patient_in_its_bed(ward: TopologyTestDriver) -> None:
     ward.send(vitals, Vitals(72), key="A1")
     ward.send(vitals, Vitals(80), key="A2")
@@ -28,14 +33,19 @@ def test_only_a_whole_window_of_fast_pulses_is_an_alert(ward: TopologyTestDriver
 
 
 def test_a_silent_monitor_is_one_alert(ward: TopologyTestDriver) -> None:
-    for _ in range(3):
-        ward.advance(timedelta(seconds=20))
-    assert [alert.kind for _, alert in ward.read(events.alerts)] == ["no signal"]
+    for seconds, kinds in [(15, []), (3, ["no signal"]), (60, [])]:
+        wait(ward, seconds)
+        assert [alert.kind for _, alert in ward.read(events.alerts)] == kinds
+
+
+def test_the_time_of_an_outage_is_not_silence(ward: TopologyTestDriver) -> None:
+    ward.advance(timedelta(hours=1))
+    assert ward.read(events.alerts) == []
 
 
 def test_a_free_bed_may_be_silent(ward: TopologyTestDriver) -> None:
     ward.send(events.admissions, Discharged("A-1", "A1"), key="A1")
-    ward.advance(timedelta(seconds=20))
+    wait(ward, 20)
     assert ward.read(events.alerts) == []
 
 

@@ -16,7 +16,8 @@ from ottla.streams import App, Context, StateStore, TimeWindows, Topic
 SLOW_PER_MINUTE: Final = 40
 FAST_PER_MINUTE: Final = 120
 WINDOW: Final = timedelta(seconds=10)
-SILENCE_MS: Final = 15_000
+SILENCE: Final = timedelta(seconds=15)
+CHECK_INTERVAL: Final = timedelta(seconds=3)
 
 
 @dataclass
@@ -64,26 +65,31 @@ class NoPulse:
 @dataclass
 class LastSign:
     admission: str
-    at_ms: int
+    checks_ago: int = 0
 
 
 class Silence:
-    """Alerts once if an occupied bed sends nothing, also if its monitor has never worked."""
+    """Alerts once if an occupied bed sends nothing, also if its monitor has never worked.
+
+    It counts checks instead of comparing clocks. After an outage of the brokers or of this service, the last
+    pulse of every bed is old, although the monitors work.
+    """
 
     def __init__(self, context: Context[str, Alert]) -> None:
         self.context = context
         self.last_signs = context.store(last_signs)
-        context.every(timedelta(seconds=2), self.check)
+        context.every(CHECK_INTERVAL, self.check)
 
     def process(self, bed: str, admission: str | None) -> None:
         if admission is None:
             self.last_signs.pop(bed, None)
         else:
-            self.last_signs[bed] = LastSign(admission, self.context.timestamp)
+            self.last_signs[bed] = LastSign(admission)
 
     def check(self) -> None:
         for bed, last in list(self.last_signs.items()):
-            if self.context.timestamp - last.at_ms > SILENCE_MS:
+            last.checks_ago += 1
+            if last.checks_ago * CHECK_INTERVAL > SILENCE:
                 self.context.forward(bed, Alert(last.admission, "no signal", "No signal for 15 s"))
                 del self.last_signs[bed]
 

@@ -141,7 +141,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
 
         Example:
             ```
-            alerts = pulses.process(Silence, last_seen, key=str, value=str)
+            alerts = pulses.process(Silence, silent_checks, key=str, value=str)
             ```
         """
         check_is_function(create)

@@ -141,7 +141,11 @@ class BaseContext:
         return TableReader(table.values.getter(task))
 
     def every(self, interval: timedelta, function: Callable[[], object], *, clock: Clock = "wall") -> Timer:
-        """Call `function` regularly, until the timer is cancelled or the task moves to another process.
+        """Call `function` regularly, until the timer is cancelled.
+
+        Create timers in the processor's constructor, and keep deadlines in a store. A retry, a restart or a
+        rebalance constructs the processor again, so a timer that `process` has created is lost. A wall-clock
+        timer of the constructor keeps its due time, which costs a commit for each call.
 
         Args:
             clock: With "stream", the timer uses the highest record timestamp, which stands still while no

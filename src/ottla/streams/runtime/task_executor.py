@@ -479,10 +479,10 @@ class TaskExecutor:
                 task.memo.passed |= failed & map(position_of, records)
             self._metrics.measure("process", self._now_s() - began_s, len(records))
         feeder.drop_warnings.log_if_due(began_s)
-        has_closed_windows = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
+        has_changed_times = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
         await finish_calls(task, self._supervision)
         await self._evict(task, task.cache.bytes_max)
-        if not (self._collect_results(task, records) or has_closed_windows or was_halted):
+        if not (self._collect_results(task, records) or has_changed_times or was_halted):
             return False
         self._changed_tasks[task] = None
         return True

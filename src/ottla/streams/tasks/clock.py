@@ -7,7 +7,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.streams.processors.idling import IdleTimers
 from ottla.streams.topology.graph import SavedTime
 from ottla.streams.topology.offset_metadata import STREAM_TIME
-from ottla.streams.topology.timers import Timers
+from ottla.streams.topology.timers import Timers, WallTimers
 from ottla.streams.topology.work import describe_work
 
 _CLOCK_SKEW_MS: Final = 1_000
@@ -21,7 +21,7 @@ _REMEDY: Final = (
 class TaskClock:
     """The wall-clock time and the stream time of a task, and the times that its steps save."""
 
-    def __init__(self, now_ms: int, saved_ms: Mapping[str, int]) -> None:
+    def __init__(self, now_ms: int, saved_ms: Mapping[str, int], due_ms: Mapping[int, int]) -> None:
         self.now_ms = now_ms
         """The time by the wall clock."""
         self._saved = {name: SavedTime(ms) for name, ms in saved_ms.items()}
@@ -30,7 +30,7 @@ class TaskClock:
         """The latest timestamp of all records."""
         self.moved_by: RawRecord | None = None
         """The record that has set the stream time, unless that happened before the task's start."""
-        self.wall_timers = Timers()
+        self.wall_timers = WallTimers(due_ms)
         self.stream_timers = Timers()
         self.stream_timers.handled_ms = self.stream_time.ms
         self.idle_timers = IdleTimers()

@@ -70,7 +70,7 @@ class StreamTask:
         self.topology = topology
         self.subtopology = subtopology
         self._metadata = metadata or OffsetMetadata()
-        self.clock = TaskClock(now_ms, self._metadata.times)
+        self.clock = TaskClock(now_ms, self._metadata.times, self._metadata.due_ms)
         self.current = Current(partition, CacheFlush(partition))
         self.pipeline = Pipeline(topology, subtopology, self.current)
         self.cache = RecordCache(self.current)
@@ -90,6 +90,7 @@ class StreamTask:
         self._open_stores()
         self._expirations = self._connect_expirations()
         self._sources = self._start_sources(Steps(self, global_stores))
+        self.clock.wall_timers.after_constructors()
         self._decoded_tables = topology.decoded_tables(subtopology)
         self.lanes = {
             TopicPartition(topic, partition): Lanes() for topic in tables_first(topology, self._sources)
@@ -167,7 +168,10 @@ class StreamTask:
 
     def offset_metadata(self) -> OffsetMetadata:
         """Return the metadata to commit with the current `offsets`."""
-        return self._metadata._replace(times=self.clock.saved_ms(), held_ms=self.clock.idle_timers.held_ms())
+        clock = self.clock
+        return self._metadata._replace(
+            times=clock.saved_ms(), held_ms=clock.idle_timers.held_ms(), due_ms=clock.wall_timers.due_ms()
+        )
 
     def timestamp_function(self) -> Callable[[RawRecord], int] | None:
         """Return the function for the timestamps by which inputs are merged. None without an extractor."""
@@ -252,17 +256,17 @@ class StreamTask:
             restore_if_decodable(self.stores[store], source, record)
 
     def advance(self, now_ms: int, caught_up: CaughtUp | None = None) -> bool:
-        """Call the timers that are due by the wall clock. Returns whether they have changed a saved time.
+        """Call the timers that are due by the wall clock. Returns whether a time to commit has changed.
 
         Idle timers are only called with `caught_up`.
         """
-        before = self.clock.saved_ms()
+        before = self.clock.saved_ms(), self.clock.wall_timers.due_ms()
         self.clock.now_ms = now_ms
         self.current.headers = ()
         self.clock.wall_timers.run(now_ms)
         if caught_up is not None:
             self.clock.idle_timers.run(now_ms, caught_up)
-        return self.clock.saved_ms() != before
+        return (self.clock.saved_ms(), self.clock.wall_timers.due_ms()) != before
 
     def evict(self, bytes_max: int) -> None:
         """Forward cached changes until the cache has at most `bytes_max`. `finish_calls` must follow.

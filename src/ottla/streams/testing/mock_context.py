@@ -119,9 +119,10 @@ class MockContext(_BaseMock, Context[OutKey, OutValue]):
 
     Example:
         ```
-        context = MockContext(last_seen, tables={beds: {"ana": 3}})
+        context = MockContext(silent_checks, tables={beds: {"ana": 3}})
         Silence(context).process("ana", 72)
-        context.advance(timedelta(seconds=70))
+        for _ in range(7):
+            context.advance(timedelta(seconds=10))
         assert context.forwarded == [("ana", "silent", 70_000)]
         ```
     """

@@ -20,6 +20,7 @@ _METADATA_MAX: Final = 4096
 _ID_SUFFIX: Final = "@id"
 _COUNT_SUFFIX: Final = "@partitions"
 _HELD_SUFFIX: Final = "@held"
+_DUE_SUFFIX: Final = "@due"
 _LANES: Final = "@lanes:"
 _VERSION: Final = 2
 _COMPRESSED: Final = b"\x7f"
@@ -49,6 +50,8 @@ class OffsetMetadata(NamedTuple):
     """By topic, the first unprocessed offset of each lane, if these differ. See `tasks/lanes.py`."""
     held_ms: Mapping[str, int] = {}
     """By ordered topic, the event time at which a result is due that a step with `idle` still holds back."""
+    due_ms: Mapping[int, int] = {}
+    """By interval, the time of the next call of its wall-clock timers. See `WallTimers`."""
 
     def held_ms_for(self, topics: Container[str]) -> int:
         """Return the earliest `held_ms` of these topics, or TIME_MAX."""
@@ -85,6 +88,7 @@ class OffsetMetadata(NamedTuple):
         ids = {f"{topic}{_ID_SUFFIX}": id_ for topic, id_ in self.topic_ids.items()}
         counts = {f"{topic}{_COUNT_SUFFIX}": count for topic, count in self.first_counts.items()}
         held = {f"{topic}{_HELD_SUFFIX}": ms for topic, ms in self.held_ms.items()}
+        due = {f"{interval_ms}{_DUE_SUFFIX}": ms for interval_ms, ms in self.due_ms.items()}
         lanes = {
             f"{topic}{_LANES}{','.join(str(offset - min(offsets)) for offset in offsets)}": min(offsets)
             for topic, offsets in self.lanes.items()
@@ -94,7 +98,7 @@ class OffsetMetadata(NamedTuple):
         for (formats, numbers), is_compressed in product(contents, (False, True)):
             # The values of the map are numbers, so each format is stored as a name, `store=format`.
             names = {f"{store}={format_}": 0 for store, format_ in formats.items()}
-            data = _encode({**self.times, **counts, **held, **lanes, **names, **numbers})
+            data = _encode({**self.times, **counts, **held, **due, **lanes, **names, **numbers})
             text = b64encode(_COMPRESSED + zlib.compress(data) if is_compressed else data).decode()
             if len(text) <= _METADATA_MAX:
                 break
@@ -114,6 +118,7 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
     counts: dict[str, int] = {}
     lanes: dict[str, Sequence[int]] = {}
     held_ms: dict[str, int] = {}
+    due_ms: dict[int, int] = {}
     for text in texts:
         for name, number in _decode(text).items():
             store, is_format, format_ = name.partition("=")
@@ -124,6 +129,9 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
                 lanes[topic] = [number + int(distance) for distance in distances.split(",")]
             elif name.endswith(_HELD_SUFFIX):
                 held_ms[name.removesuffix(_HELD_SUFFIX)] = number
+            elif name.endswith(_DUE_SUFFIX):
+                interval_ms = int(name.removesuffix(_DUE_SUFFIX))
+                due_ms[interval_ms] = max(number, due_ms.get(interval_ms, number))
             elif name.endswith(_ID_SUFFIX):
                 topic_ids[name.removesuffix(_ID_SUFFIX)] = number
             elif name.endswith(_COUNT_SUFFIX):
@@ -131,7 +139,7 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
                 counts[topic] = min(number, counts.get(topic, number))
             else:
                 times[name] = max(number, times.get(name, number))
-    return OffsetMetadata(formats, {}, times, topic_ids, counts, lanes, held_ms)
+    return OffsetMetadata(formats, {}, times, topic_ids, counts, lanes, held_ms, due_ms)
 
 
 def _encode(numbers: dict[str, int]) -> bytes:

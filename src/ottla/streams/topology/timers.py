@@ -1,15 +1,18 @@
 """Functions that a task calls at regular times."""
 
 import operator
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
-from heapq import heapify, heappop, heappush
+from heapq import heapify, heappop, heappush, nlargest
 from itertools import count
+from typing import Final
 
 from ottla.streams.state.segments import TIME_MAX
 
 TimerCallback = Callable[[int], object]
 """Called with the current time in milliseconds."""
+_SAVED_INTERVALS_MAX: Final = 10
+"""Offset metadata is small, and a constructor may create a timer for each key of a store."""
 
 
 class Timer:
@@ -44,15 +47,15 @@ class Timers:
         """Calls a function that is due. Metrics replace this, to measure the calls."""
         self._due: list[tuple[int, int, int, TimerCallback]] = []
         """Entries of next time, number, interval and function, earliest first. Includes cancelled timers."""
-        self._active: set[int] = set()
-        """The numbers of the timers that are not cancelled."""
+        self._active: dict[int, int] = {}
+        """The next time of each timer that is not cancelled, by number."""
         self._numbers = count()
         self.next_ms = TIME_MAX
         """The next time to call `run`."""
 
     def add(self, first_ms: int, interval_ms: int, function: TimerCallback) -> Timer:
         number = next(self._numbers)
-        self._active.add(number)
+        self._active[number] = first_ms
         heappush(self._due, (first_ms, number, interval_ms, function))
         self.next_ms = self._due[0][0]
         return Timer(partial(self._cancel, number))
@@ -64,13 +67,48 @@ class Timers:
             time_ms, number, interval_ms, function = heappop(self._due)
             if number in self._active:
                 following = time_ms + ((now_ms - time_ms) // interval_ms + 1) * interval_ms
+                self._active[number] = following
                 heappush(self._due, (following, number, interval_ms, function))
                 self.next_ms = self._due[0][0]
                 self.call(function, now_ms)
         self.next_ms = self._due[0][0] if self._due else TIME_MAX
 
     def _cancel(self, number: int) -> None:
-        self._active.discard(number)
+        self._active.pop(number, None)
         if len(self._due) > 2 * len(self._active):  # so that a cancellation takes constant time on average
             self._due = [entry for entry in self._due if entry[1] in self._active]
             heapify(self._due)
+
+
+class WallTimers(Timers):
+    """The wall-clock timers of a task. The timers of constructors keep their due times across restarts.
+
+    A due time is saved under its interval, because a new version can change the names and the order of steps.
+    """
+
+    def __init__(self, due_ms: Mapping[int, int]) -> None:
+        """`due_ms` is the result of the method `due_ms` at the task's last commit."""
+        super().__init__()
+        self._restored_ms = due_ms
+        self._saved_intervals: dict[int, int] = {}
+        """The interval of each timer whose due time is saved, by number."""
+
+    def add(self, first_ms: int, interval_ms: int, function: TimerCallback) -> Timer:
+        # A due time that a fast clock has saved must not delay the timer.
+        first_ms = min(first_ms, self._restored_ms.get(interval_ms, TIME_MAX))
+        return super().add(first_ms, interval_ms, function)
+
+    def after_constructors(self) -> None:
+        """Choose the timers to save. Timers that are added later are neither restored nor saved."""
+        self._restored_ms = {}
+        intervals = {number: interval_ms for _, number, interval_ms, _ in self._due}
+        longest = nlargest(_SAVED_INTERVALS_MAX, set(intervals.values()))
+        self._saved_intervals = {number: ms for number, ms in intervals.items() if ms in longest}
+
+    def due_ms(self) -> dict[int, int]:
+        """Return the due times to commit, by interval."""
+        return {
+            interval_ms: self._active[number]
+            for number, interval_ms in self._saved_intervals.items()
+            if number in self._active
+        }

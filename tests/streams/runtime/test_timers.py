@@ -1,0 +1,144 @@
+"""A wall-clock timer is called once in each interval, however often its task starts again."""
+
+import asyncio
+from collections.abc import Callable
+from datetime import timedelta
+from functools import partial
+from itertools import product
+from random import Random
+from typing import Any
+
+import pytest
+
+from ottla.sim.streams.process import ProcessFault
+from ottla.streams import App, Context, Topic
+from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
+
+pytestmark = pytest.mark.integration
+
+PULSES, CALLS = Topic("pulses", key=str, value=int), Topic("calls", key=str, value=int)
+INTERRUPTIONS = ("retry", "deploy", "RESTART", "KILL", "REPLACE", "failed call")
+DELAY_MAX_S = 5
+"""For how long one interruption can delay a call."""
+
+
+class Ticker:
+    """Forwards the time of each call, with the partition and the interval as its key."""
+
+    def __init__(self, intervals_s: list[int], context: Context[str, int]) -> None:
+        self.context = context
+        for interval_s in intervals_s:
+            context.every(timedelta(seconds=interval_s), partial(self.tick, interval_s))
+
+    def process(self, key: str, pulse: int) -> None:
+        pass
+
+    def tick(self, interval_s: int) -> None:
+        self.context.forward(f"{self.context.partition}/{interval_s}", self.context.timestamp)
+
+
+def raise_next(errors: list[type[Exception]], number: int) -> int:
+    if errors:
+        raise errors.pop()
+    return number
+
+
+def ticking(
+    intervals_s: list[int],
+    *steps: Callable[[int], int],
+    last_step: Callable[[int], int] = abs,
+    **settings: Any,
+) -> App:
+    app = App("ward", bootstrap_servers=SERVERS, **settings)
+    pulses = app.stream(PULSES)
+    for step in steps:
+        pulses = pulses.map_values(step)
+    pulses.process(partial(Ticker, intervals_s), key=str, value=int).map_values(last_step).to(CALLS)
+    return app
+
+
+@pytest.mark.parametrize(
+    "seed", [*range(4), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(4, 24))]
+)
+def test_each_interval_has_one_call_despite_retries_restarts_and_deploys(seed: int) -> None:
+    random = Random(seed)
+    interruptions = INTERRUPTIONS[seed : seed + 1] or random.sample(INTERRUPTIONS, 3)
+    intervals_s = random.sample(range(7, 12), random.randint(1, 2))
+    partitions = random.randint(1, 2)
+    record_errors: list[type[Exception]] = []
+    call_errors: list[type[Exception]] = []
+
+    def next_version() -> App:
+        """Further steps change the generated name of the processor."""
+        steps = [partial(raise_next, record_errors)] * random.randint(1, 3)
+        return ticking(
+            random.sample(intervals_s, len(intervals_s)),
+            *steps,
+            last_step=partial(raise_next, call_errors),
+            transaction_timeout_ms=2_000,
+        )
+
+    async def interrupt(node: SimulatedNode, interruption: str) -> None:
+        if interruption == "deploy":
+            await node.processes[-1].stop()
+            await node.start(next_version())
+            return
+        error = random.choice([TimeoutError, ConnectionRefusedError])
+        if interruption == "failed call":
+            call_errors[:] = [error]
+        elif interruption == "retry":
+            record_errors.append(error)
+            await node.producer.send(PULSES, 70, key="ana", partition=random.randrange(partitions))
+        else:
+            await node.processes[-1].inject(ProcessFault[interruption], random.random())
+        await asyncio.sleep(random.uniform(3, 4))
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, CALLS.name, partitions=partitions)
+        began_s = node.world.wall_s()
+        await node.start(next_version())
+        while (elapsed_s := node.world.wall_s() - began_s) < 27:
+            await interrupt(node, random.choice(interruptions))
+        await node.processes[-1].stop()
+        calls = await node.read(CALLS)
+        for partition, interval_s in product(range(partitions), intervals_s):
+            times_s = [ms / 1000 - began_s for key, ms in calls if key == f"{partition}/{interval_s}"]
+            assert len(times_s) >= (elapsed_s - DELAY_MAX_S) // interval_s
+            for number, time_s in enumerate(times_s, 1):
+                assert 0 <= time_s - number * interval_s <= DELAY_MAX_S
+
+    with_a_node(check, seed=seed)
+
+
+def test_a_restart_does_not_repeat_a_call_without_results() -> None:
+    calls: list[int] = []
+    app = App("ward", bootstrap_servers=SERVERS)
+    app.stream(PULSES).process(partial(Ticker, [8])).foreach(lambda _, ms: calls.append(ms))
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        process = await node.start(app)
+        await asyncio.sleep(7)
+        await process.inject(ProcessFault.RESTART, 0)
+        await node.settle()
+        assert len(calls) == 1
+
+    with_a_node(check)
+
+
+def test_the_calls_of_a_timer_do_not_hide_a_stalled_record() -> None:
+    def look_up(_: int) -> int:
+        raise ConnectionRefusedError
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, partitions=2)
+        await node.producer.send(PULSES, 70, key="ana", partition=0)
+        process = await node.start(ticking([1], look_up, stall_timeout_ms=5_000))
+        await node.settle()
+        for _ in range(4):
+            await node.settle()
+            assert process.runner.health.status == "stalled"
+        keys = [key for key, _ in await node.read(CALLS)]
+        assert keys.count("0/1") <= 1, "an alarm that counts calls would report every monitor"
+
+    with_a_node(check)
