@@ -15,7 +15,8 @@ with needs_extra("streams"):
     from ottla.sim.streams.deployment import Deployment
     from ottla.sim.world import SimWorld
     from ottla.streams.app import App
-    from ottla.streams.dsl import GlobalTable, Table, check_is_table
+    from ottla.streams.dsl import GlobalTable, Table
+    from ottla.streams.processor_api.stores import Entries, ProcessorStore
     from ottla.streams.queries.replicas import Replica
     from ottla.streams.queries.views import StoreView
     from ottla.streams.state.window_definitions import milliseconds
@@ -61,16 +62,19 @@ class SimulatedTestDriver(Driver):
         self._run(self._deployment.run_timers)
 
     def query(
-        self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None
+        self,
+        table: Table[Key, Value] | GlobalTable[Key, Value] | ProcessorStore[Entries[Key, Value]],
+        *,
+        as_of_ms: int | None = None,
     ) -> StoreView[Key, Value]:
-        check_is_table(table)
+        store = self._store_name(table)
 
         def find_replicas() -> list[Replica]:
             self._process()
             self._run(self._deployment.wait_until_stable)
-            return [self._deployment.replica(table.store)]
+            return [self._deployment.replica(store)]
 
-        return _SimulatedView(find_replicas, self._topology, table.store, as_of_ms)
+        return _SimulatedView(find_replicas, self._topology, store, as_of_ms)
 
     def close(self) -> None:
         """Process the remaining records, and end the simulation."""

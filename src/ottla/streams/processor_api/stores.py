@@ -1,7 +1,7 @@
 """The stores of the processors that users write. A processor uses most of them as a dictionary."""
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterator, MutableMapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, MutableMapping
 from copy import deepcopy
 from datetime import timedelta
 from functools import partial
@@ -23,6 +23,8 @@ from ottla.streams.topology.types import Type
 K = TypeVar("K")
 V = TypeVar("V")
 Opened = TypeVar("Opened", covariant=True)
+ReadKey = TypeVar("ReadKey", covariant=True)
+ReadValue = TypeVar("ReadValue", covariant=True)
 
 
 class StoreContext(Protocol):
@@ -30,6 +32,12 @@ class StoreContext(Protocol):
 
     timestamp: int
     caches: defaultdict[object, WriteBackCache]
+
+
+class Entries(Protocol[ReadKey, ReadValue]):
+    """An opened store of any kind. Type checkers infer the keys and values of a query from it."""
+
+    def items(self) -> Iterable[tuple[ReadKey, ReadValue]]: ...
 
 
 class ProcessorStore(Generic[Opened]):

@@ -150,6 +150,8 @@ class StoreView(Mapping[K, V]):
     def _get(self, part: ReadableStore[K, V], key: K) -> Timestamped[V] | None:
         if isinstance(part, WindowStore | SessionStore):
             check_has_window(key)
+        if isinstance(part, WindowStore) and part.keeps_duplicates:
+            raise ValueError("A window of this store can have several values. Use `windows` to read them.")
         return part.get(key) if self._as_of_ms is None else _with_history(part).get(key, self._as_of_ms)
 
     def _entries(

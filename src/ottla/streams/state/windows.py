@@ -41,7 +41,7 @@ class WindowStore(SegmentedStore, Generic[K, V]):
         self._value = value
         self._size_ms = size_ms
         self.formats = key, value
-        self._keeps_duplicates = keeps_duplicates
+        self.keeps_duplicates = keeps_duplicates
         self._number = 0
         if keeps_duplicates:
             keys = (key_bytes for key_bytes, _ in self.segments.range(0, TIME_MAX))
@@ -60,7 +60,7 @@ class WindowStore(SegmentedStore, Generic[K, V]):
 
         A store that retains duplicates keeps the earlier values too.
         """
-        if self._keeps_duplicates:
+        if self.keeps_duplicates:
             self._number = (self._number + 1) & 0x7FFFFFFF
         key_bytes = (self._key.serialize(key) or b"") + _SUFFIX.pack(start_ms, self._number)
         value_bytes = None if value is None else self._value.serialize(value)
@@ -87,7 +87,7 @@ class WindowStore(SegmentedStore, Generic[K, V]):
         start_ms, self._number = _SUFFIX.unpack_from(key, len(key) - _SUFFIX.size)
         if value is not None:
             self.segments.put(start_ms, key, TIMESTAMP.pack(timestamp) + value)
-        elif not self._keeps_duplicates:
+        elif not self.keeps_duplicates:
             self.segments.put(start_ms, key, None)
 
     def fetch(self, key: K, from_ms: int, to_ms: int) -> Iterator[tuple[int, Timestamped[V]]]:

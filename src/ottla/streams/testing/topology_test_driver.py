@@ -17,6 +17,7 @@ from ottla.client.topic import Key, Topic, Value
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
 from ottla.streams.dsl import GlobalTable, Table, check_is_table
+from ottla.streams.processor_api.stores import Entries, ProcessorStore
 from ottla.streams.processors.idling import CaughtUp
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.queries.views import StoreView
@@ -99,9 +100,20 @@ class Driver(ABC):
 
     @abstractmethod
     def query(
-        self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None
+        self,
+        table: Table[Key, Value] | GlobalTable[Key, Value] | ProcessorStore[Entries[Key, Value]],
+        *,
+        as_of_ms: int | None = None,
     ) -> StoreView[Key, Value]:
-        """Return the state of a table. Querying an earlier time requires a table with a `history`."""
+        """Return the state of a table, or of a processor's store. An earlier time requires a `history`."""
+
+    def _store_name(self, table: Table[Any, Any] | GlobalTable[Any, Any] | ProcessorStore[Any]) -> str:
+        if not isinstance(table, ProcessorStore):
+            check_is_table(table)
+            return table.store
+        if table.name not in self._topology.stores:
+            raise ValueError(f"The application has no store {table.name!r}. Pass the store to `process`.")
+        return table.name
 
     @abstractmethod
     def _write(self, record: Output) -> None:
@@ -231,11 +243,14 @@ class TopologyTestDriver(Driver):
             thread.submit(copy_context().run, self._loop.run_until_complete, finish_calls(task)).result()
 
     def query(
-        self, table: Table[Key, Value] | GlobalTable[Key, Value], *, as_of_ms: int | None = None
+        self,
+        table: Table[Key, Value] | GlobalTable[Key, Value] | ProcessorStore[Entries[Key, Value]],
+        *,
+        as_of_ms: int | None = None,
     ) -> StoreView[Key, Value]:
-        check_is_table(table)
-        replicas = [Replica.of_task(task, table.store) for task in self._tasks if table.store in task.stores]
-        return StoreView(lambda: replicas, self._topology, table.store, as_of_ms)
+        store = self._store_name(table)
+        replicas = [Replica.of_task(task, store) for task in self._tasks if store in task.stores]
+        return StoreView(lambda: replicas, self._topology, store, as_of_ms)
 
     def _append(self, output: Output) -> RawRecord:
         log = self.written[output.topic]
