@@ -5,6 +5,7 @@ from collections import Counter
 from collections.abc import Iterable
 from random import Random
 from typing import Final
+from unittest.mock import patch
 
 from ottla.backup.mirror.hand_over import HandOver
 from ottla.backup.mirror.stores import keys_of
@@ -48,6 +49,11 @@ class RecoveryRun:
         self._remains: Remains
 
     def run(self) -> Outcome:
+        # The backup's object names and nonces are random, and they reach the disks of the standbys.
+        with patch("os.urandom", Random(f"urandom {self._seed}").randbytes):
+            return self._run()
+
+    def _run(self) -> Outcome:
         site = Site(self._seed, tier={}, is_encrypted=self._is_encrypted)
         site.run(self._found(site))
         for is_last in (False, True):
