@@ -29,7 +29,7 @@ RECIPES = {
 GEVENT, UWSGI, CELERY = (
     block.text for block in blocks(ROOT / "docs/clients/recipes.md") if block.language == "shell"
 )
-RETRIES, BATCHES, STORED_OFFSETS, SUPERVISOR = (
+RETRIES, ERROR_CLASSES, BATCHES, STORED_OFFSETS, SUPERVISOR = (
     block.text for block in blocks(ROOT / "docs/clients/error-handling.md")
 )
 AROUND_RETRIES = """
@@ -50,6 +50,27 @@ async def admit(record):
 async def main():
     async with consumer:
         {}
+asyncio.run(main())
+"""
+AROUND_ERROR_CLASSES = """
+import asyncio, sys
+import httpx2 as httpx
+from ottla.client import Consumer, Producer
+
+class UnknownTariff(Exception): ...
+responses = [httpx.Response(200, json=7), httpx.Response(500, html="<html>"), httpx.Response(404)]
+http = httpx.AsyncClient(base_url="http://ward", transport=httpx.MockTransport(lambda _: responses.pop()))
+consumer = Consumer("admissions", bootstrap_servers=sys.argv[1], group_id="b")
+producer = Producer(bootstrap_servers=sys.argv[1], transactional_id="b")
+
+def price(value, days):
+    print(days)
+    consumer.stop()
+    return value
+
+async def main():
+    async with consumer, producer:
+{}
 asyncio.run(main())
 """
 AROUND_BATCHES = """
@@ -216,6 +237,11 @@ def test_each_request_gets_its_own_reply(kafka: Kafka) -> None:
 def test_a_record_is_handled_after_an_outage(kafka: Kafka) -> None:
     kafka.produce("admissions", b"ana")
     assert output_of(AROUND_RETRIES.format(RETRIES), kafka.bootstrap) == "b'ana'\n"
+
+
+def test_a_bill_waits_for_its_admission_and_outlasts_an_error_page(kafka: Kafka) -> None:
+    kafka.produce("admissions", b"ana")
+    assert output_of(AROUND_ERROR_CLASSES.format(indent(ERROR_CLASSES, " " * 8)), kafka.bootstrap) == "7\n"
 
 
 def test_a_batch_reaches_the_database_in_one_call(kafka: Kafka) -> None:

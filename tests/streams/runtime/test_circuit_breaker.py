@@ -16,11 +16,11 @@ SECOND = timedelta(seconds=1)
 
 @pytest.mark.parametrize(
     ("error", "results"),
-    [(ValueError, []), (ConnectionRefusedError, [("ana", 2)]), (KeyError, [("ana", 2)])],
+    [(ValueError(), []), (ConnectionRefusedError(), [("ana", 2)]), (ValueError("fatal"), [("ana", 2)])],
     ids=["is skipped at once", "waits in an outage", "is retried if it would end the application"],
 )
-def test_the_next_record_of_a_skipped_key(error: type[Exception], results: object) -> None:
-    errors: list[type[Exception]] = [ValueError, ValueError, error]
+def test_the_next_record_of_a_skipped_key(error: Exception, results: object) -> None:
+    errors = [ValueError(), ValueError(), error]
 
     def step(pulse: int) -> int:
         if errors:
@@ -32,7 +32,7 @@ def test_the_next_record_of_a_skipped_key(error: type[Exception], results: objec
             "ward",
             bootstrap_servers=SERVERS,
             retry_delays_ms=[100],
-            error_handler=lambda failure: "fail" if isinstance(failure.error, KeyError) else "continue",
+            error_handler=lambda failure: "fail" if failure.error.args else "continue",
         )
         app.stream(PULSES).map_values(step).to(OUT)
         await node.send(PULSES, ana=1)

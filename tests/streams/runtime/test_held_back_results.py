@@ -224,7 +224,7 @@ def test_each_held_back_result_has_its_own_attempts(is_async: bool) -> None:
     def service(pulse: int) -> int:
         calls[pulse] += 1
         if pulse < 0 or calls[pulse] < 3:
-            raise KeyError
+            raise RuntimeError
         return pulse
 
     app = new_app(retry_delays_ms=[100, 100], **DEAD_LETTERS)

@@ -33,7 +33,12 @@ async def main() -> None:
                 )
 
         with consumer.stop_on_signals():
-            await consumer.process_in_transactions(bill, producer, dead_letter_topic="billing-dead-letters")
+            await consumer.process_in_transactions(
+                bill,
+                producer,
+                permanent_errors=[KeyError],  # a ward without a price
+                dead_letter_topic="billing-dead-letters",
+            )
 
 
 if __name__ == "__main__":

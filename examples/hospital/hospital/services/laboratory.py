@@ -106,7 +106,10 @@ async def main() -> None:
         results = consumer_of(hl7_results)
         supervisor = Supervisor()
         supervisor.add(admissions, lambda: admissions.process(order, dead_letter_topic=DEAD_LETTERS))
-        supervisor.add(results, lambda: results.process(publish, dead_letter_topic=DEAD_LETTERS))
+        supervisor.add(
+            results,
+            lambda: results.process(publish, permanent_errors=[ValueError], dead_letter_topic=DEAD_LETTERS),
+        )
         await supervisor.run()
 
 

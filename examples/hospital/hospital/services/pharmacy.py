@@ -51,7 +51,10 @@ async def main(name: str) -> None:
 
         with consumer.stop_on_signals():
             await consumer.process(
-                dispense, retry_delays_ms=(100, 200, 400), dead_letter_topic="pharmacy-dead-letters"
+                dispense,
+                retry_delays_ms=(100, 200, 400),
+                permanent_errors=[NotInStock],
+                dead_letter_topic="pharmacy-dead-letters",
             )
 
 

@@ -37,7 +37,7 @@ from ottla.client.consuming.user_code import call_in_loop, check_handler
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.backlog import Backlog, PendingRecord
 from ottla.client.core.batch_sizes import BatchSizes
-from ottla.client.core.circuit_breaker import CircuitBreaker
+from ottla.client.core.circuit_breaker import CircuitBreaker, circuit_of
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import (
     NOT_FAILED,
@@ -171,7 +171,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._longest_call_s = 0.0
         """The duration of the longest call in the current transaction, without its wait for the brokers."""
         self._now_s = asyncio.get_running_loop().time
-        self._breaker = CircuitBreaker(self._now_s)
+        self._breaker = CircuitBreaker(self._now_s, _log.warning)
         self._renewed: set[TopicPartition] = set()
         """The partitions of the last renewal of offsets."""
         self._renewal_due_s = 0.0
@@ -366,12 +366,13 @@ class TransactionalProcessor(Generic[Key, Value]):
         """
         partition = partition_of(record)
         previous = self._history_of(record)
+        circuit = circuit_of(record.topic, record.key, error)
         decision = decide(
             self._policy,
             error,
             previous,
             has_letters=self._dead_letters is not None,
-            is_permanent=self._breaker.is_open(record.topic, record.key),
+            is_permanent=self._breaker.is_open(circuit),
         )
         self._failures[partition] = record.offset, decision
         self._state.fail(partition, record, error, decision)
@@ -383,7 +384,8 @@ class TransactionalProcessor(Generic[Key, Value]):
         if self._dead_letters is None:
             raise _RecordFailed(1, error)
         await self._transact_dead_letter(partial(self._transact, [record]), error, decision)
-        self._breaker.open(record.topic, record.key)
+        if self._policy.has_used_up_retries(error, decision):
+            self._breaker.open(circuit)
         return False
 
     async def _transact_dead_letter(

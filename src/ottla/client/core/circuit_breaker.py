@@ -1,46 +1,70 @@
-"""A circuit breaker for each key, for readers in which other keys wait while a record is retried."""
+"""A circuit breaker for the retries of consumers in which other keys wait while a record is retried."""
 
 from collections import OrderedDict
 from collections.abc import Callable
 from hashlib import blake2b
-from typing import Final
+from math import inf
+from typing import Final, NamedTuple
 
 OPEN_S: Final = 3_600
-KEYS_MAX: Final = 10_000
+CIRCUITS_MAX: Final = 10_000
+_DATA_ERRORS: Final = (ValueError, TypeError, AttributeError, LookupError)
 _DIGEST_BYTES: Final = 16
 
 
-class CircuitBreaker:
-    """The keys that had a dead letter in the last hour. Their records get no retries.
+class Circuit(NamedTuple):
+    """The failures that lose their retries together."""
 
-    So a device that keeps sending invalid records delays the other keys only once. A success does not close
-    the breaker, because such a device can send valid records in between. Null keys have no breaker.
+    topic: str
+    error_class: type[Exception]
+    key_digest: bytes | None
+    """None for the whole topic. A digest bounds the memory for long keys."""
+
+
+def circuit_of(topic: str, key: bytes | None, error: Exception) -> Circuit | None:
+    """Return the circuit of a failure: its topic's for an error of data, or else its key's, if it has a key.
+
+    Many devices can send the same invalid data. But a timeout that opened the circuit of a whole topic would
+    turn each short failure of a dependency into a flood of dead letters.
+    """
+    if isinstance(error, _DATA_ERRORS):
+        return Circuit(topic, type(error), None)
+    if key is None:
+        return None
+    return Circuit(topic, type(error), blake2b(key, digest_size=_DIGEST_BYTES).digest())
+
+
+class CircuitBreaker:
+    """The circuits in which a record has used up its retries in the last hour. Their failures get no retries.
+
+    A success does not close a circuit, because a faulty device can send valid records in between.
     """
 
-    def __init__(self, now_s: Callable[[], float]) -> None:
+    def __init__(self, now_s: Callable[[], float], warn: Callable[[str], None]) -> None:
+        """`warn` gets one line for each circuit that opens."""
         self._now_s = now_s
-        self._closes_s = OrderedDict[tuple[str, bytes], float]()
-        """By topic and digest of the key, the earliest first. Digests bound the memory for long keys."""
+        self._warn = warn
+        self._closes_s = OrderedDict[Circuit, float]()
+        """When each circuit closes, the earliest first."""
 
-    def is_open(self, topic: str, key: bytes | None) -> bool:
-        closes_s = None if key is None else self._closes_s.get(_entry(topic, key))
-        return closes_s is not None and self._now_s() < closes_s
+    def is_open(self, circuit: Circuit | None) -> bool:
+        return circuit is not None and self._now_s() < self._closes_s.get(circuit, -inf)
 
-    def open(self, topic: str, key: bytes | None) -> None:
-        """Note a dead letter. Beyond `KEYS_MAX`, the key with the oldest letter gets its retries back."""
-        if key is None:
+    def open(self, circuit: Circuit | None) -> None:
+        """Open a circuit for an hour, unless it is open. Beyond `CIRCUITS_MAX`, the oldest closes."""
+        if circuit is None or self.is_open(circuit):
             return
-        entry = _entry(topic, key)
-        self._closes_s[entry] = self._now_s() + OPEN_S
-        self._closes_s.move_to_end(entry)
-        if len(self._closes_s) > KEYS_MAX:
+        self._closes_s[circuit] = self._now_s() + OPEN_S
+        self._closes_s.move_to_end(circuit)
+        if len(self._closes_s) > CIRCUITS_MAX:
             self._closes_s.popitem(last=False)
+        scope = "for all keys" if circuit.key_digest is None else "for the key of the failed record"
+        self._warn(
+            f"The circuit breaker of {circuit.topic} is open {scope}: "
+            f"{circuit.error_class.__name__} gets no retries for an hour."
+        )
 
-    def close(self, topic: str, key: bytes | None) -> None:
-        """Give a key its retries back."""
-        if key is not None:
-            self._closes_s.pop(_entry(topic, key), None)
-
-
-def _entry(topic: str, key: bytes) -> tuple[str, bytes]:
-    return topic, blake2b(key, digest_size=_DIGEST_BYTES).digest()
+    def close(self, circuit: Circuit | None) -> None:
+        """Give the failures of a circuit their retries back."""
+        if circuit is not None:
+            self._closes_s.pop(circuit, None)

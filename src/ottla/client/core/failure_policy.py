@@ -110,6 +110,10 @@ class FailurePolicy:
             return Decision(Action.GIVE_UP, 0, previous.attempts + 1)
         return Decision(Action.RETRY, self._retry_delays_ms[previous.attempts], previous.attempts + 1)
 
+    def has_used_up_retries(self, error: Exception, decision: Decision) -> bool:
+        """Return whether a record was given up because all its retries, at least one, have failed."""
+        return 0 < len(self._retry_delays_ms) < decision.attempts and not isinstance(error, self._permanent)
+
 
 def _are_error_classes(classes: Sequence[object]) -> bool:
     return all(isinstance(class_, type) and issubclass(class_, Exception) for class_ in classes)

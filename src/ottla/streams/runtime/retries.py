@@ -9,7 +9,7 @@ A failure has one of four results:
 
 1. An outage: the task backs off, and the work uses up no attempt.
 2. Another error, with attempts left: the task backs off for the next retry delay. Work has only one attempt
-   while the `CircuitBreaker` of its key is open.
+   while the `CircuitBreaker` is open for its error.
 3. No attempt is left: the work is skipped in the same transaction, or the application fails.
 4. As 3, but the call was overdue or an operator has ended it, so its transaction may have timed out. The skip
    is deferred: the task starts again, and `given_up` then makes it skip the work without a call.
@@ -25,7 +25,7 @@ from typing import Final, NamedTuple, TypeVar
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.batch_sizes import BatchSizes
-from ottla.client.core.circuit_breaker import CircuitBreaker
+from ottla.client.core.circuit_breaker import Circuit, CircuitBreaker, circuit_of
 from ottla.client.core.failure_policy import (
     NOT_FAILED,
     Action,
@@ -83,7 +83,7 @@ class Retries:
         self, topology: Topology, policy: FailurePolicy, now_s: Callable[[], float], *, can_skip: bool
     ) -> None:
         self._topology = topology
-        self._breaker = CircuitBreaker(now_s)
+        self._breaker = CircuitBreaker(now_s, _log.warning)
         self._policy = policy
         self._can_skip = can_skip
         self.requests = Requests()
@@ -109,7 +109,7 @@ class Retries:
         previous = self._decisions.get(identity_of(work), NOT_FAILED)
         is_given_up = error is self.given_up(work)
         is_permanent = is_given_up or is_replay(work) or failure.kind != "processing" or is_fatal(error)
-        keeps_failing = self._breaker.is_open(*key_of(work, self._topology))
+        keeps_failing = self._breaker.is_open(self._circuit_of(failure))
         decision = self._policy.decide(error, previous, is_permanent=is_permanent or keeps_failing)
         if decision.action is not Action.GIVE_UP or not self._can_skip:
             return _NextStep(decision)
@@ -127,12 +127,15 @@ class Retries:
             self._given_up.setdefault(identity_of(work), error)  # a later result may need more attempts
         return is_given_up
 
-    def set_breaker(self, work: Work, *, is_skipped: bool) -> None:
-        """Open the breaker of skipped work. Otherwise close it: retries come before an application fails."""
-        if is_skipped:
-            self._breaker.open(*key_of(work, self._topology))
-        else:
-            self._breaker.close(*key_of(work, self._topology))
+    def set_breaker(self, failure: Failure, *, is_skipped: bool) -> None:
+        """Open the circuit of work that is skipped after all its retries."""
+        if not is_skipped:  # retries come before an application fails
+            self._breaker.close(self._circuit_of(failure))
+        elif self._policy.has_used_up_retries(failure.error, self.decide(failure)):
+            self._breaker.open(self._circuit_of(failure))
+
+    def _circuit_of(self, failure: Failure) -> Circuit | None:
+        return circuit_of(*key_of(failure.work, self._topology), failure.error)
 
     def count_attempt(
         self, task_id: str, failure: Failure, discarded: int, now_s: float, *, has_progressed: bool

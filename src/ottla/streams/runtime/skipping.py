@@ -82,7 +82,6 @@ class Skipper:
         if failure.error is self._fatal_error or not self.give_up(failure):
             return False
         if isinstance(failure.error, SkippedByOperator):
-            self._retries.set_breaker(failure.work, is_skipped=True)
             return True
         try:
             response = self._handler(failure)
@@ -94,7 +93,7 @@ class Skipper:
             self._fatal_error = error
             raise
         self._fatal_error = failure.error if response == "fail" else None
-        self._retries.set_breaker(failure.work, is_skipped=response == "continue")
+        self._retries.set_breaker(failure, is_skipped=response == "continue")
         return response == "continue"
 
     def report(

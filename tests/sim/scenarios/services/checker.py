@@ -129,8 +129,10 @@ class Checker:
                 raise Violation(Invariant.FAILURE_POLICY, text)
 
     def _was_breaker_open(self, number: int) -> bool:
+        """No temporary defect raises an error of data, so only the breaker of a key is an excuse."""
         earlier = self.letters[: self.letters.index(number)]
-        return self._kind.has_circuit_breaker and key_of(number) in map(key_of, earlier)
+        alike = [other for other in earlier if self._error_classes[other] == self._error_classes[number]]
+        return self._kind.has_circuit_breaker and key_of(number) in map(key_of, alike)
 
     def check_repeats(self, restarts: Counter[int]) -> None:
         """Check how often each record was handled. `restarts` has the orderly restarts while it was open."""

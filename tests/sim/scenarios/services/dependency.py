@@ -116,7 +116,7 @@ class Dependency:
             case Defect.HANGS:
                 await self._hang(number)
             case Defect.FAILS_TWICE if attempt <= 2:
-                raise ValueError
+                raise HttpError(HTTPStatus.INTERNAL_SERVER_ERROR)
             case Defect.HANGS_ONCE | Defect.IGNORES_CANCELLATION if attempt == 1:
                 await self._hang(number)
 

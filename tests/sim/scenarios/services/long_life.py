@@ -1,4 +1,4 @@
-"""Simulation of one reader that meets a key that keeps failing, and weeks without records."""
+"""Simulation of one reader that meets keys that keep failing, and weeks without records."""
 
 import asyncio
 from typing import Final
@@ -25,7 +25,7 @@ class LongLifeRun(ServiceRun):
         episodes = [self._deploy_after_quiet_week, self._fail_over_to_spare]
         # These kinds have no circuit breaker, and retry each record while its partition waits.
         if not (issubclass(self._kind.reader, Storing | OrderedSinkTask) or self._kind.buffer_s):
-            episodes.append(self._fail_one_key)
+            episodes.append(self._fail_keys)
         await self._handle_all_keys()
         for episode in self._random.sample(episodes, len(episodes)):
             self._plan = episode.__name__.strip("_").replace("_", " ")
@@ -39,12 +39,13 @@ class LongLifeRun(ServiceRun):
         await self._write(self._next_numbers())
         await self._check_results()
 
-    async def _fail_one_key(self) -> None:
-        key = self._random.randrange(KEY_COUNT)
+    async def _fail_keys(self) -> None:
+        """Without a breaker, a valid record of a failing key waits for the retries, so only one key fails."""
+        keys = self._random.sample(range(KEY_COUNT), KEY_COUNT if self._kind.has_circuit_breaker else 1)
         defects = self._dependency.defects
         for _ in range(_FAULT_S):
             numbers = self._next_numbers()
-            defects[numbers[key]] = Defect.INVALID
+            defects[numbers[self._random.choice(keys)]] = Defect.INVALID
             await self._write(numbers)
             await asyncio.sleep(1)
             oldest = min(set(self._checker.open_records) - defects.keys(), default=numbers.stop)
