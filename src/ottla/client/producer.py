@@ -1,6 +1,7 @@
 """The producer: writes records to topics."""
 
 import asyncio
+import sys
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager, suppress
@@ -106,17 +107,17 @@ class Producer(TransactionMethods):
     async def close(self, *, timeout_ms: int | None = None) -> None:
         """Write the enqueued records, and disconnect. Raises ApiError if a record could not be written.
 
-        An open transaction is aborted, and an interrupted commit is completed.
+        An open transaction is aborted, and an interrupted commit is completed. While the caller handles a
+        cancellation, as in a `finally` block, lost records are logged, because an error would replace it.
 
         Args:
             timeout_ms: How long to wait for the brokers. The records that are not written by then fail.
                 Default: until each record is written or exceeds `delivery_timeout_ms`.
         """
         check_ranges(timeout_ms=timeout_ms)
-        await self._close(timeout_ms)
-        self._deliveries.raise_failure()
+        await self._close(timeout_ms, is_cancelled=isinstance(sys.exception(), asyncio.CancelledError))
 
-    async def _close(self, timeout_ms: int | None) -> None:
+    async def _close(self, timeout_ms: int | None, *, is_cancelled: bool) -> None:
         try:
             async with closing(self._sender.close, self._telemetry.close, self._cluster.close):
                 with suppress(TimeoutError):
@@ -128,18 +129,17 @@ class Producer(TransactionMethods):
         except asyncio.CancelledError:
             self._deliveries.log_failure()
             raise
+        if is_cancelled:
+            self._deliveries.log_failure()
+        else:
+            self._deliveries.raise_failure()
 
     async def __aenter__(self) -> Self:
         await self.start()
         return self
 
     async def __aexit__(self, *error: object) -> None:
-        """Close the producer. After a cancellation, log lost records, because an error would replace it."""
-        if asyncio.CancelledError in error:
-            await self._close(timeout_ms=None)
-            self._deliveries.log_failure()
-        else:
-            await self.close()
+        await self._close(timeout_ms=None, is_cancelled=asyncio.CancelledError in error)
 
     @overload
     async def send(

@@ -35,6 +35,24 @@ def test_a_cancellation_is_kept_and_the_loss_is_logged(
     assert "HIV" not in caplog.text
 
 
+def test_close_in_a_finally_block_keeps_the_cancellation(caplog: pytest.LogCaptureFixture) -> None:
+    async def serve(node: SimulatedNode) -> None:
+        try:
+            await node.producer.enqueue("results", "second")
+            await asyncio.Future()
+        finally:
+            await node.producer.close(timeout_ms=1_000)
+
+    async def check(node: SimulatedNode) -> None:
+        await node.producer.send("results", "first")
+        node.world.machines["node"].kill()
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(serve(node), 2)
+
+    with_a_node(check)
+    assert caplog.text.count("records were lost") == 1
+
+
 @pytest.mark.parametrize("error", [None, ValueError, SystemExit, KeyboardInterrupt])
 def test_other_exits_raise_the_loss(error: type[BaseException] | None) -> None:
     async def leave() -> None:

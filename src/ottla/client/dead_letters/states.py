@@ -220,7 +220,7 @@ async def write_states(cluster: Cluster, topic: str, records: Iterable[StateReco
     except EarlierRecordFailed as error:  # callers need the class of the cause, such as AuthorizationFailed
         raise ApiError(error.code, error.message) from error
     finally:
-        with suppress(KafkaError):  # a cancelled call neither waits for its records, nor reports their loss
+        with suppress(KafkaError):  # a failed call neither waits for its records, nor raises their loss
             await producer.close(timeout_ms=0)
 
 

@@ -88,9 +88,10 @@ class Deliveries:
             raise failure
 
     def log_failure(self) -> None:
-        """Log the remembered error, for a cancelled caller that can't raise it."""
+        """Log the remembered error once, for a cancelled caller that can't raise it."""
         if self._failure is not None:
             _log.error("A producer was cancelled, and records were lost. %s", self._failure)
+            self._failure = None
 
 
 def settle(future: "asyncio.Future[RecordMetadata]", result: RecordMetadata | ApiError) -> None:
