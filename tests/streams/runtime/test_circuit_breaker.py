@@ -1,5 +1,6 @@
 """A key that keeps failing uses its retries only once."""
 
+import asyncio
 from datetime import timedelta
 from typing import Any
 
@@ -58,5 +59,31 @@ def test_the_final_results_of_all_windows_of_a_key_share_a_breaker(
             await node.producer.send(PULSES, 0, key="ana", timestamp_ms=5_000 * number)
         await node.start(app)
         assert len(await node.read(Topic("failed"))) == 9
+
+    with_a_node(check)
+
+
+def test_a_call_that_is_overdue_in_all_attempts_opens_the_breaker_of_its_key() -> None:
+    calls = []
+
+    async def hang(pulse: int) -> int:
+        calls.append(pulse)
+        return await asyncio.Future[int]()
+
+    async def check(node: SimulatedNode) -> None:
+        app = App(
+            "ward",
+            bootstrap_servers=SERVERS,
+            retry_delays_ms=[100],
+            handler_timeout_ms=200,
+            dead_letter_topic="failed",
+        )
+        app.stream(PULSES).map_values_async(hang).to(OUT)
+        await node.create(PULSES.name)
+        await node.start(app)
+        for pulse, key in enumerate(["ana", "ana", "ben"]):
+            await node.producer.send(PULSES, pulse, key=key)
+            await node.settle()
+        assert calls == [0, 0, 1, 2, 2]
 
     with_a_node(check)
