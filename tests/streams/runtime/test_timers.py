@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from ottla.client import Producer
 from ottla.sim.streams.process import ProcessFault
 from ottla.streams import App, Context, Topic
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
@@ -140,5 +141,44 @@ def test_the_calls_of_a_timer_do_not_hide_a_stalled_record() -> None:
             assert process.runner.health.status == "stalled"
         keys = [key for key, _ in await node.read(CALLS)]
         assert keys.count("0/1") <= 1, "an alarm that counts calls would report every monitor"
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize("guarantee", ["exactly_once_v2", "at_least_once"])
+def test_a_crash_loop_commits_no_calls_ahead_of_the_waiting_records(guarantee: str) -> None:
+    """Otherwise the calls add up, and an alarm that counts them reports every monitor."""
+    app = ticking(
+        [1],
+        lambda pulse: 60 // pulse,
+        retry_delays_ms=[100],
+        commit_interval_ms=1,
+        processing_guarantee=guarantee,
+    )
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name, CALLS.name, partitions=2)
+        await (await node.start(app)).stop()
+        stopped_ms = 1000 * node.world.wall_s()
+        await node.producer.send(PULSES, 0, key="ana", partition=0)
+        for _ in range(3):
+            with pytest.raises(ZeroDivisionError):
+                await node.start(app)
+            node.processes.clear()
+        assert max(ms for key, ms in await node.read(CALLS) if key == "0/1") <= stopped_ms
+
+    with_a_node(check)
+
+
+def test_an_open_transaction_in_the_input_does_not_hold_the_timer_of_a_new_task() -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        async with (
+            Producer(bootstrap_servers=SERVERS, transactional_id="ana") as writer,
+            writer.transaction(),
+        ):
+            await writer.send(PULSES, 70, key="ana")
+            await (await node.start(ticking([1]))).stop()
+            assert await node.read(CALLS)
 
     with_a_node(check)

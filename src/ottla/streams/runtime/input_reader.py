@@ -40,6 +40,14 @@ class InputReader:
                         moved.append(task)
         return moved
 
+    def unfetched(self, task: StreamTask, inputs: Iterable[TopicPartition]) -> list[TopicPartition]:
+        """Return those inputs of a task that have no queued records, and are not known to be at their end."""
+        return [
+            partition
+            for partition in inputs
+            if not task.lanes[partition].count and self._consumer.current_lag(partition) != 0
+        ]
+
     def after_batch(self, task: StreamTask) -> None:
         """Fetch for the lanes that have room again."""
         for partition, lanes in task.lanes.items():

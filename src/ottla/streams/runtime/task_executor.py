@@ -200,6 +200,8 @@ class TaskExecutor:
         self._partitioners.check(records)
         moved = self._reader.distribute(records, self._feeders)
         self._changed_tasks |= {task: None for task in moved if not task.pipeline.is_halted}
+        for feeder in self._turns:
+            feeder.unfetched_inputs = self._reader.unfetched(feeder.task, feeder.unfetched_inputs)
         await self._table_ends.after_poll(feeders)
         return self._has_work()
 
@@ -235,7 +237,10 @@ class TaskExecutor:
     @property
     def is_idle(self) -> bool:
         """Whether all results are committed, no records wait, and no timer is due."""
-        has_due_timer = any(task.clock.idle_timers.next_ms <= self._now_ms() for task in self._feeders)
+        has_due_timer = any(
+            min(task.clock.idle_timers.next_ms, task.clock.wall_timers.next_ms) <= self._now_ms()
+            for task in self._feeders
+        )
         return not (self._is_in_transaction or self._has_work() or has_due_timer or self._retries.held)
 
     def _has_work(self) -> bool:
@@ -247,7 +252,7 @@ class TaskExecutor:
 
     def _next_timer_ms(self) -> int:
         """Return how long to wait for the next timer, or a large value if there is no timer."""
-        tasks = (feeder.task for feeder in self._free_feeders())
+        tasks = (feeder.task for feeder in self._free_feeders() if not feeder.unfetched_inputs)
         next_ms = min((task.clock.wall_timers.next_ms for task in tasks), default=TIME_MAX)
         return max(0, next_ms - self._now_ms())
 
@@ -479,7 +484,9 @@ class TaskExecutor:
                 task.memo.passed |= failed & map(position_of, records)
             self._metrics.measure("process", self._now_s() - began_s, len(records))
         feeder.drop_warnings.log_if_due(began_s)
-        has_changed_times = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
+        has_changed_times = False
+        if not feeder.unfetched_inputs:
+            has_changed_times = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
         await finish_calls(task, self._supervision)
         await self._evict(task, task.cache.bytes_max)
         if not (self._collect_results(task, records) or has_changed_times or was_halted):

@@ -42,6 +42,11 @@ class TaskFeeder:
         self._records_max = 1 if task.pipeline.concurrency else _BATCH_RECORDS_MAX
         self._batch: Sequence[RawRecord] = ()
         """The records whose calls have not ended yet."""
+        self.unfetched_inputs = task.inputs()
+        """The inputs before their first fetch. The executor removes them, and only then calls timers.
+
+        Otherwise a task that keeps failing could commit one more call of an overdue timer at each start.
+        """
         self.has_backlog = False
         """Whether the last batch ended before it had processed all ready records."""
         self.held_s = 0.0
