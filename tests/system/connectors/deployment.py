@@ -71,11 +71,11 @@ class Deployment:
 
 
 @contextmanager
-def deployed(directory: Path, **worker_keys: str) -> Iterator[Deployment]:
+def deployed(directory: Path, *broker_settings: str, **worker_keys: str) -> Iterator[Deployment]:
     """Start a broker and a distributed worker. In `worker_keys`, underscores stand for dots."""
     keys = distributed("workers") | _WORKER | {k.replace("_", "."): v for k, v in worker_keys.items()}
     with (
-        ottla_node(directory / "broker", overrides=_BROKER) as node,
+        ottla_node(directory / "broker", overrides=(*_BROKER, *broker_settings)) as node,
         closing(Proxies()) as proxies,
         closing(LoopThread()) as loop,
         WorkerProcess(directory, node.bootstrap, keys) as worker,

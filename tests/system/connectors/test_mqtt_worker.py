@@ -8,6 +8,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from paho.mqtt.packettypes import PacketTypes
+from paho.mqtt.properties import Properties
 
 from tests.docs.page import blocks
 from tests.support.paths import ROOT
@@ -43,6 +45,12 @@ def put_source(deployment: Deployment, server: Mosquitto, topic: str, **keys: An
     deployment.worker.expect(lambda: server.log.count(f" 1 {own['mqtt_topics']}") >= expected)
 
 
+def put_example(deployment: Deployment, server: Mosquitto, text: str) -> None:
+    lines = text.replace("tcp://localhost:1883", server.uri).splitlines()
+    keys = dict(line.split("=", 1) for line in lines)
+    deployment.worker.put(keys.pop("name"), keys.pop("connector.class"), **keys)
+
+
 def first_appearances(deployment: Deployment, topic: str) -> list[bytes]:
     return list(dict.fromkeys(record.value or b"" for record in deployment.kafka.read(topic)))
 
@@ -74,15 +82,61 @@ def test_the_examples_of_the_page_take_a_pulse_to_kafka_and_back(
     deployment: Deployment, server: Mosquitto
 ) -> None:
     for text in PAGE[:2]:
-        lines = text.replace("tcp://localhost:1883", server.uri).splitlines()
-        keys = dict(line.split("=", 1) for line in lines)
-        deployment.worker.put(keys.pop("name"), keys.pop("connector.class"), **keys)
+        put_example(deployment, server, text)
     deployment.worker.expect(lambda: "ward/+/+" in server.log)
     with Device(server.port) as device:
         device.subscribe("display/#")
         device.publish("ward/7/pulse", [b"72"])
         assert device.receive(1) == [("display/7", b"72")]
     assert [(each.key, each.value) for each in deployment.kafka.read("vitals.pulse")] == [(b"7", b"72")]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("exactly_once", ["disabled", "enabled"])
+def test_one_device_does_not_stop_the_first_example(tmp_path: Path, exactly_once: str) -> None:
+    unreadable = Properties(PacketTypes.PUBLISH)  # type: ignore[no-untyped-call]
+    unreadable.UserProperty = ("unit", "\ufeffbpm")
+    with (
+        deployed(
+            tmp_path, "auto.create.topics.enable=false", exactly_once_source_support=exactly_once
+        ) as own,
+        Mosquitto(tmp_path, PAGE[2], *_SAVES_AT_ONCE) as server,
+        Device(server.port) as device,
+    ):
+        topic = own.kafka.topic()
+        put_example(own, server, PAGE[0].replace("vitals.", ""))
+        own.worker.expect(lambda: "ward/+/+" in server.log)
+        device.publish("ward/8/new", [b"1"])
+        device.publish(f"ward/7/{topic}", [b"72"], properties=unreadable)
+        assert own.kafka.read("dlq.monitors", 1, 60_000)[0].value == b"1"
+        own.worker.expect(lambda: first_appearances(own, topic), equals=[b"72"])
+        for outage in ("system", "worker"):
+            own.interrupt(outage, server)
+            device.publish(f"ward/7/{topic}", [outage.encode()])
+        own.worker.expect(lambda: first_appearances(own, topic), equals=[b"72", b"system", b"worker"])
+        own.worker.expect(lambda: own.worker.trace("monitors"), equals="")
+
+
+def test_a_device_that_subscribes_again_gets_no_old_command(
+    deployment: Deployment, server: Mosquitto
+) -> None:
+    topic = deployment.kafka.topic()
+    put_example(deployment, server, PAGE[3].replace("topics=commands", f"topics={topic}"))
+    for command in (b"measure", b"stop"):
+        with Device(server.port) as device:
+            device.subscribe("command/7")
+            deployment.kafka.produce(topic, command, key=b"7")
+            assert device.receive(1) == [("command/7", command)]
+
+
+def test_mosquitto_keeps_messages_with_qos_0_for_an_absent_subscriber(server: Mosquitto) -> None:
+    with Device(server.port, session="source") as subscriber:
+        subscriber.subscribe("ward/#")
+    with Device(server.port) as device:
+        device.publish("ward/7", [b"0"], qos=0)
+        device.publish("ward/7", [b"1"])
+    with Device(server.port, session="source") as subscriber:
+        assert subscriber.receive(1) == [("ward/7", b"0")]
 
 
 def test_a_message_of_5_mb_affects_only_itself(deployment: Deployment, server: Mosquitto) -> None:

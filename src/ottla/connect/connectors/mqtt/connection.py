@@ -1,6 +1,7 @@
 """One connection to an MQTT server: a `paho-mqtt` client that runs on the event loop of the task."""
 
 import asyncio
+import logging
 import socket
 import ssl
 from collections.abc import Callable
@@ -15,7 +16,10 @@ from paho.mqtt.reasoncodes import ReasonCode
 from ottla.connect import ConnectError, Retry
 from ottla.connect.api.errors import explain
 from ottla.connect.connectors.mqtt.config import MqttConfig, Server
+from ottla.connect.connectors.mqtt.properties import without_unreadable_properties
 
+_log = logging.getLogger(__name__)
+_QOS_BITS: Final = 0b110
 _PACKETS_PER_READ: Final = 500
 _RECEIVE_MAXIMUM: Final = 1_000
 """How many unacknowledged messages an MQTT 5 server may send."""
@@ -40,12 +44,37 @@ class TooLarge(Closed):
 
 
 class _Client(Client):
+    _logged_properties: frozenset[str] = frozenset()
+
     def ping(self) -> None:
         """Send a keep-alive.
 
         Paho's `loop_misc` is not used: it would close the connection while reading is paused.
         """
         self._send_pingreq()
+
+    def _handle_publish(self) -> MQTTErrorCode:
+        """Handle PUBLISH. The server would keep repeating a message that the library refuses."""
+        try:
+            return super()._handle_publish()
+        except Exception:  # the class depends on the property, and on the library's version
+            if self.protocol != MQTTv5:
+                raise
+            self._remove_unreadable_properties()
+            return super()._handle_publish()
+
+    def _remove_unreadable_properties(self) -> None:
+        packet, names = without_unreadable_properties(
+            bytes(self._in_packet["packet"]), has_packet_id=bool(self._in_packet["command"] & _QOS_BITS)
+        )
+        self._in_packet["packet"] = bytearray(packet)
+        for name in sorted(names - self._logged_properties):
+            _log.warning(
+                "An MQTT message has a %s that can't be parsed, and is delivered without that property. "
+                "This is logged once per connection.",
+                name,
+            )
+        self._logged_properties |= names
 
     def _handle_pubrec(self) -> MQTTErrorCode:
         """Handle PUBREC, whose error codes the library treats as success."""
