@@ -22,9 +22,17 @@ class BlockingTask:
     Example:
         ```python
         class Sensors(Source):
+            port: int
+            topic: str
+
             def run(self) -> None:
-                with subscribe(lambda text: self.blocking.send(SourceRecord(topic="sensors", value=text))):
-                    self.blocking.wait_for_stop()
+                with subscribe(self.port, self.on_message) as subscription:
+                    while not self.blocking.wait_for_stop(timeout_ms=1000):
+                        if not subscription.is_connected:
+                            raise Retry("The sensors are not connected.")
+
+            def on_message(self, text: str) -> None:
+                self.blocking.send(SourceRecord(topic=self.topic, value=text))
         ```
     """
 

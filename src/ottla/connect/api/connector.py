@@ -118,7 +118,8 @@ class Source(Connector):
         """Pass records to `self.task.send` or `enqueue` until cancelled. Replaces `poll`.
 
         A plain `run` uses `self.blocking`, and returns when `self.blocking.wait_for_stop` does. After Retry,
-        the source is reopened, and `run` is called again.
+        the source is reopened, and `run` is called again. If `run` returns before the task stops, the task
+        shows a warning, and does not call `run` again.
         """
         raise NotImplementedError
 

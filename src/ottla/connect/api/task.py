@@ -26,13 +26,23 @@ class ConnectorTask(Protocol):
 
 
 class SourceTask(ConnectorTask, Protocol):
-    """The interface through which a source writes records and reads its offsets.
+    r"""The interface through which a source writes records and reads its offsets.
 
     Example:
         ```python
-        async for message in subscription:
-            await self.task.send(SourceRecord(topic="alarms", value=message.body))
-            await message.acknowledge()
+        class Analyser(Source):
+            host: str
+            port: int
+            topic: str
+
+            async def run(self) -> None:
+                with suppress(OSError):
+                    reader, writer = await asyncio.open_connection(self.host, self.port)
+                    with closing(writer):
+                        while (line := await reader.readline()).endswith(b"\n"):  # not half a line
+                            text = line.decode(errors="backslashreplace").strip()
+                            await self.task.send(SourceRecord(topic=self.topic, value=text))
+                raise Retry("The analyser is not connected.")
         ```
     """
 

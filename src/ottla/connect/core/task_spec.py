@@ -50,8 +50,12 @@ class TaskProgress:
     """The number of records that a sink has not processed yet, or None if unknown."""
     last_error: str | None = None
     """The last non-fatal error, without record content."""
-    warning: str | None = None
-    """A problem that lasts until an operator acts, although the task runs."""
+    connector_warning: str | None = None
+    """The problem that the connector has reported with `warn`."""
+    thread_warning: str | None = None
+    """The last error that has ended a thread since the connector was opened."""
+    has_run_returned: bool = False
+    """Whether a source's `run` has returned although the task was not stopping."""
     activity: str | None = None
     """The progress of long work, such as a snapshot."""
     step: str | None = None
@@ -66,6 +70,12 @@ class TaskProgress:
     """The last error of the waiting record that the status names, without record content."""
     topics: set[str] = field(default_factory=set)
     """The topics that the task has read or written."""
+
+    @property
+    def warning(self) -> str | None:
+        """The problems that last until an operator acts, although the task runs."""
+        returned = "The source's run has returned." if self.has_run_returned else None
+        return " ".join(filter(None, (returned, self.thread_warning, self.connector_warning))) or None
 
     def set_waiting_records(self, records: tuple[WaitingRecord, ...]) -> None:
         """Keep the times of known records. Otherwise rounding would change the status again and again."""

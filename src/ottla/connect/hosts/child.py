@@ -24,6 +24,7 @@ from ottla.connect.core.task_spec import TaskSpec
 from ottla.connect.hosts.host import Job, Report, Supervision, run_task
 from ottla.connect.hosts.log_lines import log_to_stdout
 from ottla.connect.hosts.pipe import Pipe
+from ottla.connect.hosts.uncaught_errors import report_uncaught_errors
 from ottla.connect.tasks.secrets import scrubber
 from ottla.host.system_calls import peak_memory_bytes
 
@@ -70,7 +71,7 @@ async def _serve(end: socket.socket, order: Order) -> None:
     worker = _Worker(await Pipe.open(end), order.config)
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, worker.stop.set)
     listening = asyncio.create_task(worker.listen())
-    supervision = Supervision(worker, worker.report, worker.stop)
+    supervision = Supervision(worker, worker.report, worker.stop, on_start=report_uncaught_errors)
     try:
         worker.scrub = scrubber(order.properties, order.config)
         log_to_stdout(order.log_context, worker.scrub)
@@ -104,9 +105,14 @@ class _Worker:
 
     def report(self, report: Report) -> None:
         """Send a report. Exit if the worker is frozen, because its group then starts this task elsewhere."""
-        texts = report.progress.last_error, report.progress.warning, report.progress.waiting_reason
-        error, warning, reason = (text and self.scrub(text) for text in texts)
-        progress = replace(report.progress, last_error=error, warning=warning, waiting_reason=reason)
+        progress = report.progress
+        progress = replace(
+            progress,
+            last_error=progress.last_error and self.scrub(progress.last_error),
+            connector_warning=progress.connector_warning and self.scrub(progress.connector_warning),
+            thread_warning=progress.thread_warning and self.scrub(progress.thread_warning),
+            waiting_reason=progress.waiting_reason and self.scrub(progress.waiting_reason),
+        )
         self.pipe.send("report", report._replace(progress=progress))
         self._unseen += report.progress.is_started
         if self._unseen > self._unseen_max:

@@ -39,6 +39,8 @@ class Supervision(NamedTuple):
     offsets: OffsetStorage
     on_report: Callable[[Report], None]
     stop: asyncio.Event
+    on_start: Callable[[TaskProgress], None] = lambda _: None
+    """Called with the progress that the task will update, before the connector is opened."""
 
 
 class Host(Protocol):
@@ -78,6 +80,7 @@ class InlineHost:
 async def run_task(config: WorkerConfig, spec: TaskSpec, supervision: Supervision) -> None:
     """Run a task and report its progress. Raises the error that has ended it."""
     runner = create_runner(spec, config, supervision.offsets)
+    supervision.on_start(runner.progress)
 
     def report() -> None:
         progress = runner.progress

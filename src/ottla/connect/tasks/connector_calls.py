@@ -58,6 +58,7 @@ class ConnectorCalls:
             self.is_open = False
             with suppress(Retry, CallFailed):  # a broken connection may refuse to close
                 await self.attempt("close", connector.close)
+        self.steps.progress.thread_warning = None  # the new connection has new threads
         try:
             await self.attempt("open", connector.open)
         except CallFailed as error:

@@ -125,7 +125,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
         self.progress.duplicates += 1
 
     def warn(self, text: str | None) -> None:
-        self.progress.warning = text
+        self.progress.connector_warning = text
 
     def report(self, activity: str | None) -> None:
         self.progress.activity = activity
@@ -218,7 +218,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
     async def _run(self) -> None:
         """Call the source's `run`, and call it again after Retry.
 
-        If `run` returns, the source has no more records.
+        A `run` that returns is not called again, because an import would repeat its records.
         """
         run: Callable[[], MaybeAsync[None]] = self._source_calls.run
         loop = asyncio.get_running_loop()
@@ -243,6 +243,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
                     if self._source_calls.needs_reopening:
                         await self._steps.of_connector("the source's open", self._reopen)
                 else:
+                    self.progress.has_run_returned = not self._ended.is_set()
                     return
 
     async def _report_backlog(self) -> None:

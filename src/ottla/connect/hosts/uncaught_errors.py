@@ -1,0 +1,38 @@
+"""Reports the errors of callbacks. Python itself would print their messages, which can quote records."""
+
+import asyncio
+import logging
+import threading
+from functools import partial
+from typing import Any
+
+from ottla.client.serdes.invalid_data import describe_error
+from ottla.connect.api.errors import ConnectError, TaskStopped, explain
+from ottla.connect.core.task_spec import TaskProgress
+
+_log = logging.getLogger("ottla.connect")
+
+
+def report_uncaught_errors(progress: TaskProgress) -> None:
+    """Log the uncaught errors of this process, and show a thread's error as a warning of the task."""
+    threading.excepthook = partial(_on_thread_error, progress)
+    asyncio.get_running_loop().set_exception_handler(_on_loop_error)
+
+
+def _on_thread_error(progress: TaskProgress, arguments: threading.ExceptHookArgs) -> None:
+    error = arguments.exc_value
+    if error is None or isinstance(error, SystemExit | TaskStopped):
+        return
+    reason = f" {error}" if isinstance(error, ConnectError) else ""
+    warning = f"A thread of the connector has failed: {describe_error(error)}.{reason}"
+    progress.thread_warning = warning
+    _log.warning("%s", warning)
+
+
+def _on_loop_error(_loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+    """Only log the error, because the loop continues: a server still accepts its next connection."""
+    error = context.get("exception")
+    if error is None:
+        _log.warning("%s", context["message"])
+    elif not isinstance(error, TaskStopped | asyncio.CancelledError):
+        _log.warning("A callback in the event loop has failed: %s", explain(error))
