@@ -38,18 +38,42 @@ _PARTITIONS: Final = """
     WHERE c.relispartition AND c.relkind = 'r'
         AND EXISTS (SELECT FROM pg_publication WHERE pubname = %s AND NOT pubviaroot)
 """
+_IN_SCHEMA: Final = "relnamespace IN (SELECT pnnspid FROM pg_publication_namespace WHERE pnpubid = p.oid)"
+"""Whether the publication `p` has the schema of a table. Needs PostgreSQL 15."""
 _PUBLISHED: Final = """
+    WITH p AS (SELECT * FROM pg_publication WHERE pubname = %s),
+    member AS (
+        SELECT c.oid FROM p, pg_class c
+        WHERE relkind IN ('r', 'p') AND relpersistence = 'p' AND c.oid >= 16384
+            AND (puballtables OR $in_schema)
+        UNION SELECT prrelid FROM p JOIN pg_publication_rel ON prpubid = p.oid
+    ),
+    descendant AS (
+        SELECT c.oid FROM pg_class c, pg_partition_ancestors(c.oid)
+        WHERE relispartition AND relid <> c.oid AND relid IN (TABLE member)
+    )
     SELECT c.oid, nspname, relname, relreplident::text, relkind = 'p',
-        to_jsonb(t) -> 'attnames', to_jsonb(t) ->> 'rowfilter',
+        (
+            SELECT array_agg(attname::text ORDER BY attnum) FROM pg_attribute
+            WHERE attrelid = c.oid AND to_jsonb(r) -> 'prattrs' @> to_jsonb(attnum)
+        ),
+        CASE WHEN to_jsonb(r) ->> 'prqual' IS NOT NULL THEN r.oid END,
         relreplident = 'f' OR EXISTS (
             SELECT FROM pg_index
             WHERE indrelid = c.oid AND indimmediate
                 AND (indisreplident OR indisprimary AND relreplident = 'd')
         )
-    FROM pg_publication_tables t JOIN pg_namespace n ON nspname = schemaname
-        JOIN pg_class c ON (relnamespace, relname) = (n.oid, tablename)
-    WHERE pubname = %s ORDER BY c.oid
+    FROM p CROSS JOIN pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+        LEFT JOIN pg_publication_rel r ON (prpubid, prrelid) = (p.oid, c.oid) AND NOT $in_schema
+    WHERE CASE
+        WHEN pubviaroot THEN c.oid IN (TABLE member EXCEPT TABLE descendant)
+        WHEN puballtables THEN relkind <> 'p' AND c.oid IN (TABLE member)
+        ELSE relkind <> 'p' AND c.oid IN (TABLE member UNION TABLE descendant)
+    END
+    ORDER BY c.oid
 """
+"""The tables of `pg_publication_tables`. That view would wait for the lock of each table."""
+_ROW_FILTER: Final = "SELECT pg_get_expr(prqual, prrelid) FROM pg_publication_rel WHERE oid = %s"
 
 
 class _Table(NamedTuple):
@@ -70,12 +94,22 @@ class Published(NamedTuple):
     identity: str
     is_partitioned: bool
     columns: list[str] | None
-    row_filter: str | None
+    filter_oid: int | None
+    """Its row in `pg_publication_rel`, if that has a row filter."""
     has_identity: bool
 
 
 async def published_tables(session: Session, config: CaptureConfig) -> list[Published]:
-    return [Published(*row) for row in await session.query(_PUBLISHED, config.publication_name)]
+    query = _PUBLISHED.replace("$in_schema", _IN_SCHEMA if session.version >= 15 else "false")
+    return [Published(*row) for row in await session.query(query, config.publication_name)]
+
+
+async def row_filter(session: Session, table: Published) -> str:
+    """Return the condition that the published rows of a table meet. May wait for the table's lock."""
+    if table.filter_oid is None:
+        return "true"
+    ((condition,),) = await session.query(_ROW_FILTER, table.filter_oid)
+    return str(condition)
 
 
 async def ensure_publication(session: Session, config: CaptureConfig, *, has_offset: bool) -> None:

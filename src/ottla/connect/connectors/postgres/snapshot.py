@@ -22,7 +22,7 @@ from ottla.connect.connectors.postgres.pgoutput import (
     printable,
 )
 from ottla.connect.connectors.postgres.progress import CaptureProgress, KeyPart
-from ottla.connect.connectors.postgres.publication import Published, published_tables
+from ottla.connect.connectors.postgres.publication import Published, published_tables, row_filter
 from ottla.connect.connectors.postgres.row_lookup import lookup_query
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 from ottla.connect.connectors.postgres.tables import Table
@@ -240,7 +240,7 @@ class Snapshot:
         ]
         relation = Relation(oid, published.schema, published.name, published.identity, columns)
         table = await catalog.table(self._session, relation, inventory.decode(self.progress.inventory))
-        conditions = [published.row_filter or "true"]
+        conditions = [await row_filter(self._session, published)]
         orders = {column[0]: column[5] for column in found}
         last_key = self.progress.last_key
         key = [(orders[columns[at].name], columns[at].name, at) for at in table.identity]
