@@ -115,6 +115,8 @@ class SourceWriter:
         """The id of each topic, and its number of partitions."""
         self._sender_topics = SenderTopics(cluster_of(parts.producer), parts.steps)
         self._is_closed = False
+        self._awaits_first_record = parts.halts_at_refusal
+        """A refused record is the first of the next task. Records that pass it would repeat at each start."""
         self._producer.buffer.deliveries.on_outcome = self._on_outcome
 
     # --- for the source --------------------------------------------------------------------------
@@ -338,6 +340,10 @@ class SourceWriter:
                 await self._handle_refused()
             else:
                 batch.tickets.append((batch.count - 1, outgoing))
+            if self._awaits_first_record and not outgoing.is_offered:
+                self._awaits_first_record = False
+                await self._producer.flush()
+                await self._handle_refused()
             if outgoing.error is None and not outgoing.is_receipt:
                 self.progress.topics.add(encoded[0])
         await self._handle_refused()
