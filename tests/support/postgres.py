@@ -18,6 +18,8 @@ from tests.support.waiting import wait_until
 USER: Final = "ottla"
 PASSWORD: Final = "s3cret-of-the-database"
 _ALWAYS: Final = ("listen_addresses=127.0.0.1", "unix_socket_directories=", "fsync=off")
+_NUMBERS: Final = count()
+"""Numbers the databases of all servers, because tests name topics after them."""
 _SETTINGS: Final = (
     "wal_level=logical",
     "max_prepared_transactions=2",
@@ -31,6 +33,11 @@ def programs() -> Path | None:
     """Return the folder with `initdb` and `postgres`. Debian does not put it into PATH."""
     found = shutil.which("initdb") or max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
     return Path(found).resolve().parent if found else None
+
+
+def newest_programs() -> Path:
+    """Return the folder of PostgreSQL 18, for tests with the mark `needs("postgres18")`."""
+    return Path(str(shutil.which("postgres18"))).resolve().parent
 
 
 def has_extension(name: str) -> bool:
@@ -85,8 +92,10 @@ class Database:
 class Postgres:
     """A server that requires a password. It keeps its data and its port when it is killed."""
 
-    def __init__(self, directory: Path, settings: Sequence[str] = _SETTINGS) -> None:
-        self.directory, self._settings, self._numbers = directory, (*_ALWAYS, *settings), count()
+    def __init__(self, directory: Path, settings: Sequence[str], folder: Path | None) -> None:
+        self._programs = folder or programs()
+        self.directory = directory
+        self._settings = (*_ALWAYS, *settings)
         (self.port,) = free_ports(1)
         self._process: subprocess.Popen[bytes] | None = None
         (directory / "password").write_text(PASSWORD)
@@ -111,7 +120,7 @@ class Postgres:
 
     def database(self) -> Database:
         """Create an empty database."""
-        name = f"test_{next(self._numbers)}"
+        name = f"test_{next(_NUMBERS)}"
         Database(self.port, "postgres").execute(f"create database {name}")
         return Database(self.port, name)
 
@@ -151,10 +160,47 @@ class Postgres:
             self._process.send_signal(signal.SIGQUIT)
             self._process.wait()
 
+    def configure(self, **settings: str) -> None:
+        database = Database(self.port, "postgres")
+        for name, value in settings.items():
+            database.execute(f"alter system set {name} = '{value}'")
+        database.execute("select pg_reload_conf()")
+
+    def take_disk_snapshot(self) -> Path:
+        """Return a copy of the data. Unlike a base backup, it has the replication slots."""
+        self.kill()
+        subprocess.run(["cp", "-a", "data", "snapshot"], cwd=self.directory, check=True)
+        self.start()
+        return self.directory / "snapshot"
+
+    def restart_with(self, data: Path) -> None:
+        self.kill()
+        shutil.rmtree(self.directory / "data")
+        data.rename(self.directory / "data")
+        self.start()
+
+    def follow(self, primary: "Postgres") -> None:
+        """Become a synchronous standby, which also synchronizes the failover slots."""
+        self.kill()
+        shutil.rmtree(self.directory / "data")
+        address = f"host=127.0.0.1 port={primary.port} user={USER} password={PASSWORD} dbname=postgres"
+        options = ["--write-recovery-conf", "--create-slot", "--slot=south", "--checkpoint=fast", "--no-sync"]
+        assert self._run("pg_basebackup", "-d", address, *options).wait() == 0, self.log
+        self.start()
+        self.configure(hot_standby_feedback="on", sync_replication_slots="on")
+        primary.configure(synchronized_standby_slots="south", synchronous_standby_names="walreceiver")
+
+    def fail_over_to(self, standby: "Postgres") -> None:
+        """Crash, promote the standby, and give it this server's port."""
+        self.kill()
+        Database(standby.port, "postgres").execute("select pg_promote()")
+        standby.stop()
+        self.restart_with(standby.directory / "data")
+
     def _run(self, program: str, *arguments: str) -> "subprocess.Popen[bytes]":
         user = "nobody" if os.geteuid() == 0 else None  # the server refuses to run as root
         with (self.directory / "log").open("ab") as log:
-            command = [f"{programs()}/{program}", "-D", "data", *arguments]
+            command = [f"{self._programs}/{program}", "-D", "data", *arguments]
             return subprocess.Popen(command, cwd=self.directory, stdout=log, stderr=log, user=user)
 
 
@@ -169,10 +215,10 @@ def frozen(pid: int) -> Iterator[None]:
 
 
 @contextmanager
-def postgres_server(settings: Sequence[str] = _SETTINGS) -> Iterator[Postgres]:
-    """Start a server. Its folder is not below pytest's, which the server's user could not enter."""
+def postgres_server(settings: Sequence[str] = _SETTINGS, *, folder: Path | None = None) -> Iterator[Postgres]:
+    """Start the server in `folder`. Its data is not below pytest's directory, which its user can't enter."""
     with tempfile.TemporaryDirectory(prefix="postgres-", dir="/tmp") as directory:
-        server = Postgres(Path(directory), settings)
+        server = Postgres(Path(directory), settings, folder)
         try:
             server.start()
             yield server

@@ -328,6 +328,29 @@ def test_the_slot_releases_an_offset_only_when_a_much_later_one_is_stored() -> N
     assert [retention.released_lsn(lsn, now_ms) for lsn, now_ms in stored] == [0, 0, 1, 1, 3]
 
 
+@pytest.mark.parametrize(("keeps_all", "released_lsn"), [(False, 7), (True, 0)])
+def test_near_the_wal_limit_the_slot_follows_at_once_unless_commits_would_wait_for_it(
+    keeps_all: bool, released_lsn: int
+) -> None:
+    retention = Retention(60)
+    retention.released_lsn(7, 0)
+    retention.is_near_limit = True
+    retention.keeps_all = keeps_all
+    assert retention.released_lsn(7, 1) == released_lsn
+
+
+def test_a_failover_slot_needs_version_17(database: Database) -> None:
+    slots = "select to_jsonb(s) -> 'failover' from pg_replication_slots s where database = current_database()"
+    with capture(database, slot_failover="true") as source:
+        if int(database.execute("show server_version_num")[0][0]) >= 170_000:
+            source.read()
+            assert database.execute(slots) == [(True,)]
+        else:
+            with pytest.raises(ConnectError, match="needs PostgreSQL 17"):
+                source.read()
+            assert database.execute(slots) == []
+
+
 def test_a_delete_that_kafka_has_lost_in_a_restore_is_read_again(database: Database) -> None:
     database.execute(BEDS)
     with streaming(database) as source:

@@ -134,7 +134,9 @@ def test_the_alert_has_the_fix(source: SourceDriver, database: Database, tmp_pat
     [rule] = [rule for rule in rules() if rule["alert"] == "OttlaConnectTaskWarning"]
     rule["labels"] = rule.pop("annotations")  # queries return only labels
     series = {"series": f'ottla_connect_task_warning{{warning="{source.warning}"}}', "values": "1x9"}
-    firing = 'count(ALERTS{alertstate="firing", description=~".*WAL grows.*pg_reload_conf.*"})'
+    firing = (
+        'count(ALERTS{alertstate="firing", description=~".*WAL grows.*destroys the slot.*pg_reload_conf.*"})'
+    )
     query = {"expr": firing, "eval_time": "9m", "exp_samples": [{"labels": "{}", "value": 1}]}
     test = {"interval": "1m", "input_series": [series], "promql_expr_test": [query]}
     (tmp_path / "rules.yml").write_text(yaml.safe_dump({"groups": [{"name": "ottla", "rules": [rule]}]}))

@@ -99,13 +99,14 @@ class Outbox:
         self._kafka = kafka
         self._random = random
         self._is_exactly_once = is_exactly_once
+        self._may_repeat = not is_exactly_once
         self._events: list[tuple[str, str]] = []
         """The topic and the key of each event."""
-        self._worker = {f"{client}{key}": login[key] for key in login for client in ("", "producer.")}
+        self.worker = {f"{client}{key}": login[key] for key in login for client in ("", "producer.")}
         self._storage: Storage = _StoredOffsets()
         if is_exactly_once:
             self._storage = committed = _CommittedOffsets(kafka)
-            self._worker |= exactly_once(committed.topic)
+            self.worker |= exactly_once(committed.topic)
         database.execute(_TABLES)
 
     def emit(self, key: str, *, size: int = 0, is_kept: bool = False, **columns: str) -> None:
@@ -144,12 +145,30 @@ class Outbox:
 
     async def run_to_end(self) -> None:
         """Run a task until it has written all changes."""
+        async with self.running():
+            pass
+
+    @asynccontextmanager
+    async def running(self) -> AsyncIterator[None]:
+        """Run a task during the block, and then until it has written all changes."""
         self._start()
+        yield
+        await self.catch_up()
+        self._runner.stop()
+        await self._task
+
+    async def catch_up(self) -> None:
         for _ in range(3):  # two snapshots, and then a transaction that waits for the markers of theirs
             ((end,),) = self.database.execute("select pg_logical_emit_message(true, '', '') - '0/0'")
             await self._until(partial(self._has_written, end))
-        self._runner.stop()
-        await self._task
+
+    @property
+    def warning(self) -> str | None:
+        return self._runner.progress.warning
+
+    async def delete_offsets(self) -> None:
+        self._may_repeat = True
+        await self._storage.store([SourceOffset({"server": self.keys["topic.prefix"]}, None)])
 
     @asynccontextmanager
     async def lost_in_restore(self) -> AsyncIterator[None]:
@@ -163,20 +182,23 @@ class Outbox:
         await self._storage.store(offsets[-1:])
         self.topic = topic
 
-    async def compare(self) -> None:
+    async def arrivals(self) -> list[int]:
         topics = {topic for topic, _ in self._events}
         records = [record for topic in topics for record in await read(self._kafka, topic)]
-        arrivals = [int(record.value or b"") for record in records]
+        return [int(record.value or b"") for record in records]
+
+    async def compare(self) -> None:
+        arrivals = await self.arrivals()
         first = list(dict.fromkeys(arrivals))
         must(sorted(first) == list(range(len(self._events))), "All events arrive", arrivals)
         for place in set(self._events):
             numbers = [number for number in first if self._events[number] == place]
             must(numbers == sorted(numbers), "The events of a key first arrive in order", numbers)
-        must(arrivals == first or not self._is_exactly_once, "No event repeats", arrivals)
+        must(arrivals == first or self._may_repeat, "No event repeats", arrivals)
 
     def _start(self, source: type[PostgresSource] = PostgresSource) -> None:
         keys = source.with_defaults(self.keys | {"status.update.interval.ms": "50"})
-        self._runner = runner("", source.configured(keys), keys, self._worker, self._storage)
+        self._runner = runner("", source.configured(keys), keys, self.worker, self._storage)
         self._task = asyncio.create_task(self._runner.run())
 
     def _has_written(self, lsn: int) -> bool:
@@ -186,7 +208,11 @@ class Outbox:
             return False
         offset_of = task.stored_offset if self._is_exactly_once else task.offset
         offset = offset_of({"server": self.keys["topic.prefix"]}) or {}
-        return int(offset.get("position", 0)) >= lsn and "snapshot_table" not in offset
+        position = int(offset.get("position", 0))
+        return lsn <= position and "snapshot_table" not in offset and position <= self._end_of_wal()
+
+    def _end_of_wal(self) -> int:
+        return int(self.database.execute("select pg_current_wal_lsn() - '0/0'")[0][0])
 
     async def _until(self, condition: Callable[[], object]) -> None:
         await until(lambda: self._task.done() or condition())

@@ -2,6 +2,7 @@
 
 Capture is interrupted at one of its stages, and then meets a limit until an operator lifts it. As in
 production, the broker needs a login, checks ACLs, creates no topics, and syncs before it acknowledges.
+Instead of a limit, capture may meet an incident of its database, whose way out may repeat events.
 """
 
 import asyncio
@@ -14,6 +15,7 @@ import pytest
 
 from ottla.client import Admin
 from ottla.client.admin import Acl, AclFilter, Operation, PatternType, PermissionType, ResourceType
+from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres import stream
 from ottla.connect.tasks import sender_topics
 from ottla.testing import Kafka
@@ -21,6 +23,7 @@ from tests.support.guarded import guarded_broker
 from tests.support.postgres import Database
 from tests.support.seeded import must
 from tests.support.waiting import wait_until_async
+from tests.system.connectors.copies.incidents import Incident, promotion, restored_database, small_wal_limit
 from tests.system.connectors.copies.outbox import Outbox
 from tests.system.connectors.test_postgres import drop_slots
 
@@ -185,6 +188,15 @@ CASES = [
 ]
 
 
+@asynccontextmanager
+async def new_outbox(
+    production: Production, database: Database, random: Random, delivery: str
+) -> AsyncIterator[Outbox]:
+    kafka, login = production
+    async with Admin(bootstrap_servers=kafka.bootstrap) as admin, asyncio.timeout(120):
+        yield Outbox(database, kafka, admin, login, random=random, is_exactly_once=delivery == "exactly_once")
+
+
 async def judge(outbox: Outbox, stage: Stage, limit: Limit) -> None:
     await stage(outbox)
     outbox.emit_some()
@@ -203,11 +215,52 @@ def test_each_event_arrives_in_order(
     production: Production, database: Database, stage: Stage, limit: Limit, delivery: str
 ) -> None:
     async def run() -> None:
-        kafka, login = production
         random = Random(f"{stage.__name__} {limit.__name__} {delivery}")
-        async with Admin(bootstrap_servers=kafka.bootstrap) as admin, asyncio.timeout(120):
-            is_exactly_once = delivery == "exactly_once"
-            outbox = Outbox(database, kafka, admin, login, random=random, is_exactly_once=is_exactly_once)
+        async with new_outbox(production, database, random, delivery) as outbox:
             await judge(outbox, stage, limit)
+
+    asyncio.run(run())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("delivery", ["at_least_once", "exactly_once"])
+@pytest.mark.parametrize(
+    "incident",
+    [pytest.param(promotion, marks=pytest.mark.needs("postgres18")), restored_database, small_wal_limit],
+)
+@pytest.mark.parametrize("stage", STAGES)
+def test_each_event_survives_an_incident_of_the_database(
+    production: Production, monkeypatch: pytest.MonkeyPatch, stage: Stage, incident: Incident, delivery: str
+) -> None:
+    async def run() -> None:
+        random = Random(f"{stage.__name__} {incident.__name__} {delivery}")
+        async with new_outbox(production, server.database(), random, delivery) as outbox:
+            await stage(outbox)
+            outbox.emit_some()
+            outbox.worker["offset.flush.interval.ms"] = "50"
+            await course(outbox, random)
+            await outbox.run_to_end()
+            await outbox.compare()
+
+    monkeypatch.setattr(capturing, "_REVIEW_INTERVAL_MS", 100)
+    monkeypatch.setattr(capturing, "_REVIEW_INTERVAL_MS_MAX", 100)
+    with incident() as (server, course):
+        asyncio.run(run())
+
+
+def test_restarts_at_a_refused_event_repeat_no_event_of_another_topic(
+    production: Production, database: Database
+) -> None:
+    async def run() -> None:
+        async with new_outbox(production, database, Random(0), "at_least_once") as outbox:
+            await outbox.run_to_end()
+            await outbox.admin.create_topic(outbox.topic, 1, configs={"max.message.bytes": "5000"})
+            outbox.emit("ana", size=6_000)
+            outbox.topic += "-other"
+            await outbox.admin.create_topic(outbox.topic, 1)
+            outbox.emit("luis")
+            for _ in range(3):
+                await outbox.run_until_failure()
+            assert await outbox.arrivals() == []
 
     asyncio.run(run())

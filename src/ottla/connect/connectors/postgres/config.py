@@ -98,6 +98,8 @@ class CaptureConfig(Configurable):
     """The server's logical decoding output plugin. Only `pgoutput` is supported."""
     slot_name: str = setting(default="debezium", check=_check_slot)
     """The replication slot, which is created at the first start. Each connector needs its own."""
+    slot_failover: bool = False
+    """Whether standbys may synchronize the slot, so that it survives a failover. Needs PostgreSQL 17."""
     publication_name: str = setting(default="dbz_publication", check=not_empty)
     """The publication, which decides for which tables the server sends changes."""
     publication_autocreate_mode: Literal["all_tables", "filtered", "disabled"] | None = None
@@ -172,6 +174,7 @@ class CaptureConfig(Configurable):
     """How far the slot stays behind the stored offset.
 
     If Kafka is restored from a backup that is at most this old, the connector reads the lost changes again.
+    The slot follows at once while it uses a quarter of `max_slot_wal_keep_size` or more.
     """
     max_batch_size: int = setting(default=2048, type="INT", at_least=1, importance="LOW")
     """The maximum number of replication messages per batch."""

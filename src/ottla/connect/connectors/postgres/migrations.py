@@ -152,11 +152,16 @@ def _of_new_column(number: int, old: TableState, table: TableState, *, is_rewrit
 
 
 def _is_same(old: Storage | None, part: Storage) -> bool:
-    return old is not None and old.attached == part.attached
+    return old is not None and _xids(old.attached) == _xids(part.attached)
 
 
 def _has_other_publication(old: TableState, table: TableState) -> bool:
     before = old.publication
     if before.owner != table.publication.owner:  # that explains the new version
         before = before._replace(version=table.publication.version, owner=table.publication.owner)
-    return before != table.publication or not set(old.entries) <= set(table.entries)
+    return before != table.publication or not _xids(*old.entries) <= _xids(*table.entries)
+
+
+def _xids(*entries: Entry | None) -> set[int]:
+    """Identify entries without their commands, which differ on a standby."""
+    return {entry.xid for entry in entries if entry}

@@ -15,6 +15,18 @@ _SLOT: Final = """
     FROM pg_replication_slots s WHERE slot_name = %s
 """
 _END: Final = "SELECT (CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() END)::text"
+_IS_NEAR_LIMIT: Final = """
+    SELECT 1 FROM pg_replication_slots, pg_size_bytes(current_setting('max_slot_wal_keep_size', true)) bytes
+    WHERE slot_name = %s AND bytes >= 0 AND bytes / 4 <=
+        CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END
+        - restart_lsn
+"""
+RESTORED: Final = (
+    "The log of PostgreSQL has ended before the offset, as after a restore of the database. To go on, stop "
+    "the connector, keep the slot, and delete the offsets. The events that the slot has retained then "
+    "repeat. Rows that the database has lost get no delete event. So before you resume the connector, wait "
+    "until its sinks have no lag, and empty the copies that its snapshot fills again."
+)
 START_ANEW: Final = (
     "To start anew with a snapshot, stop the connector, drop the slot, and delete the offsets. "
     "Rows that were deleted in the gap get no delete event. So before you resume the connector, "
@@ -32,13 +44,18 @@ class Retention:
         self._released_lsn = 0
         self.keeps_all = False
         """Whether no LSN may be confirmed at present."""
+        self.is_near_limit = False
+        """Whether the retention must give way, because the server would invalidate the slot."""
 
     def released_lsn(self, stored_lsn: int, now_ms: int) -> int:
-        """Return the LSN to confirm, or 0. It moves only with the stored offset, so not in an outage."""
+        """Return the LSN to confirm, or 0. Time alone does not move it, so it stays in an outage."""
         if not self._held or stored_lsn > self._held[-1][1]:
             self._held.append((now_ms, stored_lsn))
             while self._held and abs(now_ms - self._held[0][0]) >= self._retention_ms:
                 _, self._released_lsn = self._held.popleft()
+        if self.is_near_limit:
+            self._held.clear()
+            self._released_lsn = stored_lsn
         return 0 if self.keeps_all else self._released_lsn
 
 
@@ -59,8 +76,13 @@ async def confirmed_lsn(session: Session, name: str) -> int | None:
     return None
 
 
-async def check_no_gap(session: Session, name: str, confirmed: int | None, position: int) -> None:
-    """Raise ConnectError unless the server has all changes from a position on."""
+async def is_near_wal_limit(session: Session, name: str) -> bool:
+    """Return whether the slot uses a quarter of `max_slot_wal_keep_size` or more."""
+    return bool(await session.query(_IS_NEAR_LIMIT, name))
+
+
+def check_no_gap(name: str, confirmed: int | None, position: int) -> None:
+    """Raise ConnectError unless the slot has all changes from a position on."""
     if confirmed is None:
         raise ConnectError(f"The slot {name} is gone, and with it the changes since the offset. {START_ANEW}")
     if confirmed > position:
@@ -69,9 +91,12 @@ async def check_no_gap(session: Session, name: str, confirmed: int | None, posit
             "It was created again, another reader has taken changes, or Kafka was restored from a backup. "
             f"{START_ANEW}"
         )
+
+
+async def wal_ends_before(session: Session, position: int) -> bool:
+    """Return whether a primary lacks a position. A standby may only lag."""
     ((end,),) = await session.query(_END)
-    if end is not None and parse_lsn(end) < position:
-        raise ConnectError(f"The log of PostgreSQL ends before the offset, as after a restore. {START_ANEW}")
+    return end is not None and parse_lsn(end) < position
 
 
 async def create_slot(config: CaptureConfig, *, is_temporary: bool, reader: Session | None) -> int:

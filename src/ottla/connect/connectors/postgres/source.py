@@ -28,7 +28,15 @@ from ottla.connect.connectors.postgres.publication import (
 )
 from ottla.connect.connectors.postgres.review import review
 from ottla.connect.connectors.postgres.session import Session
-from ottla.connect.connectors.postgres.slot import Retention, check_no_gap, confirmed_lsn, create_slot
+from ottla.connect.connectors.postgres.slot import (
+    RESTORED,
+    Retention,
+    check_no_gap,
+    confirmed_lsn,
+    create_slot,
+    is_near_wal_limit,
+    wal_ends_before,
+)
 from ottla.connect.connectors.postgres.snapshot import Snapshot
 from ottla.connect.connectors.postgres.standby import STANDBY_WARNING, is_standby_candidate
 from ottla.connect.connectors.postgres.stream import Stream
@@ -51,6 +59,8 @@ _USED_SLOT: Final = (
     "before. When you rename or move a connector, carry its offsets over. A restart of the task ends this "
     "warning."
 )
+_RESTORED_MARK: Final = "database_restored"
+"""A field of the offset. It keeps the task failed when a new WAL has grown past the position."""
 _BLOCKERS: Final = """
     SELECT DISTINCT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity
     WHERE datname = current_database() AND usename = user
@@ -168,6 +178,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
     async def _capture(self) -> _Batches:
         """Yield the records of the snapshot, and then of the stream, until another snapshot is needed."""
         async with aclosing(await Session.connect(self.libpq_options())) as session:
+            if self.slot_failover and session.version < 17:
+                raise ConnectError("slot.failover=true needs PostgreSQL 17 or later. Remove the setting.")
             stored = await self._stored_progress(session)
             has_offset = self.task.offset(self._events.partition) is not None
             await ensure_publication(session, self, has_offset=has_offset)
@@ -256,6 +268,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
         is_first = not progress.inventory and progress.table_oid is not None
         async with aclosing(await Session.connect(self.libpq_options())) as session:
             self._retention.keeps_all = await is_standby_candidate(session)
+            self._retention.is_near_limit = await is_near_wal_limit(session, self.slot_name)
             problems = [STANDBY_WARNING] if self._retention.keeps_all else []
             problems += await complete_publication(session, self)
             progress, refusals = await review(session, self, progress)
@@ -278,7 +291,10 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             _log.warning("%s", *self._repeats)
             return CaptureProgress(confirmed, table_oid=0 if self.takes_snapshots else None)
         progress = from_debezium(offset, confirmed or 0) if "lsn" in offset else CaptureProgress.of(offset)
-        await check_no_gap(session, self.slot_name, confirmed, progress.position)
+        check_no_gap(self.slot_name, confirmed, progress.position)
+        if offset.get(_RESTORED_MARK) or await wal_ends_before(session, progress.position):
+            await self.task.advance(self._events.partition, {**offset, _RESTORED_MARK: True})
+            raise ConnectError(RESTORED)
         return progress
 
     async def _snapshot(self, snapshot: Snapshot, *, catches_up: bool) -> _Batches:

@@ -11,8 +11,9 @@ from ottla.connect.connectors.postgres.session import Session
 
 STANDBY_WARNING: Final = (
     "PostgreSQL's synchronous_standby_names matches this connector. So that commits do not wait for it, it "
-    "confirms no position, and the WAL grows until the disk is full. List only the real standbys in that "
-    "setting, without * and ottla, and run: SELECT pg_reload_conf();"
+    "confirms no position, and the WAL grows until the disk is full, or until max_slot_wal_keep_size "
+    "destroys the slot and its changes. List only the real standbys in that setting, without * and ottla, "
+    "and run: SELECT pg_reload_conf();"
 )
 _NAMES: Final = """
     SELECT current_setting('synchronous_standby_names'), current_setting('application_name')

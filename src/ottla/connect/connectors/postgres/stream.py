@@ -100,6 +100,8 @@ class Stream:
             await Session.connect(config.libpq_options(), is_replication=True)
         ) as self._session:
             ((self._timeout_s,),) = await self._session.query(_TIMEOUT)
+            if config.slot_failover:
+                await self._session.query(f"ALTER_REPLICATION_SLOT {identifier(config.slot_name)} (FAILOVER)")
             await self._session.start_copy(
                 f"START_REPLICATION SLOT {identifier(config.slot_name)} "
                 f"LOGICAL {lsn_text(self._start.position)} "
