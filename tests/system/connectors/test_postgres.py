@@ -351,6 +351,31 @@ def test_a_failover_slot_needs_version_17(database: Database) -> None:
             assert database.execute(slots) == []
 
 
+def test_no_heartbeat_takes_the_place_of_the_first_record_that_a_task_awaits(database: Database) -> None:
+    database.execute(BEDS)
+    with capture(database, heartbeat_interval_ms=600_000) as source:
+        assert source.read() == []
+
+
+def test_a_quiet_database_gets_heartbeats(database: Database) -> None:
+    with capture(database, heartbeat_interval_ms=300) as source:
+        assert {record.topic for record in source.read(2)} == {"__debezium-heartbeat.db"}
+
+
+def test_the_mark_of_a_restore_stops_capture_until_it_is_removed(database: Database) -> None:
+    database.execute(BEDS)
+    with streaming(database) as source:
+        database.execute("insert into beds values (1, 0), (2, 0)")
+        offset = source.read(1)[0].source_offset or {}
+        source.restart()
+        asyncio.run(source.advance({"server": "db"}, {**offset, "database_restored": True}))
+        with pytest.raises(ConnectError, match="keep the slot"):
+            source.read(1)
+        source.restart()
+        asyncio.run(source.advance({"server": "db"}, offset))
+        assert summary(source.read(1)) == [("c", 2, 0)]
+
+
 def test_a_delete_that_kafka_has_lost_in_a_restore_is_read_again(database: Database) -> None:
     database.execute(BEDS)
     with streaming(database) as source:
@@ -457,11 +482,11 @@ def test_a_user_with_few_rights_gets_the_rows_and_columns_of_its_publication(dat
 def test_a_partitioned_table_can_be_one_topic(database: Database) -> None:
     database.execute(f"{BEDS} partition by range (id); create table part partition of beds default")
     database.execute("insert into beds values (1, 0)")
-    with capture(database, publish_via_partition_root=True, heartbeat_interval_ms=3_600_000) as source:
-        records = source.read(2)
+    with capture(database, publish_via_partition_root=True) as source:
+        records = source.read(1)
         database.execute("insert into beds values (2, 0)")
         topics = [each.topic for each in records + source.read(1)]
-    assert topics == ["db.public.beds", "__debezium-heartbeat.db", "db.public.beds"]
+    assert topics == ["db.public.beds", "db.public.beds"]
 
 
 def test_a_value_without_a_form_affects_only_its_change(database: Database) -> None:

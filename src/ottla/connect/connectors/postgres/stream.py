@@ -86,7 +86,8 @@ class Stream:
         self._transaction: Begin | None = None
         self._origin: Origin | None = None
         self._previous_commit_lsn: int | None = None
-        self._changes = self._advanced_ms = self._heartbeat_ms = 0
+        self._changes = self._advanced_ms = 0
+        self._heartbeat_ms = wall_ms()  # none at the start: a refused change must be the task's first record
         self._signal_oid: int | None = None
         self._is_at_end = False
         self._silent_s = self._timeout_s = 0.0
