@@ -33,7 +33,7 @@ def a_follower_truncates_to_its_high_watermark(patch: pytest.MonkeyPatch) -> Non
     patch.setattr(
         FollowerReplica,
         "_truncate_to_common_offset",
-        lambda self, epoch, end: self._truncate(self.high_watermark),
+        lambda self, *_: self._truncate(self.high_watermark),
     )
 
 
