@@ -69,7 +69,7 @@ def test_each_failing_record_gets_its_retries_and_then_one_dead_letter() -> None
     def check_pulse(pulse: int) -> int:
         calls.append(pulse)
         if pulse < 0 or calls.count(pulse) == 1:
-            raise ValueError
+            raise RuntimeError
         return pulse
 
     app = App(
