@@ -29,7 +29,10 @@ def failure_with_planted(name: str) -> str:
 
 @pytest.mark.integration
 @needs_the_images_python
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize(
+    "name",
+    [pytest.param(name, marks=() if name in ("produce", "start") else pytest.mark.slow) for name in NAMES],
+)
 def test_a_tenth_more_calls_or_modules_fail_their_budget(name: str) -> None:
     [percent] = re.findall(rf"FAIL {name} .*\((\S+)%\)", failure_with_planted(name))
     assert 5 < float(percent) < 15

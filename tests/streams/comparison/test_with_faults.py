@@ -25,12 +25,20 @@ _FAILED_BEFORE = {
     "repartition": 201,
 }
 """Seeds with which closed windows accepted records again, timers were called twice, or tasks stood still."""
-_ALL = [
-    pytest.param(name, seed, marks=pytest.mark.slow) for seed, name in enumerate([*TOPOLOGIES] * EFFORT, 100)
+_SHORT_FORM = ("session", "suppress", "repartition")
+_CASES = [
+    *(
+        pytest.param(name, seed, marks=() if name in _SHORT_FORM else pytest.mark.slow)
+        for name, seed in _FAILED_BEFORE.items()
+    ),
+    *(
+        pytest.param(name, seed, marks=pytest.mark.slow)
+        for seed, name in enumerate([*TOPOLOGIES] * EFFORT, 100)
+    ),
 ]
 
 
-@pytest.mark.parametrize(("name", "seed"), [*_FAILED_BEFORE.items(), *_ALL])
+@pytest.mark.parametrize(("name", "seed"), _CASES)
 def test_faults_do_not_change_the_results(name: str, seed: int) -> None:
     with_faults, without_faults = results_with_and_without_faults(name, seed)
     assert with_faults == without_faults
