@@ -1,4 +1,4 @@
-"""Whoever can write to a backup's store can't reach the files outside it."""
+"""Write access to a backup's store gives no access to files outside the store."""
 
 import asyncio
 from collections.abc import AsyncIterator

@@ -46,8 +46,8 @@ class Site(NamedTuple):
 def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
     monkeypatch.setattr("ottla.server.requests.audit_log._REFUSALS_PER_SECOND_MAX", 1_000)
     log = tmp_path / "audit.log"
-    with guarded_broker(ottla_audit_log_file=str(log)) as (kafka, keys), console("", keys) as stranger:
-        root = logged_in(stranger, "root")
+    with guarded_broker(ottla_audit_log_file=str(log)) as (kafka, keys), console("", keys) as anonymous:
+        root = logged_in(anonymous, "root")
         with Admin(bootstrap_servers=kafka.bootstrap) as admin:
             for topic in TOPICS:
                 admin.create_topic(topic)
@@ -56,7 +56,7 @@ def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
         allow(root, "DESCRIBE", "lab", "GROUP")
         kafka.produce("lab", b"result")
         write_letters(kafka.bootstrap, "lab.failed", None)
-        yield Site(logged_in(stranger, "ana"), root, log)
+        yield Site(logged_in(anonymous, "ana"), root, log)
 
 
 def test_polls_do_not_repeat_a_denied_request(site: Site) -> None:
