@@ -70,7 +70,7 @@ CASES = [
     _SmallDisks(13, full_disks.records_are_deleted_from_full_disks),
     _SmallDisks(13, full_disks.compaction_would_need_more_room_than_full_disks_have),
     _SmallDisks(13, full_disks.compaction_makes_room_on_full_disks),
-    Case(13, full_disks.compaction_copies_a_full_segment_within_the_reserve),
+    Case(13, full_disks.compaction_copies_a_full_segment_within_the_reserve, volume_bytes=40_000_000),
     Case(13, full_disks.a_producer_needs_the_room_that_compaction_could_use, settings=_BUSY_CLEANER),
     _SmallDisks(13, full_disks.tiering_makes_room_on_full_disks, settings=_TIERED),
     _SmallDisks(14, full_disks.other_files_fill_a_disk_at_once, no_harm=True),

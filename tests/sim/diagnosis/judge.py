@@ -53,6 +53,8 @@ class _Trial:
         self._loop = cluster.world.loop
         has_fsync = "log.flush.interval.messages" not in case.settings
         self._last_true_s = {f"fsync is {has_fsync}": math.inf}
+        self._last_without_size_s = -math.inf
+        """When a volume has last reported no size. No user can check such a disk."""
         self._errors: dict[str, object] = {}
 
     async def run(self) -> None:
@@ -77,6 +79,8 @@ class _Trial:
     async def _record_facts(self) -> None:
         while True:
             self._last_true_s |= dict.fromkeys(facts(self._cluster), self._loop.time())
+            if any(broker.disk.usage("/")[0] == 0 for broker in self._cluster.brokers):
+                self._last_without_size_s = self._loop.time()
             await asyncio.sleep(0.1)
 
     async def _watch(self, place: Place, failure: asyncio.Future[None]) -> None:
@@ -104,7 +108,8 @@ class _Trial:
     async def _check_exit_code_0(self, place: Place, report: dict[str, Any], start_s: float) -> None:
         if not place.reaches_all_brokers:
             self._errors[f"{place.host}: exit code 0 with an unreachable broker"] = report["nodes"]
-        if bool(report["notChecked"]) != (place is FEW_PERMISSIONS):
+        unknowable = {"the disks"} if self._last_without_size_s >= start_s - _NOTICE_S else set()
+        if bool(set(report["notChecked"]) - unknowable) != (place is FEW_PERMISSIONS):
             self._errors[f"{place.host}: the list of forbidden checks"] = report["notChecked"]
         await asyncio.sleep(_FILE_REMOVAL_S if self._case.volume_bytes else _RETRY_S)
         stopped = self._cluster.traffic.stopped_since(start_s - PROMISE_S)
