@@ -22,10 +22,12 @@ def test_a_broker_that_is_not_the_leader_returns_the_current_leader(tmp_path: Pa
         Replicated(cluster.bootstrap).create(replicas=[1])
         one, two = cluster.nodes_with("broker")
         assert two.process is not None
+        other = Served(two.port, two.process)
+        wait_until(lambda: other.metadata("orders").topics[0].partitions, "the topic on the second broker")
         batch = bytes(build_batch([Record(0, 0, None, b"x")]))
         data = TopicProduceData(name="orders", partition_data=[PartitionProduceData(index=0, records=batch)])
         request = ProduceRequest(acks=-1, timeout_ms=5_000, topic_data=[data])
-        response = Served(two.port, two.process).ask(request, 10)
+        response = other.ask(request, 10)
         partition = response.responses[0].partition_responses[0]
         assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
         assert (partition.current_leader.leader_id, partition.current_leader.leader_epoch) == (1, 0)
