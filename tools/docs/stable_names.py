@@ -39,6 +39,7 @@ Other pages list the [commands and exit codes](operations/commands.md), the sett
 
 Each row includes nested fields. Commands print JSON with `--json`. `connect` prints `/ottla/overview`, and
 `schemas` also prints the registry's responses. [Diagnosis](operations/status.md#json) explains `status`.
+The `partitions` of `status topic` have the same fields as in `topics`.
 
 {fields}
 
@@ -156,7 +157,7 @@ def _values() -> _Rows:
         "`state` of a node": get_args(Condition),
         "`state` of a dead letter": State,
         "`state` of reprocessing": _choices(ResendStatus, "state"),
-        "`cause` in `may-stop`": _choices(StopBlocker, "cause"),
+        "`cause` in `may-stop`": {*_choices(StopBlocker, "cause")} - {"permission"},  # that one is an error
         "`action` in `apply`": _choices(PlannedChange, "action"),
         "`status` of a change": _strings("cli/toolkit/move_command.py", "planned|cancelled|done"),
         "`keyFormat`, `valueFormat`": get_args(Format),
