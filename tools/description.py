@@ -15,7 +15,7 @@ _RELATIVE_LINK = re.compile(r"(?P<picture>!?)\[(?P<text>[^\[\]]*)\]\((?!\w+:|#)(
 _UNPUBLISHED = re.compile(r"^\*\*Nothing is published yet.*", re.MULTILINE)
 _INSTALLATION = (
     '`pip install "ottla[all]"` installs all parts, and `ottla start` starts a node. '
-    "The commands below with `make` or `bin/` need a checkout."
+    "The commands below with `make`, `bin/` or `docker-compose` need a checkout."
 )
 
 

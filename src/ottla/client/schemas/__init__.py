@@ -1,6 +1,6 @@
 """Serdes whose schemas are kept in a schema registry, in Confluent's wire format.
 
-Install their packages with `pip install "path/to/ottla[schemas]"`.
+They need the extra `ottla[schemas]`.
 """
 
 from ottla.client.schemas.json_schema import JsonSchema
