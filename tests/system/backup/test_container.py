@@ -87,6 +87,12 @@ def test_a_node_restores_only_at_its_first_start(
         first.expect("Formatting metadata directory")
 
 
+def test_a_restore_from_a_missing_mount_names_the_remedy(tmp_path: Path, variables: dict[str, str]) -> None:
+    with cluster(tmp_path, 1, variables | {"OTTLA_RESTORE_BROKERS": "0"}) as ([node], _):
+        node.start(f"OTTLA_RESTORE_URL={tmp_path}/missing")
+        node.expect("Check its mount, permissions and free space.")
+
+
 def test_a_restore_needs_an_exact_point_and_empty_volumes(tmp_path: Path, variables: dict[str, str]) -> None:
     with cluster(tmp_path, 1, variables | {"OTTLA_RESTORE_BROKERS": "0"}) as ([node], bootstrap):
         node.start("OTTLA_RESTORE_AT=2999-01-01")

@@ -116,7 +116,10 @@ class DirectoryObjects:
                 self._root.stat()
             yield
         except OSError as error:
-            raise StoreUnavailable(f"The directory {self._root} can't be used: {error.strerror}.") from None
+            raise StoreUnavailable(
+                f"The directory {self._root} can't be used: {error.strerror}. "
+                "Check its mount, permissions and free space."
+            ) from None
 
 
 def make_directory(path: Path) -> None:
