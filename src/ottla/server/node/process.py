@@ -218,5 +218,4 @@ def _sentence(config: NodeConfig, error: OSError) -> str:
 def _halt(reason: str) -> None:
     """Stop immediately without cleaning up."""
     _log.critical("Halting: %s", reason)
-    sys.stdout.flush()
     os._exit(1)

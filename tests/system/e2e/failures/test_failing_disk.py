@@ -6,6 +6,7 @@ The tests set a limit for the size of files (RLIMIT_FSIZE), beyond which writes 
 import resource
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -82,6 +83,15 @@ def test_a_node_stops_and_logs_the_reason_when_its_last_directory_fails(
         assert reason in last
     with serving(tmp_path, *keys) as node:
         assert node.fetch("t") == stored
+
+
+def test_a_node_stops_although_its_output_is_on_the_full_disk_too(tmp_path: Path) -> None:
+    with serving(tmp_path) as node:
+        assert node.create("t") == ErrorCode.NONE
+        resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
+        with suppress(Disconnected):
+            node.produce("t")
+        assert node.process.wait(10) == 1
 
 
 def test_a_start_on_a_full_disk_fails_with_a_one_line_error(tmp_path: Path) -> None:
