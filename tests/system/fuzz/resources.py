@@ -104,7 +104,7 @@ class Resources:
         self.transactional = NO_PRODUCER
         """The producer of TRANSACTIONAL_ID."""
         self.cluster_id = self._recorder.send("describe_cluster", 0, DescribeClusterRequest()).cluster_id
-        self._create(UNTOUCHED_TOPIC, 1)
+        self._create(UNTOUCHED_TOPIC, 1, {"min.insync.replicas": str(len(brokers))})
         self._make_topics()
         wait_until(self._write_open_transaction)
         self._create_acls()
@@ -183,11 +183,11 @@ class Resources:
 
     def _check_untouched_topic(self) -> None:
         """Check that all replicas get a new record, and that it can be fetched."""
+        wait_until(self._in_sync_replicas, "a full ISR", equals=sorted(self.brokers))
         append(self._recorder, UNTOUCHED_TOPIC, batch(_record_of(UNTOUCHED_TOPIC)))
         request = fetch_request(self._recorder, 12, {UNTOUCHED_TOPIC: [fetch_partition(0)]})
         response = self._recorder.send("fetch", 12, request)
         assert response.responses[0].partitions[0].records, response
-        wait_until(self._in_sync_replicas, "a full ISR", equals=sorted(self.brokers))
 
     def _in_sync_replicas(self) -> list[int]:
         request = MetadataRequest(topics=[MetadataRequestTopic(name=UNTOUCHED_TOPIC)])
