@@ -10,6 +10,7 @@ import pytest
 
 from ottla.cli.catalogue import OWN_MODULES
 from ottla.cli.main import run
+from tests.support.nodes.start_command import environment, properties
 from tests.support.paths import ROOT
 
 LAUNCHER = ROOT / "bin/ottla"
@@ -102,6 +103,15 @@ def test_a_closed_pipe_is_not_an_error() -> None:
         text=True,
     )
     assert (done.returncode, done.stderr) == (0, "")
+
+
+def test_a_closed_pipe_hides_no_failure(tmp_path: Path) -> None:
+    command = [sys.executable, "-m", "ottla", "storage", "info", "--config", str(properties(tmp_path))]
+    reader, writer = os.pipe()
+    os.close(reader)
+    with os.fdopen(writer, "w") as pipe:
+        done = subprocess.run(command, stdout=pipe, stderr=subprocess.PIPE, env=environment())
+    assert (done.returncode, done.stderr) == (1, b"")
 
 
 def test_a_missing_package_is_named_with_the_command_that_installs_it() -> None:

@@ -11,13 +11,13 @@ from ottla.host.windows import NeedsUnix
 def main() -> None:
     """Run the command in the arguments and exit with its code."""
     prepare_output()
+    code = 0
     try:
         code = run(sys.argv[1:])
         sys.stdout.flush()
     except BrokenPipeError:
         # The reader, for example `head`, has closed the pipe. Python would report that again when it exits.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-        code = 0
     sys.exit(code)
 
 
