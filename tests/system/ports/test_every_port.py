@@ -1,6 +1,8 @@
 """At every kind of port, a hostile client costs only itself, and the limits cut off no honest client."""
 
+import os
 import re
+import signal
 import ssl
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -130,14 +132,21 @@ def test_a_certificate_of_a_withdrawn_authority_can_not_resume_its_session(
     assert clients.served_connection()
 
 
+@pytest.mark.alone  # a port allows 10 s for a handshake, and this process makes them all
 @pytest.mark.parametrize("clients", _rows(_PORTS, short=_MLLP), indirect=True)
-def test_devices_that_reconnect_at_once_are_all_served(clients: Clients) -> None:
+def test_devices_that_reconnect_at_once_are_all_served(deployment: Deployment, clients: Clients) -> None:
+    if clients.tls:  # a node has less room for clients without any permission
+        clients.tls = trusting(deployment.own.authority, deployment.own.server)
     count = clients.kind.clients_max
     request = clients.kind.protocol.request(0)
     connections = [clients.connect() for _ in range(count)]
     devices = [clients.secure(connection) for connection in connections]
-    for device in devices:
-        device.sendall(request)
+    os.kill(clients.endpoint.pid, signal.SIGSTOP)  # so that it reads all requests at once
+    try:
+        for device in devices:
+            device.sendall(request)
+    finally:
+        os.kill(clients.endpoint.pid, signal.SIGCONT)
     assert sum(map(clients.has_success, devices)) == count
 
 
