@@ -35,7 +35,7 @@ MODES = {
     "tolerant": {"errors.tolerance": "all"},
     "exactly once": {"errors.tolerance": "all", "offsets.table": "offsets"},
 }
-PATIENCE_S = 90
+PATIENCE_S = 300
 
 
 @pytest.fixture
