@@ -16,7 +16,8 @@ from tests.system.connectors.deployment import Deployment, deployed
 from tests.system.connectors.hapi_fhir import FhirClient, hapi_server, java
 from tests.system.connectors.test_fhir_forwarding import JSON, RETRIES, forwarding, send
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("peer-hapi-fhir")]
+# HAPI's server needs minutes of CPU time to start.
+pytestmark = [pytest.mark.slow, pytest.mark.alone, pytest.mark.needs("peer-hapi-fhir")]
 MARKER = "Zzyzx"
 
 
