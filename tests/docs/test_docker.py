@@ -322,14 +322,12 @@ def test_a_broken_broker_fails_the_command_but_the_other_nodes_start(composed: P
     )
 
 
-@pytest.mark.needs("kafka", "mvn")
+@pytest.mark.needs("kafka", "peer-testcontainers")
 @pytest.mark.usefixtures("image")
 def test_testcontainers_for_java_start_the_image(tmp_path: Path) -> None:
     [snippet] = [block.text for block in IMAGE_PAGE if block.language == "java"]
     (tmp_path / "Example.java").write_text(IN_JAVA % snippet)
-    jars = ("dependency:copy-dependencies", f"-DoutputDirectory={tmp_path}")
-    run("mvn", "-q", "-B", "-f", "tests/support/java/testcontainers.xml", *jars)
-    run("java", "-cp", f"{KAFKA_LIB}/*:{tmp_path}/*", tmp_path / "Example.java")
+    run("java", "-cp", f"{KAFKA_LIB}/*:{ROOT}/build/peers/testcontainers/*", tmp_path / "Example.java")
 
 
 @pytest.mark.needs("frameworks")
