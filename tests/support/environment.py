@@ -12,7 +12,7 @@ _INHERITED = re.compile(
       HOME | USER | LOGNAME | TMPDIR | TZ | XDG_CACHE_HOME | FAKETIME\w*
     # Locations of programs and libraries
     | PATH | (NIX_|DY)?LD(_\w+)? | PYTHON(PATH|HOME) | PYENV_\w+ | CC | JAVA_HOME | DOCKER_CONFIG
-    | GO(ROOT|PATH|CACHE|MODCACHE|PROXY|TOOLCHAIN)
+    | GO(ROOT|PATH|CACHE|MODCACHE|PROXY|TOOLCHAIN) | TESTCONTAINERS_\w+
     # Access to packages
     | PIP_\w+ | UV_\w+ | SSL_CERT_(FILE|DIR)
     # Options of the test run
