@@ -16,7 +16,7 @@ from tests.system.connectors.deployment import Deployment, deployed
 from tests.system.connectors.hapi_fhir import FhirClient, hapi_server, java
 from tests.system.connectors.test_fhir_forwarding import JSON, RETRIES, forwarding, send
 
-# HAPI's server needs minutes of CPU time to start.
+# Beside other tests, HAPI's server can take more than ten minutes to start.
 pytestmark = [pytest.mark.slow, pytest.mark.alone, pytest.mark.needs("peer-hapi-fhir")]
 MARKER = "Zzyzx"
 
