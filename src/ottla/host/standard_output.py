@@ -1,10 +1,10 @@
-"""Lets the redirected output of a command behave on Windows as it does on Unix."""
+"""The standard output of a command, when it is redirected to a file or a pipe."""
 
 import errno
 import io
 import os
 import sys
-from typing import Any
+from typing import Any, TextIO
 
 from ottla.host.windows import IS_WINDOWS
 
@@ -23,6 +23,27 @@ def prepare_output() -> None:
         sys.stdout.flush()
         output = io.BufferedWriter(_Output(sys.stdout.fileno(), "w", closefd=False))
         sys.stdout = io.TextIOWrapper(output, sys.stdout.encoding, sys.stdout.errors, line_buffering=True)
+
+
+def unbuffered_output() -> TextIO:
+    """Return the standard output without a buffer, for a server that outlasts a full disk or a closed pipe.
+
+    A buffer keeps what it could not write, so that the flush before a fork or at the exit fails too.
+    """
+    if sys.stdout is not sys.__stdout__ or sys.stdout is None:
+        return sys.stdout
+    output = _CompleteWrites(sys.stdout.fileno(), "w", closefd=False)
+    return io.TextIOWrapper(output, sys.stdout.encoding, sys.stdout.errors, write_through=True)
+
+
+class _CompleteWrites(io.FileIO):
+    """Continues after a short write, as when a signal arrives while the pipe is full."""
+
+    def write(self, data: Any, /) -> int:
+        written = 0
+        while written < len(data):
+            written += os.write(self.fileno(), data[written:])
+        return written
 
 
 class _Output(io.FileIO):

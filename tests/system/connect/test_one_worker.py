@@ -50,6 +50,19 @@ def test_lines_travel_from_file_to_file(worker: WorkerProcess, files: Path, kafk
     worker.expect(lambda: lines_of(sink), equals=["one", "two"])
 
 
+class WorkerWithFullOutput(WorkerProcess):
+    def command(self, files: list[str]) -> list[str]:
+        return ["sh", "-c", 'exec "$@" >/dev/full', "sh", *super().command(files)]
+
+
+def test_a_worker_whose_output_is_full_starts_tasks(kafka: Kafka, tmp_path: Path) -> None:
+    with WorkerWithFullOutput(tmp_path, kafka.bootstrap, distributed(uuid4().hex)) as worker:
+        source, sink = copy(worker.start(), tmp_path, kafka.topic())
+        source.write_text("one\n")
+        worker.expect(lambda: lines_of(sink), equals=["one"])
+        assert (worker.stop(), worker.log) == (0, "")
+
+
 @pytest.mark.parametrize(
     ("illness", "trace"),
     [

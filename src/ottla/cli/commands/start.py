@@ -2,6 +2,7 @@
 
 import os
 import sys
+from contextlib import suppress
 from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
@@ -9,6 +10,7 @@ import click
 
 from ottla.cli.toolkit.options import FILE, Decorator, override_option
 from ottla.extras import check_server_is_installed
+from ottla.host.standard_output import unbuffered_output
 from ottla.server.node.system.garbage_collection import frozen_objects
 
 if TYPE_CHECKING:
@@ -347,9 +349,6 @@ def _print_secure_welcome(node: "Node", services: str) -> None:
 
 
 def _print(text: str) -> None:
-    """Write to standard output, ignoring a closed pipe as in `ottla start | head`."""
-    try:
-        sys.stdout.write(text)
-        sys.stdout.flush()
-    except BrokenPipeError:
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+    """Write to standard output, ignoring a full disk, or a closed pipe as in `ottla start | head`."""
+    with suppress(OSError):
+        unbuffered_output().write(text)

@@ -3,6 +3,7 @@
 import logging
 import sys
 from collections.abc import Callable
+from typing import TextIO
 
 
 class _Scrubbing(logging.Formatter):
@@ -14,10 +15,18 @@ class _Scrubbing(logging.Formatter):
         return self._scrub(super().format(record))
 
 
+class _Handler(logging.StreamHandler[TextIO]):
+    """Drops a line that can't be written. Python would print it with a traceback, and with its secrets."""
+
+    def handleError(self, record: logging.LogRecord) -> None:  # noqa: N802  # the name is the library's
+        if not isinstance(sys.exception(), OSError):
+            super().handleError(record)
+
+
 def log_to_stdout(context: str = "", scrub: Callable[[str], str] = str) -> None:
     """Write the log to the standard output. `context` names a task, as in `[lab|task-0] ` (KIP-449)."""
     logging.addLevelName(logging.WARNING, "WARN")
     line = f"[%(asctime)s] %(levelname)s {context.replace('%', '%%')}%(message)s (%(name)s)"
-    handler = logging.StreamHandler(sys.stdout)
+    handler = _Handler(sys.stdout)
     handler.setFormatter(_Scrubbing(line, scrub))
     logging.basicConfig(level=logging.INFO, handlers=[handler], force=True)

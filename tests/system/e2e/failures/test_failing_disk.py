@@ -15,7 +15,8 @@ from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDirsRequest
 from tests.support.nodes.served import Served, serving
-from tests.support.nodes.start_command import environment
+from tests.support.nodes.start_command import environment, stop
+from tests.support.oracle.ports import consecutive_free_ports
 from tests.support.waiting import wait_until
 
 BIG, LIMIT = 300_000, 200_000
@@ -92,6 +93,21 @@ def test_a_node_stops_although_its_output_is_on_the_full_disk_too(tmp_path: Path
         with suppress(Disconnected):
             node.produce("t")
         assert node.process.wait(10) == 1
+
+
+def test_a_node_serves_and_stops_cleanly_if_only_its_output_is_full(tmp_path: Path) -> None:
+    port, _ = consecutive_free_ports(2)
+    ottla = [sys.executable, "-m", "ottla"]
+    start = [*ottla, "start", "--port", str(port)]
+    with Path("/dev/full").open("w") as full:
+        node = subprocess.Popen(start, cwd=tmp_path, env=environment(), stdout=full, text=True)
+    try:
+        topics = [*ottla, "topics", "--bootstrap-server", f"127.0.0.1:{port}", "--list"]
+        listed = subprocess.run(topics, env=environment())
+        assert (listed.returncode, stop(node)) == (0, 0)
+    finally:
+        node.kill()
+        node.wait()
 
 
 def test_a_start_on_a_full_disk_fails_with_a_one_line_error(tmp_path: Path) -> None:

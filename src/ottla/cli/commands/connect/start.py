@@ -1,5 +1,6 @@
 """`ottla connect start`: run a worker. Its defaults match a node from `ottla start`."""
 
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -70,4 +71,5 @@ def _properties(options: dict[str, Any]) -> dict[str, str]:
 
 
 def _announce(url: str) -> None:
-    print(f"Connect is ready at {url}. Ctrl+C stops it.", flush=True)
+    with suppress(OSError):  # a full disk or a closed pipe
+        print(f"Connect is ready at {url}. Ctrl+C stops it.", flush=True)

@@ -16,6 +16,7 @@ from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.hosts.log_lines import log_to_stdout
 from ottla.connect.rest.validation import validate
 from ottla.connect.worker import Connectors, run_worker
+from ottla.host.standard_output import unbuffered_output
 from ottla.host.system_calls import raise_open_files_limit
 from ottla.protocol.errors import KafkaError
 
@@ -24,6 +25,7 @@ Setup = tuple[WorkerConfig, Connectors]
 
 def run_until_signal(set_up: Callable[[], Setup], on_ready: Callable[[str], None] = lambda url: None) -> int:
     """Run the worker that `set_up` describes. Return 0 after SIGINT or SIGTERM, and 1 if it can't start."""
+    sys.stdout = unbuffered_output()
     log_to_stdout()
     raise_open_files_limit()  # the worker needs three file descriptors for each task
     try:

@@ -7,6 +7,7 @@ import sys
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from ottla.host.standard_output import unbuffered_output
 from ottla.net.channel import Channel, Disconnected
 from ottla.ottla_command import ottla_command
 from ottla.server.node.configuration.node_config import node_config
@@ -126,5 +127,4 @@ async def _until_served(port: int) -> None:
 def _print_line(text: str) -> None:
     """Print a line, ignoring a closed terminal or pipe, so that the nodes can still be stopped."""
     with contextlib.suppress(OSError):
-        sys.stdout.write(f"{text}\n")
-        sys.stdout.flush()
+        unbuffered_output().write(f"{text}\n")

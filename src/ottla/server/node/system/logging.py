@@ -3,10 +3,11 @@
 import logging
 import os
 import re
-import sys
 import time
 from collections.abc import Mapping
 from typing import Final, TextIO
+
+from ottla.host.standard_output import unbuffered_output
 
 _LEVELS: Final = {"WARNING": "WARN", "CRITICAL": "FATAL", "Level 5": "TRACE"}
 _LEVELS_BY_LOG4J: Final = {
@@ -72,7 +73,7 @@ def configure_logging(
     `KAFKA_LOG4J_ROOT_LOGLEVEL=WARN`, `KAFKA_LOG4J_LOGGERS=kafka.log=DEBUG,kafka=INFO`.
     """
     environment = os.environ if environment is None else environment
-    handler = _Handler(sys.stdout)
+    handler = _Handler(unbuffered_output())
     handler.setFormatter(JsonFormatter() if format_ == "json" else PatternFormatter())
     root = logging.getLogger()
     root.handlers[:] = [handler]
