@@ -78,7 +78,7 @@ def test_a_test_that_has_passed_is_repeated_only_on_request(
         "3 passed, 3 failed, 1 skipped",
         "Start: 3 s",
         "test_is_skipped`: no engine",
-        "after a fix\n\n- `tests/test_it.py::test_is_fixed`: a file was missing",
+        "a file was missing\n    - `tests/test_it.py::test_is_fixed`",
         "Failed tests\n\n- `tests/test_it.py::test_crashes`\n- `tests/test_it.py::test_fails_by_chance`",
     ],
 )
@@ -106,7 +106,7 @@ def test_the_page_of_a_run_without_containers_says_so(attempts: list[Result]) ->
 
 def test_the_page_names_a_failed_test_that_its_fix_has_renamed(attempts: list[Result]) -> None:
     fix = Change("1234567", "a better name", ["tests/test_it.py::test_old_name"])
-    assert "test_old_name`: a better name" in page(attempts, [fix])
+    assert "a better name\n    - `tests/test_it.py::test_old_name`" in page(attempts, [fix])
 
 
 @pytest.mark.parametrize(("fixes", "count"), [([], 1), (["removed"], 0)])

@@ -72,18 +72,16 @@ def page(attempts: Sequence[Result], changes: Sequence[Change]) -> str:
     figures = [f"{name}: {value}" for result in final for name, value in result.figures.items()]
     failed = [f"`{result.test}`" for result in final if result.outcome == "failed"]
     skipped = [f"`{result.test}`: {result.skip_reason}" for result in final if result.outcome == "skipped"]
-    fixed = [
-        f"`{test}`: {change.subject} (`{change.commit}`)"
-        for change in changes
-        for test in change.fixes
-        if test not in not_passed
-    ]
+    fixed = []
+    for change in changes:
+        if tests := sorted(f"    - `{test}`" for test in change.fixes if test not in not_passed):
+            fixed.append("\n".join([f"`{change.commit}` {change.subject}", *tests]))
     lines = [
         *_summary(attempts, final),
         *_table(final, _minutes_by_path(attempts)),
         *_section("Measurements", sorted(figures)),
         *_section("Failed tests", sorted(failed)),
-        *_section("Tests that failed, and passed after a fix", sorted(fixed)),
+        *_section("Tests that failed, and passed after a fix", fixed),
         *_section("Skipped tests", sorted(skipped)),
     ]
     return "\n".join(lines) + "\n"
