@@ -9,6 +9,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 UTF8, NUMERIC, PRINTABLE, T61, IA5, UNIVERSAL, BMP = 12, 18, 19, 20, 22, 28, 30
+STRING_TYPES: Final = (UTF8, NUMERIC, PRINTABLE, T61, IA5, UNIVERSAL, BMP)
 _COMMON_NAME: Final = "550403"
 _ATTRIBUTES: Final = (
     *(f"5504{number:02x}" for number in (3, 5, 6, 7, 8, 9, 10, 11, 42)),
@@ -46,11 +47,11 @@ def common_name(text: bytes, string_type: int = UTF8) -> bytes:
     return _name([[(_COMMON_NAME, string_type, text)]])
 
 
-def random_name(random: Random) -> bytes:
-    """Return a subject with any attributes, types of strings and characters."""
+def random_name(random: Random, string_types: Sequence[int] = STRING_TYPES) -> bytes:
+    """Return a subject with any attributes and characters, in these types of strings."""
 
     def attribute() -> tuple[str, int, bytes]:
-        tag = random.choice([UTF8, NUMERIC, PRINTABLE, T61, IA5, UNIVERSAL, BMP])
+        tag = random.choice(string_types)
         encoding = {UTF8: "utf-8", UNIVERSAL: "utf-32-be", BMP: "utf-16-be"}.get(tag, "latin-1")
         text = "".join(random.choices(_CHARACTERS, k=random.choice([0, 1, 3, 8, 70])))
         return random.choice(_ATTRIBUTES), tag, text.encode(encoding, errors="replace")

@@ -18,12 +18,10 @@ _NAMES = {
     "0.9.2342.19200300.100.1.25": "DC",
     "0.9.2342.19200300.100.1.1": "UID",
 }
-_TEXT_TAGS = (12, 19, 20, 22, 27, 30)
-"""UTF8String, PrintableString, T61String, IA5String, GeneralString and BMPString. Java reads all as UTF-8."""
+_ENCODINGS = {12: "utf-8", 19: "latin-1", 20: "latin-1", 22: "latin-1", 27: "latin-1", 30: "utf-16-be"}
+"""By tag: UTF8String, PrintableString, T61String, IA5String, GeneralString and BMPString."""
 _VERSION_TAG = 0xA0
 _SPECIAL = re.compile(r'[,=+<>#;"\\]|\A[ \r]+|[ \r]+\Z')
-_SURROGATE = re.compile(rb"\xed[\xa0-\xbf][\x80-\xbf]?")
-"""Invalid UTF-8 that Java replaces with one character, and Python with one for each byte."""
 
 
 def subject_of(certificate: bytes) -> str:
@@ -54,8 +52,8 @@ def _name(name: Element) -> str:
 def _text(attribute: Element) -> str:
     kind, value = attribute.parts()
     identifier = kind.identifier()
-    if identifier not in _NAMES or value.tag not in _TEXT_TAGS:
+    if identifier not in _NAMES or value.tag not in _ENCODINGS:
         return f"{_NAMES.get(identifier, identifier)}=#{value.encoded.hex()}"
-    text = _SURROGATE.sub(b"\xff", value.content).decode(errors="replace")
+    text = value.content.decode(_ENCODINGS[value.tag], errors="replace")
     text = _SPECIAL.sub(lambda found: "".join("\\" + char for char in found[0]), text)
     return f"{_NAMES[identifier]}={text}".replace("\0", "\\00")

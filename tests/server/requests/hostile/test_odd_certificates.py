@@ -18,7 +18,19 @@ from ottla.net.tls.distinguished_name import subject_of
 from ottla.net.tls.settings import TlsSettings
 from ottla.server.runtime.limited_log import shortened
 from tests.server.requests.node_in_process import a_node
-from tests.support.odd_certificates import PRINTABLE, T61, Holder, common_name, random_name
+from tests.support.odd_certificates import (
+    BMP,
+    IA5,
+    NUMERIC,
+    PRINTABLE,
+    STRING_TYPES,
+    T61,
+    UNIVERSAL,
+    UTF8,
+    Holder,
+    common_name,
+    random_name,
+)
 from tests.support.oracle.apache_kafka import java
 from tests.support.oracle.ports import free_ports
 from tests.support.paths import ROOT
@@ -26,9 +38,11 @@ from tests.support.paths import ROOT
 AUTHORITY = Holder(common_name(b"authority"), is_authority=True)
 
 
-def _generated(count: int) -> list[Holder]:
+def _generated(count: int, types: Sequence[int] = STRING_TYPES) -> list[Holder]:
     random = Random(1)
-    return [Holder(random_name(random), AUTHORITY, has_null_parameter=n % 2 == 0) for n in range(count)]
+    return [
+        Holder(random_name(random, types), AUTHORITY, has_null_parameter=n % 2 == 0) for n in range(count)
+    ]
 
 
 def _context(client: Holder) -> ssl.SSLContext:
@@ -74,7 +88,15 @@ def test_certificates_that_break_the_rules_of_their_encoding_are_served(tmp_path
         Holder(common_name(b"Jos\xe9", T61), AUTHORITY),
         Holder(common_name(b"ana"), AUTHORITY, has_null_parameter=True),
     ]
-    assert _principals(clients, tmp_path) == ["User:CN=lab_feed", "User:CN=Jos\ufffd", "User:CN=ana"]
+    assert _principals(clients, tmp_path) == ["User:CN=lab_feed", "User:CN=José", "User:CN=ana"]
+
+
+@pytest.mark.parametrize(
+    ("string_type", "encoding"),
+    [(UTF8, "utf-8"), (PRINTABLE, "latin-1"), (T61, "latin-1"), (IA5, "latin-1"), (BMP, "utf-16-be")],
+)
+def test_each_type_of_string_is_read_in_its_own_encoding(string_type: int, encoding: str) -> None:
+    assert subject_of(Holder(common_name("José".encode(encoding), string_type)).der) == "CN=José"
 
 
 @pytest.mark.integration
@@ -84,12 +106,16 @@ def test_generated_certificates_are_served_as_their_subjects(count: int, tmp_pat
     assert _principals(clients, tmp_path) == [shortened(f"User:{subject_of(each.der)}") for each in clients]
 
 
+def _subjects_in_java(holders: Sequence[Holder]) -> list[str]:
+    command = java(str(ROOT / "tests/support/java/Subjects.java"), flags=("-Xmx64m",))
+    lines = "".join(f"{each.der.hex()}\n" for each in holders)
+    output = subprocess.run(command, input=lines, capture_output=True, text=True, check=True).stdout
+    return [bytes.fromhex(line).decode() for line in output.splitlines()]
+
+
 @pytest.mark.needs("kafka")
 def test_generated_certificates_have_the_subjects_that_java_reads() -> None:
-    certificates = [each.der for each in _generated(500)]
-    command = java(str(ROOT / "tests/support/java/Subjects.java"), flags=("-Xmx64m",))
-    lines = "".join(f"{each.hex()}\n" for each in certificates)
-    output = subprocess.run(command, input=lines, capture_output=True, text=True, check=True).stdout
-    assert [subject_of(each) for each in certificates] == [
-        bytes.fromhex(line).decode() for line in output.splitlines()
-    ]
+    """Java 17.0.15 reads all text as UTF-8, so it can't judge the other encodings. Java 17.0.19 can."""
+    is_old = _subjects_in_java([Holder(common_name(b"Jos\xe9", T61))]) == ["CN=Jos\ufffd"]
+    holders = _generated(500, (UTF8, NUMERIC, UNIVERSAL) if is_old else STRING_TYPES)
+    assert [subject_of(each.der) for each in holders] == _subjects_in_java(holders)
