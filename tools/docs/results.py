@@ -72,10 +72,11 @@ def page(attempts: Sequence[Result], changes: Sequence[Change]) -> str:
     figures = [f"{name}: {value}" for result in final for name, value in result.figures.items()]
     failed = [f"`{result.test}`" for result in final if result.outcome == "failed"]
     skipped = [f"`{result.test}`: {result.skip_reason}" for result in final if result.outcome == "skipped"]
-    fixed = []
-    for change in changes:
-        if tests := sorted(f"    - `{test}`" for test in change.fixes if test not in not_passed):
-            fixed.append("\n".join([f"`{change.commit}` {change.subject}", *tests]))
+    fixed = [
+        "\n".join([f"`{change.commit}` {change.subject}", *tests])
+        for change in changes
+        if (tests := sorted(f"    - `{test}`" for test in change.fixes if test not in not_passed))
+    ]
     lines = [
         *_summary(attempts, final),
         *_table(final, _minutes_by_path(attempts)),
