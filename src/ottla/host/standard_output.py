@@ -4,6 +4,7 @@ import errno
 import io
 import os
 import sys
+from contextlib import suppress
 from typing import Any, TextIO
 
 from ottla.host.windows import IS_WINDOWS
@@ -26,7 +27,7 @@ def prepare_output() -> None:
 
 
 def unbuffered_output() -> TextIO:
-    """Return the standard output without a buffer, for a server that outlasts a full disk or a closed pipe.
+    """Return the standard output without a buffer. A failed write raises OSError, and its text is lost.
 
     A buffer keeps what it could not write, so that the flush before a fork or at the exit fails too.
     """
@@ -34,6 +35,12 @@ def unbuffered_output() -> TextIO:
         return sys.stdout
     output = _CompleteWrites(sys.stdout.fileno(), "w", closefd=False)
     return io.TextIOWrapper(output, sys.stdout.encoding, sys.stdout.errors, write_through=True)
+
+
+def write_or_drop(text: str) -> None:
+    """Write a server's message. A full disk, or a closed pipe as in `ottla start | head`, is no error."""
+    with suppress(OSError):
+        unbuffered_output().write(text)
 
 
 class _CompleteWrites(io.FileIO):

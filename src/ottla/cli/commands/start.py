@@ -2,7 +2,6 @@
 
 import os
 import sys
-from contextlib import suppress
 from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
@@ -10,7 +9,7 @@ import click
 
 from ottla.cli.toolkit.options import FILE, Decorator, override_option
 from ottla.extras import check_server_is_installed
-from ottla.host.standard_output import unbuffered_output
+from ottla.host.standard_output import write_or_drop
 from ottla.server.node.system.garbage_collection import frozen_objects
 
 if TYPE_CHECKING:
@@ -295,7 +294,7 @@ def _remove(directory: str) -> None:
 def _print_address(node: "Node", services: str) -> None:
     """Print the address for programs that started the node on any free port."""
     _log_ready(node, services)
-    _print(f"bootstrap.servers={','.join(_addresses(node))}\n")
+    write_or_drop(f"bootstrap.servers={','.join(_addresses(node))}\n")
 
 
 def _log_ready(node: "Node", services: str) -> None:
@@ -324,7 +323,7 @@ def _print_welcome(node: "Node", services: str) -> None:
     from ottla.server.node.first_start.quick_start import metrics_line
 
     services += metrics_line([node.config])
-    _print(
+    write_or_drop(
         f"{_ready_line(node)}\n{services}  data     {', '.join(node.config.log_dirs)}\n  stop     Ctrl-C\n"
     )
 
@@ -341,14 +340,8 @@ def _print_secure_welcome(node: "Node", services: str) -> None:
     server += ["--command-config", f"{directory}/{CLIENT_FILE}"]
     new_user = ["--alter", "--add-config", "SCRAM-SHA-512=[password=secret]"]
     new_user += ["--entity-type", "users", "--entity-name", "alice"]
-    _print(
+    write_or_drop(
         f"  login    with the configuration {directory}/{CLIENT_FILE}\n\n"
         f"List topics:  {ottla_command('topics', *server, '--list')}\n"
         f"Add a user:   {ottla_command('configs', *server, *new_user)}\n"
     )
-
-
-def _print(text: str) -> None:
-    """Write to standard output, ignoring a full disk, or a closed pipe as in `ottla start | head`."""
-    with suppress(OSError):
-        unbuffered_output().write(text)

@@ -108,7 +108,7 @@ def test_generated_certificates_are_served_as_their_subjects(count: int, tmp_pat
 
 def _subjects_in_java(holders: Sequence[Holder]) -> list[str]:
     command = java(str(ROOT / "tests/support/java/Subjects.java"), flags=("-Xmx64m",))
-    lines = "".join(f"{each.der.hex()}\n" for each in holders)
+    lines = "".join(f"{holder.der.hex()}\n" for holder in holders)
     output = subprocess.run(command, input=lines, capture_output=True, text=True, check=True).stdout
     return [bytes.fromhex(line).decode() for line in output.splitlines()]
 
@@ -118,4 +118,4 @@ def test_generated_certificates_have_the_subjects_that_java_reads() -> None:
     """Java 17.0.15 reads all text as UTF-8, so it can't judge the other encodings. Java 17.0.19 can."""
     is_old = _subjects_in_java([Holder(common_name(b"Jos\xe9", T61))]) == ["CN=Jos\ufffd"]
     holders = _generated(500, (UTF8, NUMERIC, UNIVERSAL) if is_old else STRING_TYPES)
-    assert [subject_of(each.der) for each in holders] == _subjects_in_java(holders)
+    assert [subject_of(holder.der) for holder in holders] == _subjects_in_java(holders)

@@ -1,6 +1,5 @@
 """`ottla connect start`: run a worker. Its defaults match a node from `ottla start`."""
 
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +11,7 @@ from ottla.cli.toolkit.options import FILE
 from ottla.cli.toolkit.service_command import service_options, service_target
 from ottla.connect.config.worker_config import DistributedConfig
 from ottla.host.file_modes import DATA_DIRECTORY_MODE
+from ottla.host.standard_output import write_or_drop
 from ottla.host.windows import require_unix
 
 _FILES = "files"
@@ -71,5 +71,4 @@ def _properties(options: dict[str, Any]) -> dict[str, str]:
 
 
 def _announce(url: str) -> None:
-    with suppress(OSError):  # a full disk or a closed pipe
-        print(f"Connect is ready at {url}. Ctrl+C stops it.", flush=True)
+    write_or_drop(f"Connect is ready at {url}. Ctrl+C stops it.\n")

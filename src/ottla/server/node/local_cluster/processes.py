@@ -1,13 +1,12 @@
 """Runs the nodes of a local cluster as processes."""
 
 import asyncio
-import contextlib
 import signal
 import sys
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from ottla.host.standard_output import unbuffered_output
+from ottla.host.standard_output import write_or_drop
 from ottla.net.channel import Channel, Disconnected
 from ottla.ottla_command import ottla_command
 from ottla.server.node.configuration.node_config import node_config
@@ -126,5 +125,4 @@ async def _until_served(port: int) -> None:
 
 def _print_line(text: str) -> None:
     """Print a line, ignoring a closed terminal or pipe, so that the nodes can still be stopped."""
-    with contextlib.suppress(OSError):
-        unbuffered_output().write(f"{text}\n")
+    write_or_drop(f"{text}\n")
