@@ -233,6 +233,9 @@ class ShareConsumer(Generic[Key, Value]):
         In a handler of `process`, this accepts only the record of that handler. There, a failure because of
         an outage or an expired lock is logged, and not raised.
 
+        If a fetch is in progress, the commit waits for it. On a quiet topic, that takes up to
+        `fetch_max_wait_ms`.
+
         Java: `KafkaShareConsumer.commitSync`.
 
         Raises:

@@ -3,6 +3,7 @@
 import asyncio
 import logging
 import math
+from collections import defaultdict
 from collections.abc import Callable, Coroutine, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import Any, NamedTuple
@@ -61,8 +62,13 @@ class ShareDeliveries:
         self._changed = membership.changed
         self._sessions: dict[int, ShareSession] = {}
         """Share sessions by node id."""
-        self._busy_nodes: set[int] = set()
-        """Nodes that have not responded to a fetch yet."""
+        self._request_locks: defaultdict[int, asyncio.Lock] = defaultdict(asyncio.Lock)
+        """A FIFO lock per node id, because a session allows only one request at a time.
+
+        Fetches and acknowledgements wait in the same queue, so neither can starve the other.
+        """
+        self._fetching_nodes: set[int] = set()
+        """Nodes with a fetch that is queued or in flight."""
         self._working_nodes: set[int] = set()
         """Nodes whose last fetch has succeeded in all partitions. A new group starts at its first fetch."""
         self._arrived = ShareQueue()
@@ -219,7 +225,7 @@ class ShareDeliveries:
             self._background.start(self._acknowledge_and_renew(pending_records))
 
     async def _acknowledge_and_renew(self, pending_records: Callable[[], list[RawRecord]]) -> None:
-        # Without acknowledgements, this call would only wait for a pause between fetches, which may not come.
+        # Without acknowledgements, this call would only delay the renewals until the current fetch ends.
         if any(session.has_acknowledgements for session in self._sessions.values()):
             await self._try_to_acknowledge()  # separately, because the group may forbid renewals
         now_s = asyncio.get_running_loop().time()
@@ -309,7 +315,7 @@ class ShareDeliveries:
         sending = [
             self._background.start(self._acknowledge_when_free(node, errors))
             for node, session in self._sessions.items()
-            if session.has_acknowledgements or node in self._busy_nodes
+            if session.has_acknowledgements or self._request_locks[node].locked()
         ]
         if sending:
             await asyncio.wait(sending)
@@ -319,19 +325,15 @@ class ShareDeliveries:
             raise RuntimeError(_CLOSED)
 
     async def _acknowledge_when_free(self, node: int, errors: list[Exception]) -> None:
-        while node in self._busy_nodes:  # a session has one request at a time
-            self._changed.clear()
-            await self._changed.wait()
-        if not self._sessions[node].has_acknowledgements:
-            return
-        self._busy_nodes.add(node)
-        try:
-            await self._acknowledge_at(node)
-        except Exception as error:  # noqa: BLE001  # raised by the caller that waits
-            errors.append(error)
-        finally:
-            self._busy_nodes.discard(node)
-            self._changed.set()
+        async with self._request_locks[node]:
+            if not self._sessions[node].has_acknowledgements:
+                return
+            try:
+                await self._acknowledge_at(node)
+            except Exception as error:  # noqa: BLE001  # raised by the caller that waits
+                errors.append(error)
+            finally:
+                self._changed.set()
 
     async def _acknowledge_at(self, node: int, *, close: bool = False) -> None:
         """Send the acknowledgements of one session, and report their outcome. Raises ApiError."""
@@ -409,10 +411,18 @@ class ShareDeliveries:
             raise self.failure
         self.raise_pending()
         for node, partitions in self._membership.by_leader().items():
-            if node not in self._busy_nodes:
-                self._busy_nodes.add(node)
-                self._background.start(self._fetch_from(node, partitions))
+            if node not in self._fetching_nodes:
+                self._fetching_nodes.add(node)
+                self._background.start(self._fetch_when_free(node, partitions))
         await self._changed.wait()
+
+    async def _fetch_when_free(self, node: int, partitions: set[TopicIdPartition]) -> None:
+        try:
+            async with self._request_locks[node]:
+                await self._fetch_from(node, partitions)
+        finally:
+            self._fetching_nodes.discard(node)
+            self._changed.set()
 
     async def _fetch_from(self, node: int, partitions: set[TopicIdPartition]) -> None:
         session = self._sessions.setdefault(
@@ -436,9 +446,6 @@ class ShareDeliveries:
             if self._check(session, response.error_code, response.error_message):
                 self._lock_ms = response.acquisition_lock_timeout_ms or self._lock_ms
                 await self._take(session, response.responses)
-        finally:
-            self._busy_nodes.discard(node)
-            self._changed.set()
 
     def _check(self, session: ShareSession, code: int, message: str | None) -> bool:
         """Return whether the request succeeded. Raises ApiError unless the error is retriable."""
