@@ -29,7 +29,7 @@ RECIPES = {
 GEVENT, UWSGI, CELERY = (
     block.text for block in blocks(ROOT / "docs/clients/recipes.md") if block.language == "shell"
 )
-RETRIES, ERROR_CLASSES, BATCHES, STORED_OFFSETS, SUPERVISOR = (
+RETRIES, ERROR_CLASSES, BATCHES, BATCH_LOOP, STORED_OFFSETS, SUPERVISOR = (
     block.text for block in blocks(ROOT / "docs/clients/error-handling.md")
 )
 AROUND_RETRIES = """
@@ -249,6 +249,13 @@ def test_a_batch_reaches_the_database_in_one_call(kafka: Kafka) -> None:
         kafka.produce("pulses", pulse, key=b"ana")
     program = AROUND_BATCHES.format(indent(BATCHES, " " * 8))
     assert output_of(program, kafka.bootstrap) == "[b'70', b'71']\n"
+
+
+def test_a_handler_that_loops_over_a_batch_inserts_each_record_in_order(kafka: Kafka) -> None:
+    for pulse in (b"70", b"71"):
+        kafka.produce("pulses", pulse, key=b"ana")
+    program = AROUND_BATCHES.format(indent(BATCH_LOOP, " " * 8))
+    assert output_of(program, kafka.bootstrap) == "b'70'\nb'71'\n"
 
 
 def test_stored_offsets_write_each_record_once_across_a_restart(kafka: Kafka) -> None:
