@@ -47,7 +47,7 @@ def to_datum(data: Any, schema: Any, named: Mapping[str, Any]) -> Any:
         return {to_builtins(key): to_datum(item, schema["values"], named) for key, item in data.items()}
     if "logicalType" in schema and isinstance(data, _LOGICAL_TYPES):
         return data
-    return to_builtins(data, builtin_types=(bytes,))
+    return to_builtins(data, builtin_types=(bytes,), enc_hook=_plain_float)
 
 
 def from_datum(datum: Any, type_: Any) -> Any:
@@ -110,7 +110,15 @@ def _to_branch(data: Any, union: list[Any], named: Mapping[str, Any]) -> Any:
     has_logical_type = any(
         isinstance(branch, dict) and ("logicalType" in branch or records) for branch in branches
     )
-    return to_builtins(data, builtin_types=(bytes, *_LOGICAL_TYPES) if has_logical_type else (bytes,))
+    builtin_types = (bytes, *_LOGICAL_TYPES) if has_logical_type else (bytes,)
+    return to_builtins(data, builtin_types=builtin_types, enc_hook=_plain_float)
+
+
+def _plain_float(data: object) -> float:
+    """Convert a subclass of `float`, such as `numpy.float64`. msgspec calls this for any unknown class."""
+    if not isinstance(data, float):
+        raise TypeError(f"Encoding objects of type {type(data).__name__} is unsupported")
+    return float(data)
 
 
 def _is_named(class_: Any, full_name: str) -> bool:

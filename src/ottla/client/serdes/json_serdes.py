@@ -5,22 +5,11 @@ from contextlib import suppress
 from dataclasses import MISSING, dataclass, fields, is_dataclass
 from functools import cache, partial
 from operator import attrgetter
-from types import UnionType
-from typing import (
-    Any,
-    ClassVar,
-    Generic,
-    NamedTuple,
-    TypeVar,
-    Union,
-    cast,
-    get_args,
-    get_origin,
-    get_type_hints,
-)
+from typing import Any, ClassVar, Generic, NamedTuple, TypeVar, cast, get_args, get_origin, get_type_hints
 
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.round_trip import check_reads_back, field_names, from_msgspec
+from ottla.client.serdes.type_hints import unwrap
 
 T = TypeVar("T")
 _ERRORS_SHOWN_MAX = 5
@@ -42,11 +31,12 @@ class Json(Generic[T]):
         from msgspec.json import Decoder, Encoder
 
         self.types = (type_,)
-        self.serialize_unchecked = Encoder(enc_hook=_encode_model).encode
+        self.serialize_unchecked = Encoder(enc_hook=_encode_unknown).encode
         """Like `serialize`, but faster, because it does not check that the data survives a round trip."""
-        self._decode = Decoder(type_, dec_hook=_decode_model).decode
-        self._flat = _flat_dataclass(type_)
-        self._may_lack_defaults = isinstance(type_, type) and any(_defaults_and_objects(cast(type, type_)))
+        self._decode = Decoder(type_, dec_hook=_decode_unknown).decode
+        class_ = unwrap(type_).type_
+        self._flat = _flat_dataclass(class_)
+        self._may_lack_defaults = isinstance(class_, type) and any(_defaults_and_objects(class_))
 
     def serialize(self, data: T, *, is_exact: bool = False) -> bytes:
         """Raise InvalidData if the JSON can't be decoded or, with `is_exact`, decodes to another value."""
@@ -207,20 +197,24 @@ def model_serde(model: type) -> PydanticJson[Any]:
     return PydanticJson(model)
 
 
-def _encode_model(data: object) -> object:
+def _encode_unknown(data: object) -> object:
     """Msgspec's hook for an object of an unknown class."""
     from msgspec import Raw
 
+    if isinstance(data, float):  # a subclass, such as `numpy.float64`
+        return float(data)
     class_: type = type(data)
     if not has_pydantic_model(class_):
         raise TypeError(f"Encoding objects of type {class_.__name__} is unsupported")
     return Raw(model_serde(class_).serialize(data))
 
 
-def _decode_model(type_: type, data: object) -> object:
+def _decode_unknown(type_: type, data: object) -> object:
     """Msgspec's hook for an unknown class. msgspec refuses a result that does not have this class."""
     from msgspec.json import encode
 
+    if isinstance(type_, type) and issubclass(type_, float) and type(data) in (int, float):
+        return type_(cast(float, data))
     return model_serde(type_).deserialize(encode(data)) if has_pydantic_model(type_) else data
 
 
@@ -234,13 +228,19 @@ def check_class(written: object, read: object) -> None:
 
 def has_pydantic_model(type_: Any) -> bool:
     """Return whether a type is a pydantic model, or has one among its arguments at any depth."""
-    return hasattr(type_, "model_validate_json") or any(map(has_pydantic_model, get_args(type_)))
+    if isinstance(type_, type):  # the common case, which some serdes check for every record
+        return hasattr(type_, "model_validate_json")
+    found = [unwrap(type_).type_]
+    for outer in found:  # also visits the types that the loop appends, but a recursive alias only once
+        found += [inner for inner, _ in map(unwrap, get_args(outer)) if inner not in found]
+    return any(hasattr(part, "model_validate_json") for part in found)
 
 
 def has_set(types: Iterable[Any]) -> bool:
     """Return whether a set is among these types, their arguments or their fields, at any depth."""
     found = list(types)
-    for type_ in found:  # also visits the types that the loop appends
+    for wrapped in found:  # also visits the types that the loop appends
+        type_ = unwrap(wrapped).type_
         class_ = get_origin(type_) or type_
         inner = list(get_args(type_))
         if isinstance(class_, type) and issubclass(class_, Set):
@@ -254,10 +254,6 @@ def has_set(types: Iterable[Any]) -> bool:
                 ]
         found += [part for part in inner if part not in found]
     return False
-
-
-def is_dataclass_union(type_: Any) -> bool:
-    return get_origin(type_) in (Union, UnionType) and all(map(is_dataclass, get_args(type_)))
 
 
 def _flat_dataclass(type_: Any) -> _FlatDataclass | None:

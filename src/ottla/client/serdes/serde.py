@@ -1,11 +1,11 @@
 """Converts keys and values to bytes and back."""
 
 from collections.abc import Callable
-from functools import partial, reduce
-from operator import or_
+from dataclasses import is_dataclass
+from functools import partial
 from struct import Struct, error
-from types import NoneType, UnionType
-from typing import Any, Generic, Protocol, TypeVar, Union, cast, get_args, get_origin, runtime_checkable
+from typing import Any, Generic, Protocol, TypeVar, cast, get_origin, runtime_checkable
+from uuid import UUID
 
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.json_serdes import (
@@ -14,9 +14,10 @@ from ottla.client.serdes.json_serdes import (
     PydanticJson,
     has_pydantic_model,
     has_set,
-    is_dataclass_union,
 )
 from ottla.client.serdes.round_trip import check_reads_back
+from ottla.client.serdes.scalars import Converter, plain_class, plain_value, union_converter
+from ottla.client.serdes.type_hints import allows_none, union_members, without_none
 from ottla.protocol.errors import KafkaError
 
 T = TypeVar("T")
@@ -127,6 +128,20 @@ class Text:
             raise InvalidData("it is not UTF-8") from None
 
 
+class UuidText:
+    """UUIDs as 36 lowercase characters, like Kafka's `UUIDSerializer`."""
+
+    def serialize(self, data: UUID) -> bytes:
+        return str(_checked(data, UUID)).encode()
+
+    def deserialize(self, data: bytes | None) -> UUID:
+        data = _not_null(data)
+        try:
+            return UUID(data.decode())
+        except ValueError:
+            raise InvalidData("it is not a UUID") from None
+
+
 class Long:
     """Integers of 64 bits, like Kafka's `LongSerializer`."""
 
@@ -200,6 +215,25 @@ def _unpacked(format_: Struct, data: bytes | None, name: str) -> float:
     return number
 
 
+class _Validated:
+    """An enum, literal or constrained type, written in the format of its plain values."""
+
+    def __init__(self, serde: "Serde[Any]", convert: Converter) -> None:
+        self.serde = serde
+        self._convert = convert
+
+    def serialize(self, data: Any) -> bytes | None:
+        encoded = self.serde.serialize(plain_value(data))
+        self.deserialize(encoded)  # reject anything that a consumer would reject
+        return encoded
+
+    def deserialize(self, data: bytes | None) -> Any:
+        return self._convert(self.serde.deserialize(data))
+
+    def check_exact(self, data: Any, encoded: bytes | None) -> None:
+        check_reads_back(data, self.deserialize(encoded))
+
+
 class _Nullable(Generic[T]):
     def __init__(self, serde: "Serde[T]") -> None:
         self.serde = serde
@@ -216,30 +250,38 @@ def nullable(given: "type[T] | Serde[T]") -> "Serde[T | None]":
     return _Nullable(serde_for(given))
 
 
-_SIMPLE: dict[type, Serde[Any]] = {bytes: Bytes(), str: Text(), int: Long()}
+_PLAIN_FORMATS: dict[type, Serde[Any]] = {str: Text(), UUID: UuidText(), int: Long(), bytes: Bytes()}
+"""The formats of keys, values and state, by the class of their plain values. Everything else is JSON."""
 
 
 def serde_for(given: "type[T] | Serde[T]") -> "Serde[T]":
     """Return the serde for a type, or `given` itself if it is already a serde. Raises TypeError.
 
-    `Vital | None` is the same as `nullable(Vital)`.
+    `NewType`, `Annotated` and aliases don't affect the format. `Vital | None` means `nullable(Vital)`.
     """
-    if not isinstance(given, type) and hasattr(given, "serialize"):
-        return given
-    type_ = cast(type[T], given)  # or list[int] and the like, which are not classes
-    if type_ in _SIMPLE:
-        return _SIMPLE[type_]
-    if get_origin(type_) in (Union, UnionType) and NoneType in get_args(type_):
-        others = reduce(or_, (option for option in get_args(type_) if option is not NoneType))
-        return cast("Serde[T]", nullable(others))
-    if is_dataclass_union(type_):
-        return DataclassUnionJson(get_args(type_))
+    is_type = isinstance(given, type) or get_origin(given) is not None
+    if not is_type and hasattr(given, "serialize"):
+        return cast("Serde[T]", given)
+    serde = _non_null_serde(without_none(given))
+    return cast("Serde[T]", _Nullable(serde)) if allows_none(given) else serde
+
+
+def _non_null_serde(type_: Any) -> Serde[Any]:
+    members = union_members(type_)
+    class_ = plain_class(members)
+    if class_ in _PLAIN_FORMATS:
+        serde = _PLAIN_FORMATS[class_]
+        return serde if type_ is class_ else _Validated(serde, union_converter(members))
+    if len(members) > 1 and all(is_dataclass(member.type_) for member in members):
+        classes = tuple(dict.fromkeys(member.type_ for member in members))
+        return DataclassUnionJson(classes) if len(classes) > 1 else Json(classes[0])
     return PydanticJson(type_) if has_pydantic_model(type_) else Json(type_)
 
 
 _FORMAT_NAMES: dict[type, str] = {
     Bytes: "bytes",
     Text: "text",
+    UuidText: "UUID",
     Long: "integer",
     Json: "JSON",
     DataclassUnionJson: "JSON",
@@ -249,9 +291,13 @@ _FORMAT_NAMES: dict[type, str] = {
 
 def format_name(serde: Serde[Any]) -> str:
     """Return the name of a serde's format. For a user-defined serde, this is its class name."""
-    if isinstance(serde, _Nullable):
-        return format_name(serde.serde)
-    return _FORMAT_NAMES.get(type(serde), type(serde).__name__)
+    class_ = type(base_serde(serde))
+    return _FORMAT_NAMES.get(class_, class_.__name__)
+
+
+def base_serde(serde: Serde[Any]) -> Serde[Any]:
+    """Return the serde that produces the bytes, without the wrappers that validate or allow null."""
+    return base_serde(serde.serde) if isinstance(serde, _Nullable | _Validated) else serde
 
 
 def exact_serializer(serde: "Serde[Any]") -> Callable[[Any], bytes | None]:

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 from urllib.parse import quote, unquote_to_bytes, urlencode
 
-from ottla.client.serdes.serde import Integer, Long, Serde
+from ottla.client.serdes.serde import Integer, Long, Serde, base_serde
 from ottla.streams.queries.key_query import KeyQuery
 from ottla.streams.queries.positions import bound_records, read_position, write_position
 from ottla.streams.state.segments import TIME_MAX
@@ -31,8 +31,11 @@ def path_of(query: KeyQuery, format_: Serde[Any], *, local: bool = False) -> str
     if query.kind != "value":
         parameters["from_ms"] = query.from_ms
         parameters["to_ms"] = query.to_ms
-    text = str(key).encode() if isinstance(format_, Long | Integer) else format_.serialize(key)
-    return write_path(query.store, text or b"", parameters)
+    data = format_.serialize(key) or b""
+    base = base_serde(format_)
+    if data and isinstance(base, Long | Integer):  # integers are decimal in URLs, so people can type them
+        data = b"%d" % base.deserialize(data)
+    return write_path(query.store, data, parameters)
 
 
 def write_path(store: str, key: bytes, parameters: Mapping[str, object]) -> str:
@@ -44,7 +47,10 @@ def write_path(store: str, key: bytes, parameters: Mapping[str, object]) -> str:
 def read_key(format_: Serde[Any], path: str) -> Any:
     """Return the key at the end of a path. Raises ValueError, TypeError."""
     data = unquote_to_bytes(path.rpartition("/")[2])
-    return int(data) if isinstance(format_, Long | Integer) else format_.deserialize(data)
+    base = base_serde(format_)
+    if isinstance(base, Long | Integer):
+        data = base.serialize(int(data))
+    return format_.deserialize(data)
 
 
 def read_query(topology: Topology, store: str, key: Any, parameters: Mapping[str, str]) -> KeyQuery:

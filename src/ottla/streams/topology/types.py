@@ -5,9 +5,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from inspect import isasyncgenfunction, iscoroutinefunction
 from types import FunctionType
-from typing import Any, NamedTuple, Protocol, TypeVar, get_args, get_type_hints
+from typing import Any, NamedTuple, NewType, Protocol, TypeVar, get_args, get_type_hints
 
 from ottla.client.serdes.serde import Serde, serde_for
+from ottla.client.serdes.type_hints import unwrap
 from ottla.config.annotations import signature
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.topology.graph import TopologyError
@@ -118,14 +119,14 @@ def check_is_topic(topic: object) -> None:
 
 def _returned(function: Callable[..., Any] | None, items: tuple[int, ...]) -> Any:
     """Return the annotated return type of `function`, or the part of it at `items`. None if it has none."""
-    if isinstance(function, type):
+    if isinstance(function, type | NewType):
         return None if items else function
     try:
-        hint = get_type_hints(function).get("return")
+        hint = get_type_hints(function, include_extras=True).get("return")
     except (TypeError, NameError):  # built-in functions have no annotations
         return None
     for item in items:
-        arguments = get_args(hint)
+        arguments = get_args(unwrap(hint).type_)
         hint = arguments[item] if item < len(arguments) else None
     return hint
 

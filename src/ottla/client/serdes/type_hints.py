@@ -1,0 +1,79 @@
+"""Looks through `NewType`, `Annotated` and type aliases, which must not affect a type's format."""
+
+from types import NoneType, UnionType
+from typing import Annotated, Any, Final, Literal, NamedTuple, NewType, TypeVar, Union, get_args, get_origin
+
+
+class Unwrapped(NamedTuple):
+    """A type without its wrappers, and the metadata from every `Annotated` among them."""
+
+    type_: Any
+    metadata: tuple[object, ...]
+
+    def annotated(self) -> Any:
+        """Return the type with its metadata attached, for a library to validate with."""
+        return Annotated[self.type_, *self.metadata] if self.metadata else self.type_
+
+
+def unwrap(type_: Any, metadata: tuple[object, ...] = ()) -> Unwrapped:
+    """Remove all wrappers around a type. Its arguments, such as `Id` in `list[Id]`, stay as they are."""
+    if get_origin(type_) in (Annotated, Final):
+        inner, *inner_metadata = get_args(type_)
+        return unwrap(inner, (*inner_metadata, *metadata))
+    if isinstance(type_, NewType):
+        return unwrap(type_.__supertype__, metadata)
+    alias = get_origin(type_) or type_
+    # Compare names because `typing_extensions` has its own class, and Python 3.11 has none.
+    if type(alias).__name__ == "TypeAliasType":
+        return unwrap(_alias_value(alias, get_args(type_)), metadata)
+    return Unwrapped(type_, metadata)
+
+
+def union_members(type_: Any, metadata: tuple[object, ...] = ()) -> list[Unwrapped]:
+    """Return the unwrapped members of a union, flattening nested unions. Any other type is its own member."""
+    outer = unwrap(type_, metadata)
+    if not _is_union(outer.type_):
+        return [outer]
+    return [member for part in get_args(outer.type_) for member in union_members(part, outer.metadata)]
+
+
+def allows_none(type_: Any) -> bool:
+    """Return whether a type names None, either as a union member or in a `Literal`."""
+    return any(
+        member in (None, NoneType) or (get_origin(member) is Literal and None in get_args(member))
+        for member, _ in union_members(type_)
+    )
+
+
+def without_none(type_: Any) -> Any:
+    """Return a type that validates like `type_` but rejects None. If nothing else is left, return None.
+
+    Aliases and `NewType` are replaced by their targets. Metadata stays at its level, because some of it
+    applies to a whole union, such as pydantic's discriminator.
+    """
+    inner, metadata = unwrap(type_)
+    if _is_union(inner):
+        members = tuple(member for member in map(without_none, get_args(inner)) if member is not None)
+        inner = Union[members] if members else None  # noqa: UP007  # `|` can't join a tuple of types
+    elif get_origin(inner) is Literal:
+        values = tuple(value for value in get_args(inner) if value is not None)
+        inner = Literal[values] if values else None
+    return None if inner in (None, NoneType) else Unwrapped(inner, metadata).annotated()
+
+
+def _is_union(type_: Any) -> bool:
+    return get_origin(type_) in (Union, UnionType)
+
+
+def _alias_value(alias: Any, arguments: tuple[Any, ...]) -> Any:
+    """Return an alias's target: `str | None` for `type Maybe[T] = T | None` with the argument `str`."""
+    value = alias.__value__
+    given = dict(zip(alias.__type_params__, arguments, strict=False))
+    if isinstance(value, TypeVar):
+        return given.get(value, value)
+    parameters = getattr(value, "__parameters__", ())
+    if given.keys().isdisjoint(parameters):
+        return value
+    if parameters == alias.__type_params__:  # also covers `*Ts`, which takes several arguments
+        return value[arguments]
+    return value[tuple(given.get(parameter, parameter) for parameter in parameters)]
