@@ -100,7 +100,7 @@ def test_a_consumer_can_seek(bootstrap: str, topic: str) -> None:
             consumer.seek(partition, 3)
             assert [record.value for record in await consumer.poll()] == [b"3", b"4"]
             consumer.seek_to_time(partition, 1_700_000_000_001)
-            assert (await consumer.poll(1))[0].value == b"1"
+            assert (await consumer.poll(max_records=1))[0].value == b"1"
             assert consumer.position(partition) == 2
 
     run(work)

@@ -53,6 +53,7 @@ RUN_BY_OTHER_TESTS = {
     "docs/operations/security.md",
     "docs/clients/recipes.md",
     "docs/clients/data-frames.md",
+    "docs/clients/migration.md",
 }
 """Other files of this folder, test_securing.py and test_hl7_rows.py run them."""
 WITH_FRAGMENTS = {

@@ -17,6 +17,7 @@ from tools.docs.descriptions import (
     describe_class,
     describe_function,
     describe_settings,
+    is_internal,
     listed,
     own_fields,
     public_members,
@@ -82,7 +83,9 @@ def _blocking() -> Iterator[str]:
     for name in classes:
         there = public_members(getattr(blocking, name))
         methods = filter(lambda item: callable(item[1]), public_members(getattr(ottla.client, name)).items())
-        if missing := [method for method, _ in methods if method not in there]:
+        if missing := [
+            method for method, member in methods if method not in there and not is_internal(member)
+        ]:
             yield f"`{name}` has no {listed(missing)} there.\n"
     yield from describe_function("read_topic", blocking.read_topic, "###")
 

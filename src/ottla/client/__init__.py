@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from ottla.client.core.consumer.fetcher import OffsetOutOfRange as OffsetOutOfRange
     from ottla.client.core.consumer.record import ConsumerRecord as ConsumerRecord
     from ottla.client.core.consumer.share_session import Acknowledgement as Acknowledgement
+    from ottla.client.core.failure_policy import CallOverdue as CallOverdue
     from ottla.client.core.health import Health as Health
     from ottla.client.core.health import WaitingRecord as WaitingRecord
     from ottla.client.core.outages import is_connection_error as is_connection_error
@@ -59,6 +60,7 @@ _MODULES = {
     "ApiError": "ottla.protocol.errors",
     "AuthenticationFailed": "ottla.protocol.errors",
     "AuthorizationFailed": "ottla.protocol.errors",
+    "CallOverdue": "ottla.client.core.failure_policy",
     "CallTimedOut": "ottla.client.connecting.attempt",
     "ClusterRestored": "ottla.client.core.restored_cluster",
     "CommitFailed": "ottla.protocol.errors",

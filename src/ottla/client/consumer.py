@@ -258,7 +258,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         return self._cluster.metrics.values("consumer")
 
     async def poll(
-        self, max_records: int | None = None, timeout_ms: int | None = None
+        self, *, max_records: int | None = None, timeout_ms: int | None = None
     ) -> list[ConsumerRecord[Key, Value]]:
         """Return the next records. The records of the previous call then count as handled.
 

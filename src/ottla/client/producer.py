@@ -335,6 +335,8 @@ class Producer(TransactionMethods):
         Each record is a tuple of topic, partition hash, key, value, timestamp in milliseconds and headers.
         The partition is this hash modulo the number of partitions. If the hash is None, the key determines
         the partition.
+
+        :meta private:
         """
         remaining = iter(records)
         partitioners = self._partitioners

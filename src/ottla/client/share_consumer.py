@@ -134,7 +134,7 @@ class ShareConsumer(Generic[Key, Value]):
         return self
 
     async def __anext__(self) -> ConsumerRecord[Key, Value]:
-        return (await self.poll(1))[0]
+        return (await self.poll(max_records=1))[0]
 
     @property
     def health(self) -> Health:
@@ -169,7 +169,7 @@ class ShareConsumer(Generic[Key, Value]):
         return self._cluster.metrics.values("consumer")
 
     async def poll(
-        self, max_records: int = 500, timeout_ms: int | None = None
+        self, *, max_records: int = 500, timeout_ms: int | None = None
     ) -> list[ConsumerRecord[Key, Value]]:
         """Return the next records. Records of the previous call are accepted, unless you acknowledged them.
 

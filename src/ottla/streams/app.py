@@ -18,10 +18,11 @@ from ottla.host.signals import on_parent_exit
 from ottla.host.system_calls import raise_open_files_limit
 from ottla.host.windows import IS_WINDOWS
 from ottla.metrics.sensors import MetricName
-from ottla.streams.dsl import GlobalTable, Stream, Table, check_is_table
+from ottla.streams.dsl import GlobalTable, Stream, Table
 from ottla.streams.dsl.late_records import Late, add_late_step, check_can_be_late
 from ottla.streams.dsl.steps import read_stream
 from ottla.streams.dsl.table_steps import read_table
+from ottla.streams.processor_api.stores import Entries, ProcessorStore
 from ottla.streams.program.error_messages import errors_as_messages
 from ottla.streams.program.pool import Pool
 from ottla.streams.queries.client import ask_application
@@ -30,6 +31,7 @@ from ottla.streams.queries.key_query import KeyQuery, Result
 from ottla.streams.queries.options import QueryOptions, key_query
 from ottla.streams.queries.positions import Bound, Position, bound_records
 from ottla.streams.queries.retries import retry
+from ottla.streams.queries.store_names import store_name
 from ottla.streams.queries.views import StoreView
 from ottla.streams.runtime.async_calls import has_running_loop
 from ottla.streams.runtime.runner import Runner
@@ -302,12 +304,12 @@ class App:
 
     def query(
         self,
-        table: Table[Key, Value] | GlobalTable[Key, Value],
+        table: Table[Key, Value] | GlobalTable[Key, Value] | ProcessorStore[Entries[Key, Value]],
         *,
         as_of_ms: int | None = None,
         allow_stale: bool = False,
     ) -> StoreView[Key, Value]:
-        """Return the current state of a table, limited to the partitions of this process.
+        """Return the current state of a table or a processor's store, for this process's partitions.
 
         With `as_of_ms`, return the state at this time, which needs a table with a `history` (KIP-960). The
         state includes the changes of the current transaction, which is not committed yet. With `allow_stale`,
@@ -324,14 +326,15 @@ class App:
                 print(app.query(counts).get("hello"))
             ```
         """
-        check_is_table(table)
-        store = table.store
+        store = store_name(self.topology, table)
         return StoreView(
             lambda: self._readable_runner().replicas(store, allow_stale), self.topology, store, as_of_ms
         )
 
     async def query_after(
-        self, table: Table[Key, Value] | GlobalTable[Key, Value], record: Bound
+        self,
+        table: Table[Key, Value] | GlobalTable[Key, Value] | ProcessorStore[Entries[Key, Value]],
+        record: Bound,
     ) -> StoreView[Key, Value]:
         """Wait until this process has applied a record to the table, and then call `query` (KIP-796).
 
@@ -345,10 +348,11 @@ class App:
             ```
         """
         view = self.query(table)
-        records = bound_records(self.topology, table.store, record)
+        store = store_name(self.topology, table)
+        records = bound_records(self.topology, store, record)
 
         async def check() -> None:
-            replicas = self._readable_runner().replicas(table.store)
+            replicas = self._readable_runner().replicas(store)
             for awaited in records:
                 if not any(replica.has_processed(awaited) for replica in replicas):
                     raise Unavailable(

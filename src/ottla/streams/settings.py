@@ -189,7 +189,7 @@ class StreamsSettings(ClientSettings):
         topic = self.dead_letter_topic
         if topic is not None and not VALID_NAME.fullmatch(topic):
             raise ValueError(
-                f"dead_letter_topic is {topic!r}, but must be the name of a topic: a string of letters, "
+                "dead_letter_topic must be the name of a topic: a string of letters, "
                 "digits, '.', '_' and '-'."
             )
         self._check_numbers()

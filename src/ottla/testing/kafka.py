@@ -137,7 +137,7 @@ class Kafka:
                         await _read_to_end(consumer, name_of(topic), records)
                     else:
                         while len(records) < count:
-                            records += await consumer.poll(count - len(records))
+                            records += await consumer.poll(max_records=count - len(records))
             except TimeoutError:
                 exists = cluster_of(consumer).view.partitions_of(name_of(topic))
                 wanted = "not all records" if count is None else f"{len(records)} of {count} records"

@@ -18,6 +18,7 @@ with needs_extra("streams"):
     from ottla.streams.dsl import GlobalTable, Table
     from ottla.streams.processor_api.stores import Entries, ProcessorStore
     from ottla.streams.queries.replicas import Replica
+    from ottla.streams.queries.store_names import store_name
     from ottla.streams.queries.views import StoreView
     from ottla.streams.state.window_definitions import milliseconds
     from ottla.streams.testing.topology_test_driver import Driver
@@ -67,7 +68,7 @@ class SimulatedTestDriver(Driver):
         *,
         as_of_ms: int | None = None,
     ) -> StoreView[Key, Value]:
-        store = self._store_name(table)
+        store = store_name(self._topology, table)
 
         def find_replicas() -> list[Replica]:
             self._process()

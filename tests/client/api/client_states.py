@@ -106,7 +106,7 @@ class Clients:
             with pytest.raises(KafkaError):
                 call("poll")
         elif kind.endswith("Consumer") and state in ("open", "member", "closed"):
-            call("poll", 1)
+            call("poll", max_records=1)
         if state.startswith("closed"):
             call("close")
         if state.startswith("transaction"):

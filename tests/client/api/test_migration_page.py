@@ -1,4 +1,4 @@
-"""docs/clients/migration.md names only what exists in the four clients."""
+"""docs/clients/migration.md names only what exists in Ottla and in the other three clients."""
 
 import ast
 import inspect
@@ -15,6 +15,7 @@ import pytest
 import ottla.client
 from ottla.client import blocking
 from ottla.client.core.consumer.settings import ConsumerSettings
+from ottla.streams import App, Context, Stream, Topic
 from ottla.testing import Kafka
 from tests.support.paths import ROOT
 
@@ -76,11 +77,20 @@ def settings_of(library: str) -> set[str]:
     return {name for client in clients for name in inspect.signature(client).parameters}
 
 
-@pytest.mark.parametrize("row", [*rows()], ids=lambda row: f"{row.library} {row.theirs}")
+@pytest.mark.parametrize(
+    "row", [row for row in rows() if row.library in THEIRS], ids=lambda row: f"{row.library} {row.theirs}"
+)
 def test_the_names_in_a_row_exist(row: Row) -> None:
     check(row.theirs, THEIRS[row.library], settings_of(row.library))
     ours = ASYNC if row.library == "aiokafka" else BLOCKING
     check(row.ours, ours, {field.name for field in fields(ConsumerSettings)})
+
+
+@pytest.mark.parametrize("code", [row.ours for row in rows() if row.library not in THEIRS and row.ours])
+def test_the_replacement_for_a_framework_feature_exists(code: str) -> None:
+    grouped = App("ward").stream(Topic("orders", key=str)).group_by_key()
+    names = ASYNC | {"app": App, "stream": Stream, "grouped": type(grouped), "context": Context}
+    check(code, names, {*inspect.signature(App).parameters, *inspect.signature(Topic).parameters})
 
 
 def partitions_of_keys(kafka: Kafka, write: Any) -> dict[bytes | None, int]:

@@ -31,7 +31,7 @@ def test_idempotence_that_other_settings_prevent_is_refused() -> None:
 
 def test_settings_need_names() -> None:
     create: Any = Producer  # a type checker finds this mistake
-    with pytest.raises(TypeError, match=r"passed by name, as in bootstrap_servers='localhost:9092'\."):
+    with pytest.raises(TypeError, match=r'For example: Producer\(bootstrap_servers="localhost:9092"\)'):
         create("localhost:9092")
 
 

@@ -59,7 +59,7 @@ def test_after_an_exception_the_polled_records_are_read_again(ottla_servers: str
     def fail_after_three_records() -> None:
         with a_member(ottla_servers, topic) as consumer:
             assert next(consumer).value == b"0"
-            assert [record.value for record in consumer.poll(2)] == [b"1", b"2"]
+            assert [record.value for record in consumer.poll(max_records=2)] == [b"1", b"2"]
             raise ZeroDivisionError
 
     with pytest.raises(ZeroDivisionError):

@@ -41,8 +41,8 @@ with (
     ("work", "expected"),
     [
         ("next(consumer).offset", "1"),
-        ("[record.offset for record in consumer.poll(2)]", "[1, 2]"),
-        ("consumer.poll(100)[0].offset", "1"),
+        ("[record.offset for record in consumer.poll(max_records=2)]", "[1, 2]"),
+        ("consumer.poll(max_records=100)[0].offset", "1"),
         ("producer.flush()", "None"),
     ],
 )

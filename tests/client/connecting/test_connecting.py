@@ -66,7 +66,7 @@ def test_a_consumer_is_ready_only_while_a_broker_is_connected() -> None:
 
 
 def test_an_address_without_a_port_is_refused_at_once() -> None:
-    with pytest.raises(ValueError, match="has 'localhost', which is not an address like 'localhost:9092'"):
+    with pytest.raises(ValueError, match="a value that is not an address like 'localhost:9092'"):
         Producer(bootstrap_servers="localhost")
 
 

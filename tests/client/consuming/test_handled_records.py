@@ -249,12 +249,12 @@ def test_a_fenced_member_returns_no_fetched_record(ottla_servers: str, topic: st
         await write(ottla_servers, topic, 300)
         settings = member_settings(ottla_servers, topic) | {"group_instance_id": "ward"}
         async with Consumer(topic, **settings) as first:
-            await first.poll(1)
+            await first.poll(max_records=1)
             async with Consumer(topic, **settings) as second:
-                await second.poll(1)
+                await second.poll(max_records=1)
                 await wait_until_async(lambda: first._stream.failure)
                 with pytest.raises(ApiError):
-                    await first.poll(1)
+                    await first.poll(max_records=1)
                 with pytest.raises(ApiError):
                     await anext(aiter(first))
 
@@ -267,20 +267,20 @@ def test_assigned_partitions_start_at_the_offsets_of_the_group(groups: GroupBrok
         settings = member_settings(groups.bootstrap, topic) | {"group_protocol": groups.protocol}
         partition = TopicPartition(topic, 0)
         async with Consumer(topic, **settings) as consumer:
-            await consumer.poll(4)
+            await consumer.poll(max_records=4)
             await consumer.commit()
         async with Consumer((), **settings) as consumer:
             consumer.assign([partition])
-            assert (await consumer.poll(1))[0].offset == 4
+            assert (await consumer.poll(max_records=1))[0].offset == 4
             await consumer.commit()
             assert await committed(groups.bootstrap, topic) == 5
-            await consumer.poll(1)
-            await consumer.poll(1)
+            await consumer.poll(max_records=1)
+            await consumer.poll(max_records=1)
         assert await committed(groups.bootstrap, topic) == 6
         async with Consumer((), **settings) as consumer:
             consumer.assign([partition])
             consumer.seek_to_beginning(partition)
-            assert (await consumer.poll(1))[0].offset == 0
+            assert (await consumer.poll(max_records=1))[0].offset == 0
 
     run(work)
 

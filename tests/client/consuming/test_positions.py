@@ -45,7 +45,7 @@ def test_offsets_and_lag_are_known(bootstrap: str, topic: str) -> None:
             assert await consumer.end_offsets([first, second]) == {first: 5, second: 5}
             found = await consumer.offsets_for_times({first: 1_003, second: 2_000})
             assert found == {first: 2, second: None}
-            (record,) = await consumer.poll(1)
+            (record,) = await consumer.poll(max_records=1)
             assert consumer.current_lag(TopicPartition(topic, record.partition)) == 4
 
     run(work)

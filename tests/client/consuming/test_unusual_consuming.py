@@ -76,7 +76,7 @@ def test_a_cancelled_poll_loses_no_record(ottla_servers: str, topic: str) -> Non
             assert (await anext(aiter(consumer))).value == 0
             with pytest.raises(TimeoutError):
                 async with asyncio.timeout(0):
-                    await consumer.poll(500)
+                    await consumer.poll(max_records=500)
             assert (await anext(aiter(consumer))).value == 1
 
     run(work)
@@ -178,7 +178,7 @@ def test_a_poll_for_no_records_is_refused(ottla_servers: str, topic: str) -> Non
     async def work() -> None:
         async with Consumer(topic, bootstrap_servers=ottla_servers) as consumer:
             with pytest.raises(ValueError, match="max_records must be at least 1"):
-                await consumer.poll(0, timeout_ms=0)
+                await consumer.poll(max_records=0, timeout_ms=0)
 
     run(work)
 

@@ -105,7 +105,7 @@ def test_the_records_of_an_incomplete_batch_are_read_again(bootstrap: str, topic
     async def work() -> None:
         await write(bootstrap, topic, b"0", b"1")
         async with a_consumer(bootstrap, topic) as consumer:
-            await consumer.poll(1)
+            await consumer.poll(max_records=1)
             consumer.seek(TopicPartition(topic, 0), 0)
             with suppress(TimeoutError):
                 async with asyncio.timeout(0.5):

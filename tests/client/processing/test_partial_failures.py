@@ -102,10 +102,10 @@ def test_a_loop_that_takes_no_more_records_is_stalled() -> None:
         await node.create(PULSES.name)
         await node.send(PULSES, ana=72, luis=80)
         async with Consumer(PULSES, stall_timeout_ms=5_000, **MEMBER) as consumer:
-            await consumer.poll(1)
+            await consumer.poll(max_records=1)
             await asyncio.sleep(6)
             assert str(consumer.health).startswith("stalled: pulses-0 waits at offset 0")
-            await consumer.poll(1)
+            await consumer.poll(max_records=1)
             await consumer.poll(timeout_ms=7_000)
             assert consumer.health.is_ready
 
@@ -166,7 +166,7 @@ def test_a_consumer_is_not_ready_while_a_call_for_its_new_partitions_hangs(
             consumer.stored_offsets = load
         await consumer.start(wait=False)
         async with consumer:
-            polling = asyncio.create_task(consumer.poll(1, timeout_ms=100_000))
+            polling = asyncio.create_task(consumer.poll(max_records=1, timeout_ms=100_000))
             await asyncio.sleep(70)
             health = consumer.health
             released.set()

@@ -225,12 +225,12 @@ def test_a_cooperative_member_commits_when_it_closes_while_a_rebalance_waits() -
         await machine.start()
         await write(SETTINGS["bootstrap_servers"], "t", b"0", b"1")
         async with member(auto_offset_reset="earliest", auto_commit_interval_ms=600_000) as closing_member:
-            await closing_member.poll(1)
+            await closing_member.poll(max_records=1)
             async with member(heartbeat_interval_ms=40_000) as slow:
                 await asyncio.sleep(5)
                 async with member():
                     await asyncio.sleep(5)
-                    await closing_member.poll(1)
+                    await closing_member.poll(max_records=1)
                     await closing_member.close()
                     assert await slow.committed([TopicPartition("t", 0)]) == {TopicPartition("t", 0): 1}
 

@@ -165,7 +165,7 @@ def test_a_service_processes_only_committed_input(ottla_servers: str, topic: str
                         consumer.stop()
 
                 if polls_before:  # the aborted record is then fetched already
-                    handled += [record.value for record in await consumer.poll(1)]
+                    handled += [record.value for record in await consumer.poll(max_records=1)]
                 await consumer.process_in_transactions(handle, producer)
         assert handled == [b"first", b"last"]
 

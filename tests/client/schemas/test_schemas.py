@@ -68,9 +68,9 @@ def test_confluents_client_reads_and_writes_the_same_avro(ottla_servers: str, to
         async with Consumer(
             vitals, bootstrap_servers=ottla_servers, auto_offset_reset="earliest"
         ) as consumer:
-            assert [record.value for record in await consumer.poll(2)] == [Vital(80), Vital(72)]
+            assert [record.value for record in await consumer.poll(max_records=2)] == [Vital(80), Vital(72)]
         async with Consumer(topic, bootstrap_servers=ottla_servers, auto_offset_reset="earliest") as consumer:
-            ours = (await consumer.poll(2))[1].value
+            ours = (await consumer.poll(max_records=2))[1].value
         assert AvroDeserializer(client)(ours, context) == {"pulse": 72}
 
     with client:

@@ -29,7 +29,7 @@ NAME: Any = "words"
     [
         (
             lambda app: app.stream(WORDS).group_by_key().count("c", ttl=5),
-            "5 is not a duration. Pass a timedelta",
+            "int is not a duration. Pass a timedelta",
         ),
         (lambda app: app.stream(WORDS).group_by_key().windowed_by(MINUTE), "Pass TimeWindows"),
         (lambda app: app.stream(WORDS).group_by_key().aggregate("c", 0, max), "0 is not a function"),

@@ -13,7 +13,7 @@ from uuid import uuid4
 import pytest
 
 from ottla.client import Admin, Producer, RecordMetadata
-from ottla.streams import App, QueryFailed, Table, TimeWindows, Topic, Windowed
+from ottla.streams import App, Context, QueryFailed, StateStore, Table, TimeWindows, Topic, Windowed
 from tests.client.running import run
 from tests.support.oracle.ports import free_ports
 from tests.support.scraping import Scrape
@@ -179,3 +179,35 @@ def test_a_stalled_application_is_alive_but_not_ready(ottla_servers: str) -> Non
             assert re.search(r"kafka_streams_stream_metrics_processing_stalled\{.*\} [1-4]", metrics)
 
     run(work)
+
+
+def test_a_running_application_can_query_a_processor_store(bootstrap: str) -> None:
+    latest = StateStore("latest", key=str, value=int)
+
+    class Remember:
+        def __init__(self, context: Context[str, int]) -> None:
+            self.latest = context.store(latest)
+
+        def process(self, patient: str, beats: int) -> None:
+            self.latest[patient] = beats
+
+    async def work() -> None:
+        monitor = Monitor(bootstrap)
+        await monitor.send()
+        app = App(f"latest-{uuid4().hex}", bootstrap_servers=bootstrap)
+        app.stream(monitor.beats).process(Remember, latest)
+
+        async def stored() -> dict[str, int]:
+            return dict(app.query(latest))
+
+        async with app:
+            await wait_until_async(stored, equals=dict.fromkeys(BEATS, 1))
+            view = await app.query_after(latest, await monitor.beat("marta"))
+            assert view["marta"] == 1
+
+    run(work)
+
+
+def test_querying_a_store_that_no_processor_uses_is_an_error() -> None:
+    with pytest.raises(ValueError, match="no store 'unused'"):
+        App("beats").query(StateStore("unused", key=str, value=int))

@@ -183,7 +183,7 @@ def test_a_record_fails_if_its_processor_forwards_an_invalid_timestamp(timestamp
             self.context = context
 
         def process(self, key: str, _: int) -> None:
-            self.context.forward(key, "text", timestamp=timestamp)
+            self.context.forward(key, "text", timestamp_ms=timestamp)
 
     app = app_with_dead_letters()
     app.stream(NUMBERS).process(Forward).to(TEXTS)

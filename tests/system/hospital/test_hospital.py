@@ -86,7 +86,7 @@ def test_a_mistyped_cluster_is_named_and_leaves_no_data(tmp_path: Path) -> None:
     hospital = Hospital(tmp_path)
     with pytest.raises(subprocess.CalledProcessError) as refused:
         hospital.run("--bootstrap-server=kafka")
-    assert refused.value.output.startswith("bootstrap_servers has 'kafka', which is not an address")
+    assert refused.value.output.startswith("bootstrap_servers contains a value that is not an address")
     assert not hospital.directory.exists()
 
 

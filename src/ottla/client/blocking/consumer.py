@@ -98,7 +98,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         return record
 
     def poll(
-        self, max_records: int | None = None, timeout_ms: int | None = None
+        self, *, max_records: int | None = None, timeout_ms: int | None = None
     ) -> list[ConsumerRecord[Key, Value]]:
         """Return the next records, or [] after `timeout_ms`. See `ottla.client.Consumer.poll`."""
         check_ranges(max_records=max_records, timeout_ms=timeout_ms)

@@ -65,9 +65,11 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
         return self
 
     def __next__(self) -> ConsumerRecord[Key, Value]:
-        return self.poll(1)[0]
+        return self.poll(max_records=1)[0]
 
-    def poll(self, max_records: int = 500, timeout_ms: int | None = None) -> list[ConsumerRecord[Key, Value]]:
+    def poll(
+        self, *, max_records: int = 500, timeout_ms: int | None = None
+    ) -> list[ConsumerRecord[Key, Value]]:
         """Return the next records, or [] after `timeout_ms`. See `ottla.client.ShareConsumer.poll`."""
         polled: list[RawRecord] = []
         records: list[ConsumerRecord[Key, Value]] = []

@@ -1,6 +1,6 @@
 """Gives constructors the fields of a settings class as keyword arguments."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import MISSING, fields
 from functools import wraps
 from inspect import Parameter, signature
@@ -12,6 +12,8 @@ Self = TypeVar("Self")
 First = TypeVar("First")
 Settings = TypeVar("Settings")
 P = ParamSpec("P")
+_EXAMPLE_ARGUMENTS = {"topics": '["orders"], group_id="laboratory"', "application_id": '"word-count"'}
+"""How the example call in an error message begins, by the name of the positional parameter."""
 
 
 def configured_by(
@@ -37,14 +39,19 @@ def _with_keywords(initialize: Callable[..., None], settings_class: Any) -> Call
     positional = [
         parameter.replace(kind=Parameter.POSITIONAL_ONLY) for parameter in original.parameters.values()
     ][:-1]
+    example = _example_call(initialize, positional[1:])
 
     @wraps(initialize)
     def initialize_from_keywords(*args: Any, **given: Any) -> None:
         if len(args) < len(positional):
-            raise TypeError(f"The first argument must be the {positional[-1].name}, without a name.")
-        if len(args) > len(positional):
             raise TypeError(
-                f"Settings are passed by name, as in bootstrap_servers={args[len(positional)]!r}."
+                f"Pass the {positional[-1].name} as the first positional argument. For example: {example}"
+            )
+        # Other clients take their configuration as a mapping. Its keys must not become topic names.
+        if len(args) > len(positional) or any(isinstance(value, Mapping) for value in args[1:]):
+            raise TypeError(
+                "Pass settings as keyword arguments, or pass a dictionary of Kafka properties as "
+                f"`properties`. For example: {example}"
             )
         for parameter, value in zip(positional[1:], args[1:], strict=True):
             check_argument(parameter.name, value, parameter.annotation)
@@ -61,6 +68,14 @@ def _with_keywords(initialize: Callable[..., None], settings_class: Any) -> Call
     ]
     vars(initialize_from_keywords)["__signature__"] = original.replace(parameters=positional + keywords)
     return initialize_from_keywords
+
+
+def _example_call(initialize: Callable[..., None], positional: list[Parameter]) -> str:
+    """Return a correct constructor call. It is fixed, because the real arguments may contain a password."""
+    class_name = initialize.__qualname__.removesuffix(".__init__")
+    arguments = [_EXAMPLE_ARGUMENTS[parameter.name] for parameter in positional]
+    arguments.append('bootstrap_servers="localhost:9092"')
+    return f"{class_name}({', '.join(arguments)})"
 
 
 def _create(settings_class: Any, given: dict[str, Any]) -> Any:

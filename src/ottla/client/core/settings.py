@@ -154,12 +154,13 @@ def check_choice(name: str, value: Any, choices: Sequence[Any]) -> None:
     """Raise ValueError if a setting has none of these values."""
     if value not in choices:
         listed = ", ".join(repr(choice) for choice in choices)
-        raise ValueError(f"{name} is {value!r}, but must be one of: {listed}")
+        raise ValueError(f"{name} must be one of: {listed}")
 
 
 def read_address(name: str, text: str, example: str) -> Address:
     """Return the host and port of a setting. Raises ValueError."""
     host, separator, port = str(text).rpartition(":")
     if not separator or "/" in host or not port.isdecimal() or int(port) > _PORT_MAX:
-        raise ValueError(f"{name} has {text!r}, which is not an address like {example!r}.")
+        # Don't quote the value: it may be a URL that contains a password.
+        raise ValueError(f"{name} contains a value that is not an address like {example!r}.")
     return host.removeprefix("[").removesuffix("]"), int(port)

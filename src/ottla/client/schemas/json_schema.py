@@ -1,5 +1,6 @@
 """JSON with registered schemas."""
 
+from collections.abc import Mapping
 from typing import Any, Final, TypeVar, get_origin
 
 from msgspec.json import encode, schema
@@ -33,6 +34,8 @@ class JsonSchema(RegisteredSerde[T]):
         id_in_header: bool = False,
     ) -> None:
         """Set `additional_properties` for a subject whose `compatibilityPolicy` is LENIENT."""
+        if isinstance(type_, str | Mapping):  # Confluent's serializer takes a schema and a configuration
+            raise TypeError("The second argument must be a type. For example: JsonSchema(registry, Order)")
         self._json = PydanticJson(type_) if has_pydantic_model(type_) else Json(type_)
         made = self._json.schema() if isinstance(self._json, PydanticJson) else _schema_of(type_)
         if "$ref" in made and "title" not in made:  # the strategies for subjects take the title

@@ -60,6 +60,11 @@ class SchemaRegistry:
         Raises:
             ValueError: The URL is invalid.
         """
+        if not isinstance(url, str):
+            raise TypeError(
+                "Pass the URL as a string, and other settings as keyword arguments. "
+                'For example: SchemaRegistry("http://localhost:8081", username="ana", password="...")'
+            )
         tls = TlsSettings(
             truststore_location=ssl_truststore_location,
             truststore_password=ssl_truststore_password,

@@ -9,7 +9,7 @@ from http import HTTPStatus
 from http.client import HTTPException
 from typing import Any, Final, NamedTuple
 from urllib.error import HTTPError, URLError
-from urllib.parse import quote, unquote, urlsplit
+from urllib.parse import SplitResult, quote, unquote, urlsplit
 from urllib.request import OpenerDirector, Request
 
 from msgspec import MsgspecError, Struct, json
@@ -88,11 +88,7 @@ class RegistryClient:
         self._login = login
         self._tls = tls
         self._timeout_s = timeout_s
-        for url in (urlsplit(url.strip().rstrip("/")) for url in urls.split(",")):
-            if url.scheme not in ("http", "https") or not url.hostname or url.port == 0:
-                raise ValueError(
-                    "The URL of a registry has the form http://HOST:PORT, https://HOST or mock://NAME."
-                )
+        for url in map(_parse_url, urls.split(",")):
             if url.username is not None and login.username is None:
                 self._login = Login(unquote(url.username), unquote(url.password or ""), login.token)
             self._urls.append(url._replace(netloc=url.netloc.rpartition("@")[2]).geturl())
@@ -182,3 +178,12 @@ def _is_temporary(status: int) -> bool:
 
 def subject_path(subject: str, resource: str = "subjects") -> str:
     return f"/{resource}/{quote(subject, safe='')}"
+
+
+def _parse_url(text: str) -> SplitResult:
+    """Parse a registry's URL. Raises ValueError."""
+    with suppress(ValueError):  # urllib's message quotes a part of the URL, which may be the password
+        url = urlsplit(text.strip().rstrip("/"))
+        if url.scheme in ("http", "https") and url.hostname and url.port != 0:
+            return url
+    raise ValueError("The URL of a registry has the form http://HOST:PORT, https://HOST or mock://NAME.")

@@ -217,7 +217,7 @@ class Context(BaseContext, Generic[OutKey, OutValue]):
         key: OutKey,
         value: OutValue,
         *,
-        timestamp: int | None = None,
+        timestamp_ms: int | None = None,
         headers: Sequence[Header] | None = None,
     ) -> None:
         """Forward a record downstream, by default with the timestamp and the headers of the current record.
@@ -225,20 +225,20 @@ class Context(BaseContext, Generic[OutKey, OutValue]):
         Java: `ProcessorContext.forward`.
 
         Args:
-            timestamp: In milliseconds since 1970.
+            timestamp_ms: In milliseconds since 1970.
             headers: Replace all headers. To add a header, pass `[*context.headers, (name, value)]`.
         """
-        if timestamp is None:
-            timestamp = self.timestamp
+        if timestamp_ms is None:
+            timestamp_ms = self.timestamp
         else:
-            check_time(timestamp, "timestamp")
+            check_time(timestamp_ms, "timestamp_ms")
         if not self._task.only_writes:
             key = copy_of(key)
             value = self._before_forward(value)
         if headers is None:
-            self._task.forward(key, value, timestamp)
+            self._task.forward(key, value, timestamp_ms)
         else:
-            self._forward_with(headers, key, value, timestamp)
+            self._forward_with(headers, key, value, timestamp_ms)
 
 
 class ValuesContext(BaseContext, Generic[OutValue]):

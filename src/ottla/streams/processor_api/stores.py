@@ -169,15 +169,15 @@ class _KeyValueMapping(_StoreMapping[K, V]):
 class VersionedMapping(_StoreMapping[K, V]):
     """A versioned store, used as a dictionary of each key's latest value. Java: `VersionedKeyValueStore`."""
 
-    def put(self, key: K, value: V | None, timestamp: int) -> bool:
-        """Add a value that is valid from `timestamp` on. A value of None adds a tombstone.
+    def put(self, key: K, value: V | None, timestamp_ms: int) -> bool:
+        """Add a value that is valid from `timestamp_ms` on. A value of None adds a tombstone.
 
-        Returns False if the store ignores the value, because `timestamp` is older than the retained history.
+        Returns False if the value is ignored because `timestamp_ms` is older than the retained history.
         """
-        if timestamp < 0:
-            raise ValueError(f"timestamp is {timestamp}, but must be in milliseconds since 1970.")
+        if timestamp_ms < 0:
+            raise ValueError(f"timestamp_ms is {timestamp_ms}, but must be in milliseconds since 1970.")
         self._cache.save(only=self._cache_key(key))
-        return self._store.put(key, value, timestamp) is not None
+        return self._store.put(key, value, timestamp_ms) is not None
 
     def version(self, key: K, as_of_ms: int = TIME_MAX) -> Version[V] | None:
         """Return the version that was valid at `as_of_ms`, by default the latest.

@@ -193,7 +193,7 @@ class TaskExecutor:
             timeout_ms = min(timeout_ms, _WAITING_POLL_MS)
         began_s = self._polled_s = self._now_s()
         records = await self._consumer.poll(
-            self._settings.max_poll_records, min(timeout_ms, self._next_timer_ms())
+            max_records=self._settings.max_poll_records, timeout_ms=min(timeout_ms, self._next_timer_ms())
         )
         self._metrics.measure("poll", self._now_s() - began_s)
         self._ends.after_poll(self._feeders)

@@ -158,7 +158,9 @@ class JoinWindows:
 def milliseconds(duration: timedelta) -> int:
     """Return the duration in milliseconds. Raises TypeError if it is not a timedelta."""
     if not isinstance(duration, timedelta):
-        raise TypeError(f"{duration!r} is not a duration. Pass a timedelta, such as timedelta(minutes=5).")
+        raise TypeError(
+            f"{type(duration).__name__} is not a duration. Pass a timedelta, such as timedelta(minutes=5)."
+        )
     return duration // timedelta(milliseconds=1)
 
 

@@ -16,10 +16,11 @@ from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.topic import Key, Topic, Value
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
-from ottla.streams.dsl import GlobalTable, Table, check_is_table
+from ottla.streams.dsl import GlobalTable, Table
 from ottla.streams.processor_api.stores import Entries, ProcessorStore
 from ottla.streams.processors.idling import CaughtUp
 from ottla.streams.queries.replicas import Replica
+from ottla.streams.queries.store_names import store_name
 from ottla.streams.queries.views import StoreView
 from ottla.streams.runtime.async_calls import finish_calls, has_running_loop
 from ottla.streams.runtime.skipping import Skipper
@@ -108,14 +109,6 @@ class Driver(ABC):
         as_of_ms: int | None = None,
     ) -> StoreView[Key, Value]:
         """Return the state of a table, or of a processor's store. An earlier time requires a `history`."""
-
-    def _store_name(self, table: Table[Any, Any] | GlobalTable[Any, Any] | ProcessorStore[Any]) -> str:
-        if not isinstance(table, ProcessorStore):
-            check_is_table(table)
-            return table.store
-        if table.name not in self._topology.stores:
-            raise ValueError(f"The application has no store {table.name!r}. Pass the store to `process`.")
-        return table.name
 
     @abstractmethod
     def _write(self, record: Output) -> None:
@@ -252,7 +245,7 @@ class TopologyTestDriver(Driver):
         *,
         as_of_ms: int | None = None,
     ) -> StoreView[Key, Value]:
-        store = self._store_name(table)
+        store = store_name(self._topology, table)
         replicas = [Replica.of_task(task, store) for task in self._tasks if store in task.stores]
         return StoreView(lambda: replicas, self._topology, store, as_of_ms)
 

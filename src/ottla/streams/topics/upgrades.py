@@ -130,6 +130,6 @@ async def warn_if_unprocessed(
             (consumer.position(partition) or 0) < offset_range.end
             for partition, offset_range in offset_ranges.items()
         ):
-            if await consumer.poll(1, _POLL_MS):
+            if await consumer.poll(max_records=1, timeout_ms=_POLL_MS):
                 _log.warning("%s", _UNPROCESSED.format(topic))
                 return

@@ -18,7 +18,7 @@ _TIMEOUT_MS = 500
 async def next_record(consumer: Consumer, delivery: DeliveryChecker | None = None) -> RawRecord | None:
     """Return the next record, or None after 0.5 s. Raises Violation for a batch that no fault corrupted."""
     try:
-        return next(iter(await consumer.poll(1, _TIMEOUT_MS)), None)
+        return next(iter(await consumer.poll(max_records=1, timeout_ms=_TIMEOUT_MS)), None)
     except ApiError as error:
         if error.code is not ErrorCode.CORRUPT_MESSAGE:
             raise

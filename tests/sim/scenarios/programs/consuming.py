@@ -95,12 +95,14 @@ class ConsumingProgram(Program):
         self._has_unhandled = False
 
     async def _poll_without_waiting(self) -> None:
-        while not (records := await self._consumer.poll(2, timeout_ms=0)):
+        while not (records := await self._consumer.poll(max_records=2, timeout_ms=0)):
             await asyncio.sleep(0.1)
         await self._handle_all(records)
 
     async def _poll(self) -> None:
-        await self._handle_all(await self._consumer.poll(self._random.randint(1, 3), int(_READ_S * 1000)))
+        await self._handle_all(
+            await self._consumer.poll(max_records=self._random.randint(1, 3), timeout_ms=int(_READ_S * 1000))
+        )
 
     async def _iterate(self) -> None:
         for _ in range(2):
@@ -112,7 +114,7 @@ class ConsumingProgram(Program):
     async def _batch(self) -> None:
         with suppress(TimeoutError):
             async with asyncio.timeout(_READ_S):
-                records = await self._consumer.poll(3)
+                records = await self._consumer.poll(max_records=3)
             await self._handle_all(records)
 
     async def _process(self) -> None:
@@ -152,6 +154,6 @@ class ConsumingProgram(Program):
         else:
             await self._rival.close()
             self._rival = None
-        await self._handle_all(await self._consumer.poll(1, 0))
+        await self._handle_all(await self._consumer.poll(max_records=1, timeout_ms=0))
         await asyncio.sleep(_READ_S)
         await self._poll()

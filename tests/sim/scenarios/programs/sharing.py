@@ -64,9 +64,11 @@ class SharingProgram(Program):
     async def _read_rest(self) -> set[int]:
         rest: set[int] = set()
         async with self._create_consumer(500) as successor:
-            while len(rest | self._handled) < RECORD_COUNT and (records := await successor.poll(500, 20_000)):
+            while len(rest | self._handled) < RECORD_COUNT and (
+                records := await successor.poll(max_records=500, timeout_ms=20_000)
+            ):
                 rest.update(map(number_of, records))
-            rest.update(map(number_of, await successor.poll(500, _READ_MS)))
+            rest.update(map(number_of, await successor.poll(max_records=500, timeout_ms=_READ_MS)))
         return rest
 
     def _on_acknowledged(self, outcomes: Sequence[AcknowledgedOffsets]) -> None:
@@ -98,7 +100,9 @@ class SharingProgram(Program):
 
     async def _poll(self) -> None:
         timeout_ms = self._random.choice([0, _READ_MS])
-        await self._handle_all(await self._consumer.poll(self._random.randint(1, 4), timeout_ms))
+        await self._handle_all(
+            await self._consumer.poll(max_records=self._random.randint(1, 4), timeout_ms=timeout_ms)
+        )
 
     async def _iterate(self) -> None:
         with suppress(TimeoutError):

@@ -106,7 +106,7 @@ class _Session:
         while wanted := self.printer.wanted(self._options.max_messages):
             self.printer.flush()
             try:
-                records = await client.poll(wanted, self._options.timeout_ms)
+                records = await client.poll(max_records=wanted, timeout_ms=self._options.timeout_ms)
                 if not records:
                     raise JavaException(None, _TIMEOUT)
             except _TERMINATING as error:

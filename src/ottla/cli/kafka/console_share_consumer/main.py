@@ -44,7 +44,7 @@ async def _print_all(options: ShareConsumerOptions, printer: Printer) -> None:
             while wanted := printer.wanted(options.max_messages):
                 printer.flush()
                 try:
-                    records = await client.poll(wanted, timeout_ms)
+                    records = await client.poll(max_records=wanted, timeout_ms=timeout_ms)
                     if not records:
                         raise JavaException(None, _TIMEOUT)
                 except _TERMINATING as error:

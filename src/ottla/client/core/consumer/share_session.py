@@ -35,8 +35,7 @@ class Acknowledgement(IntEnum):
         ```
     """
 
-    GAP = 0
-    """There is no record at this offset."""
+    GAP = 0  # Internal, so it has no docstring: the client sends it for offsets that hold no record.
     ACCEPT = 1
     """The record was processed."""
     RELEASE = 2
