@@ -29,7 +29,7 @@ RECIPES = {
 GEVENT, UWSGI, CELERY = (
     block.text for block in blocks(ROOT / "docs/clients/recipes.md") if block.language == "shell"
 )
-RETRIES, ERROR_CLASSES, BATCHES, BATCH_LOOP, STORED_OFFSETS, SUPERVISOR = (
+TRANSACTIONS, RETRIES, BATCHES, BATCH_LOOP, STORED_OFFSETS, SUPERVISOR = (
     block.text for block in blocks(ROOT / "docs/clients/error-handling.md")
 )
 AROUND_RETRIES = """
@@ -52,7 +52,7 @@ async def main():
         {}
 asyncio.run(main())
 """
-AROUND_ERROR_CLASSES = """
+AROUND_TRANSACTIONS = """
 import asyncio, sys
 import httpx2 as httpx
 from ottla.client import Consumer, Producer
@@ -241,7 +241,7 @@ def test_a_record_is_handled_after_an_outage(kafka: Kafka) -> None:
 
 def test_a_bill_waits_for_its_admission_and_outlasts_an_error_page(kafka: Kafka) -> None:
     kafka.produce("admissions", b"ana")
-    assert output_of(AROUND_ERROR_CLASSES.format(indent(ERROR_CLASSES, " " * 8)), kafka.bootstrap) == "7\n"
+    assert output_of(AROUND_TRANSACTIONS.format(indent(TRANSACTIONS, " " * 8)), kafka.bootstrap) == "7\n"
 
 
 def test_a_batch_reaches_the_database_in_one_call(kafka: Kafka) -> None:

@@ -46,6 +46,7 @@ from ottla.client.core.failure_policy import (
     ErrorClasses,
     FailurePolicy,
     OutageErrors,
+    resolve_retry_delays,
 )
 from ottla.client.core.health import Health
 from ottla.client.core.producer.transactions import ConsumerGroupMetadata
@@ -316,7 +317,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
             outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
                 that replaces this test. Retries during an outage are unlimited, and do not count as attempts.
-            permanent_errors: Error classes that fail a record immediately, without a retry.
+            permanent_errors: Error classes that fail a record without a retry, unless the exception
+                carries HTTP status 429, 502 or 503.
             handler_timeout_ms: A call that times out is cancelled, and counts as a failed attempt. Default:
                 `max_poll_interval_ms`.
             dead_letter_topic: Receives the records that fail after all retries. If an operator replays
@@ -366,7 +368,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         producer: Producer,
         *,
         max_records: int = 500,
-        retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS,
+        retry_delays_ms: Sequence[int] | None = None,
         outage_errors: OutageErrors = (),
         permanent_errors: ErrorClasses = (),
         handler_timeout_ms: int | None = None,
@@ -382,16 +384,20 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             producer: A started producer with a `transactional_id`.
             max_records: The maximum number of records per transaction. A transaction also stops taking
                 records after 100 ms.
-            retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
+            retry_delays_ms: The delay before each retry of a failed record. Its partition waits meanwhile.
+                Required with `dead_letter_topic`: use `[]` for pure computation, or `[100, 1000, 10000]` if
+                the handler calls other systems. Without that topic, the latter is the default.
             outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
                 that replaces this test. Retries during an outage are unlimited, and do not count as attempts.
-            permanent_errors: Error classes that fail a record immediately, without a retry.
+            permanent_errors: Error classes that fail a record without a retry, unless the exception
+                carries HTTP status 429, 502 or 503.
             handler_timeout_ms: A call that times out is cancelled, and counts as a failed attempt. Default:
                 `max_poll_interval_ms`.
             dead_letter_topic: Receives, in a transaction, the records that fail after all retries.
 
         Raises:
-            ValueError: The producer has no `transactional_id`, or the consumer no `group_id`.
+            ValueError: The producer has no `transactional_id`, the consumer has no `group_id`, or
+                `dead_letter_topic` is set without `retry_delays_ms`.
             Exception: The last error of a record, if there is no `dead_letter_topic`. The group reads the
                 record again.
 
@@ -404,6 +410,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             await consumer.process_in_transactions(bill, producer)
             ```
         """
+        delays_ms = resolve_retry_delays(retry_delays_ms, can_skip_records=dead_letter_topic is not None)
+        policy = FailurePolicy(delays_ms, outage_errors, permanent_errors)
         if not producer.has_transactions:
             raise ValueError("The producer needs the setting transactional_id.")
         membership = self._member()
@@ -424,7 +432,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                 membership=membership,
                 producer=producer,
                 max_records=max_records,
-                policy=FailurePolicy(retry_delays_ms, outage_errors, permanent_errors),
+                policy=policy,
                 dead_letters=letters,
                 replays=GroupReplays(self, letters),
             ).run()

@@ -273,7 +273,8 @@ class ShareConsumer(Generic[Key, Value]):
             retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
             outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
                 that replaces this test. Retries during an outage are unlimited, and do not count as attempts.
-            permanent_errors: Error classes that fail a record immediately, without a retry.
+            permanent_errors: Error classes that fail a record without a retry, unless the exception
+                carries HTTP status 429, 502 or 503.
             handler_timeout_ms: A call that times out is cancelled, and counts as a failed attempt. Default:
                 five minutes.
             dead_letter_topic: Receives the records that fail after all retries. They are then rejected.

@@ -6,8 +6,9 @@ from datetime import timedelta
 from inspect import iscoroutinefunction
 from typing import Any, Final, Literal, get_args
 
+from ottla.client.configuring.arguments import check_ranges
 from ottla.client.core.consumer.settings import ConsumerSettings
-from ottla.client.core.failure_policy import RETRY_DELAYS_MS, ErrorClasses, FailurePolicy, OutageErrors
+from ottla.client.core.failure_policy import ErrorClasses, FailurePolicy, OutageErrors, resolve_retry_delays
 from ottla.client.core.producer.settings import Compression, ProducerSettings
 from ottla.client.core.progress_watch import STALL_TIMEOUT_MS
 from ottla.client.core.settings import ClientSettings, check_choice, read_address
@@ -64,15 +65,19 @@ class StreamsSettings(ClientSettings):
     """
     error_handler: ErrorHandler | None = None
     """Decides whether to skip a record that fails. The default skips it if there is a dead-letter topic."""
-    retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS
-    """The delays before the retries of a record whose step has failed. Its task waits meanwhile."""
+    retry_delays_ms: Sequence[int] | None = None
+    """The delay before each retry of a failed record. The record's whole task waits meanwhile.
+
+    Required with `dead_letter_topic` or `error_handler`: use `[]` for pure computation, or
+    `[100, 1000, 10000]` if steps call other systems. Without these settings, the latter is the default.
+    """
     outage_errors: OutageErrors = ()
     """Error classes that mean an outage, besides connection errors. Or a function that decides instead.
 
     During an outage, a task waits without limit, and skips no record.
     """
     permanent_errors: ErrorClasses = ()
-    """Error classes that are never retried."""
+    """Error classes that are not retried, unless the exception carries HTTP status 429, 502 or 503."""
     handler_timeout_ms: int | None = None
     """The time limit for one call of a step. Default: `max_poll_interval_ms`.
 
@@ -183,7 +188,6 @@ class StreamsSettings(ClientSettings):
         for name in ("error_handler", "restore_listener"):
             if iscoroutinefunction(getattr(self, name)):
                 raise TypeError(f"{name} is an `async def`, which is never awaited. Pass a plain function.")
-        _ = self.addresses, self.endpoint, self.failure_policy  # these raise errors for invalid values
         if self.state_dir is not None and self.state_store == "memory":
             raise ValueError("State in memory needs no directory. Leave out state_dir or state_store.")
         topic = self.dead_letter_topic
@@ -193,8 +197,10 @@ class StreamsSettings(ClientSettings):
                 "digits, '.', '_' and '-'."
             )
         self._check_numbers()
+        _ = self.addresses, self.endpoint, self.failure_policy  # these raise errors for invalid values
 
     def _check_numbers(self) -> None:
+        check_ranges(retry_delays_ms=self.retry_delays_ms)
         if self.max_poll_interval_ms <= self.commit_interval_ms:
             raise ValueError("max_poll_interval_ms must be longer than commit_interval_ms.")
         for name in ("max_poll_records", "handler_timeout_ms", "stall_timeout_ms"):
@@ -216,7 +222,8 @@ class StreamsSettings(ClientSettings):
 
     @property
     def failure_policy(self) -> FailurePolicy:
-        return FailurePolicy(self.retry_delays_ms, self.outage_errors, self.permanent_errors)
+        delays_ms = resolve_retry_delays(self.retry_delays_ms, can_skip_records=self.can_skip_records)
+        return FailurePolicy(delays_ms, self.outage_errors, self.permanent_errors)
 
     @property
     def call_timeout_ms(self) -> int:

@@ -3,10 +3,14 @@
 import errno
 import socket
 import ssl
+from email.message import Message
+from io import BytesIO
+from types import SimpleNamespace
 from typing import Any
-from urllib.error import URLError
+from urllib.error import HTTPError, URLError
 
 import pytest
+from botocore.exceptions import ClientError
 
 from ottla.client import ApiError, CallTimedOut, ErrorCode, RegistryError
 from ottla.client.core.failure_policy import NOT_FAILED, Action, FailurePolicy, SkippedByOperator
@@ -17,6 +21,10 @@ def error_of(path: str, *args: object, cause: Exception | None = None, **attribu
     error = type(name, (Exception,), {"__module__": module, **attributes})(*args)
     error.__cause__ = cause
     return error
+
+
+def boto3_error(status: int) -> Any:
+    return ClientError({"ResponseMetadata": {"HTTPStatusCode": status}}, "PutObject")
 
 
 @pytest.mark.parametrize(
@@ -37,6 +45,14 @@ def error_of(path: str, *args: object, cause: Exception | None = None, **attribu
         error_of("sqlite3.OperationalError", sqlite_errorname="SQLITE_BUSY"),
         error_of("redis.exceptions.ConnectionError"),
         error_of("aiohttp.ClientResponseError", status=503),
+        error_of("psycopg.errors.SerializationFailure", sqlstate="40001"),
+        error_of("psycopg2.errors.DeadlockDetected", pgcode="40P01"),
+        error_of(
+            "sqlalchemy.exc.DBAPIError", cause=error_of("asyncpg.DeadlockDetectedError", sqlstate="40P01")
+        ),
+        error_of("pymysql.err.OperationalError", 1213),
+        error_of("MySQLdb.OperationalError", 1213),
+        boto3_error(503),
         URLError(ssl.SSLEOFError()),
         error_of("requests.exceptions.RetryError", "ResponseError('too many 503 error responses')"),
     ],
@@ -58,6 +74,8 @@ def test_an_unavailable_system_is_an_outage(error: Exception) -> None:
         error_of("psycopg.OperationalError", "number of parameters must be between 0 and 65535"),
         error_of("sqlalchemy.exc.PendingRollbackError", "UniqueViolation (sqlalche.me/e/21/gkpj)"),
         error_of("pymysql.err.OperationalError", 1054),
+        error_of("psycopg.errors.TransactionIntegrityConstraintViolation", sqlstate="40002"),
+        boto3_error(500),
         error_of("aiohttp.ClientResponseError", status=500),
         error_of("requests.exceptions.RetryError", "ResponseError('too many 500 error responses')"),
     ],
@@ -113,3 +131,31 @@ def test_a_permanent_error_gets_no_retry(error: Exception) -> None:
 
 def test_an_error_for_which_the_function_fails_is_no_outage() -> None:
     assert not FailurePolicy(outage_errors=lambda error: error.args[0] == 503).is_outage(KeyError())
+
+
+@pytest.mark.parametrize("status", [400, 404, 429, 500, 502, 503, 504])
+def test_a_permanent_class_still_waits_for_http_429_502_and_503(status: int) -> None:
+    with HTTPError("http://lab", status, "", Message(), BytesIO()) as urllib_error:
+        for error in (
+            urllib_error,
+            error_of("aiohttp.ClientResponseError", status=status),
+            error_of("requests.HTTPError", response=SimpleNamespace(status_code=status)),
+            boto3_error(status),
+        ):
+            decision = FailurePolicy(permanent_errors=[type(error)]).decide(error)
+            assert decision.action is (Action.WAIT if status in (429, 502, 503) else Action.GIVE_UP)
+
+
+def test_a_permanent_error_stays_permanent_if_only_its_cause_has_http_503() -> None:
+    error = error_of("ward.UnknownPatient", cause=boto3_error(503))
+    assert FailurePolicy(permanent_errors=[type(error)]).decide(error).action is Action.GIVE_UP
+
+
+def test_permanent_errors_take_priority_over_outage_errors() -> None:
+    policy = FailurePolicy(outage_errors=[Exception], permanent_errors=[KeyError])
+    assert policy.decide(KeyError()).action is Action.GIVE_UP
+
+
+def test_a_permanent_error_whose_attributes_raise_is_given_up() -> None:
+    error = error_of("ward.Rejected", status=property(lambda _: 1 // 0))
+    assert FailurePolicy(permanent_errors=[type(error)]).decide(error).action is Action.GIVE_UP

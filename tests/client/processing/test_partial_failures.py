@@ -8,7 +8,16 @@ from typing import Any
 
 import pytest
 
-from ottla.client import ApiError, Consumer, Producer, RebalanceListener, Topic, TopicPartition, blocking
+from ottla.client import (
+    Admin,
+    ApiError,
+    Consumer,
+    Producer,
+    RebalanceListener,
+    Topic,
+    TopicPartition,
+    blocking,
+)
 from ottla.testing import broker
 from tests.client.processing.test_processing import Record, a_consumer, write
 from tests.client.running import run
@@ -197,3 +206,48 @@ def test_large_records_behind_a_waiting_one_leave_memory_for_other_partitions() 
             await asyncio.wait_for(processing, 30)
 
     with_a_node(check)
+
+
+@pytest.mark.parametrize(("failure_s", "is_survived"), [(5, True), (20, False)])
+def test_a_broker_error_is_retried_for_11_s_even_if_records_are_not(
+    failure_s: int, is_survived: bool
+) -> None:
+    async def check(node: SimulatedNode) -> None:
+        results = Topic("results", value=int)
+
+        async def handle(record: Any) -> None:
+            await producer.enqueue(results, record.value)
+
+        await node.create(PULSES.name, results.name)
+        async with (
+            Admin(bootstrap_servers=SERVERS) as admin,
+            Consumer(PULSES, **MEMBER) as consumer,
+            Producer(bootstrap_servers=SERVERS, transactional_id="ward") as producer,
+        ):
+            processing = asyncio.create_task(
+                consumer.process_in_transactions(
+                    handle, producer, retry_delays_ms=[], permanent_errors=[Exception]
+                )
+            )
+            await node.settle()
+            await admin.alter_configs("__consumer_offsets", {"max.message.bytes": 100})  # rejects all commits
+            await node.settle()
+            await node.send(PULSES, ana=72)
+            await asyncio.sleep(failure_s)
+            await admin.alter_configs("__consumer_offsets", deleted=["max.message.bytes"])
+            await asyncio.sleep(15)
+            consumer.stop()
+            await asyncio.wait([processing])
+        assert (processing.exception() is None) == is_survived
+        assert await node.read(results) == ([(None, 72)] if is_survived else [])
+
+    with_a_node(check)
+
+
+def test_transactions_with_a_dead_letter_topic_require_retry_delays(ottla_servers: str, topic: str) -> None:
+    with (
+        blocking.Producer(bootstrap_servers=ottla_servers, transactional_id=topic) as producer,
+        blocking.Consumer(topic, bootstrap_servers=ottla_servers, group_id=topic) as consumer,
+        pytest.raises(ValueError, match=r"(?s)retry_delays_ms=\[\].*\[100, 1000, 10000\].*permanent_errors"),
+    ):
+        consumer.process_in_transactions(print, producer, dead_letter_topic="failed")

@@ -81,7 +81,7 @@ def test_a_late_record_goes_to_the_stream_of_late_records_unchanged(step: str) -
 @pytest.mark.parametrize("late", [None, "dead_letter"])
 @pytest.mark.parametrize("step", STEPS)
 def test_a_late_record_becomes_a_dead_letter_that_names_the_step(step: str, late: str | None) -> None:
-    app = App("app", dead_letter_topic="failed")
+    app = App("app", dead_letter_topic="failed", retry_delays_ms=[])
     STEPS[step](app, late)
     (letter,) = send_a_late_pulse(app).read_records(FAILED)
     assert letter.value == PULSES.value.serialize(2)
@@ -91,13 +91,13 @@ def test_a_late_record_becomes_a_dead_letter_that_names_the_step(step: str, late
 
 @pytest.mark.parametrize("step", STEPS)
 def test_a_step_that_says_drop_writes_no_dead_letter(step: str) -> None:
-    app = App("app", dead_letter_topic="failed")
+    app = App("app", dead_letter_topic="failed", retry_delays_ms=[])
     STEPS[step](app, "drop")
     assert send_a_late_pulse(app).read_records(FAILED) == []
 
 
 def test_a_dead_letter_of_a_late_record_does_not_undo_its_other_results() -> None:
-    app = App("app", dead_letter_topic="failed")
+    app = App("app", dead_letter_topic="failed", retry_delays_ms=[])
     total = grouped(app).sum("total")
     STEPS["tumbling"](app, "dead_letter")
     assert send_a_late_pulse(app).query(total)["ana"] == 6
@@ -109,7 +109,7 @@ async def unchanged(value: int) -> int:
 
 @pytest.mark.parametrize("is_async", [False, True])
 def test_a_late_record_that_a_step_has_split_is_one_dead_letter(*, is_async: bool) -> None:
-    app = App("app", dead_letter_topic="failed")
+    app = App("app", dead_letter_topic="failed", retry_delays_ms=[])
     parts = app.stream(PULSES).flat_map_values(lambda pulse: [pulse] * 50, value=int)
     parts = parts.map_values_async(unchanged) if is_async else parts
     parts.group_by_key().windowed_by(TimeWindows(SECOND)).count("step")

@@ -57,7 +57,7 @@ def test_an_unknown_type_is_an_error_that_names_the_step() -> None:
 
 def test_a_record_that_fails_changes_nothing_and_goes_to_the_dead_letters() -> None:
     """The first of its words is counted before the second one fails."""
-    app = App("word-count", dead_letter_topic="failed")
+    app = App("word-count", dead_letter_topic="failed", retry_delays_ms=[])
     seen, failed = StateStore("seen", key=str, value=int), Topic("failed", value=str)
 
     class Words:
@@ -196,7 +196,7 @@ def test_a_record_whose_asynchronous_call_fails_goes_to_the_dead_letters() -> No
     async def invert(number: int) -> int:
         return 100 // number
 
-    app = App("inverse", dead_letter_topic="failed")
+    app = App("inverse", dead_letter_topic="failed", retry_delays_ms=[])
     app.stream(TOTALS).map_values_async(invert).to(TOTALS_OUT)
     driver = TopologyTestDriver(app)
     for number in (4, 0, 5):

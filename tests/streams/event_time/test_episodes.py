@@ -57,7 +57,7 @@ class Episodes:
             await self._check_counts(episode.__name__)
 
     def _version(self, repartition: str = "by-ward") -> App:
-        app = App("ward", bootstrap_servers=SERVERS, dead_letter_topic="failed")
+        app = App("ward", bootstrap_servers=SERVERS, dead_letter_topic="failed", retry_delays_ms=[])
         texts = app.stream(PULSES)
         pulses = texts.map_values_async(parse) if self._is_async else texts.map_values(int, value=int)
         if self._table_form == "table":

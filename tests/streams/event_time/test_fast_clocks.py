@@ -25,7 +25,7 @@ def counting(timestamp: Any = None, **settings: Any) -> App:
 
 
 def test_the_dead_letter_names_the_record_from_the_future_and_the_remedy() -> None:
-    driver = TopologyTestDriver(counting(dead_letter_topic="failed"))
+    driver = TopologyTestDriver(counting(dead_letter_topic="failed", retry_delays_ms=[]))
     for timestamp_ms in (0, FAST_MS, 0):
         driver.send(PULSES, timestamp_ms, key="ana", timestamp_ms=timestamp_ms)
     [letter] = driver.read_records(Topic("failed"))

@@ -130,7 +130,7 @@ def test_a_version_that_can_join_the_old_one_checks_its_outputs_and_dead_letters
         await node.create(PULSES.name, topic)
         await allow_only(Operation.READ, topic)
         await node.start(counting("counts"))
-        new = counting("counts", dead_letter_topic="failed")
+        new = counting("counts", dead_letter_topic="failed", retry_delays_ms=[])
         new.stream(PULSES).to(BEDS)
         with pytest.raises(TopologyError, match=f"permission WRITE for {topic}"):
             await node.start(new)
@@ -181,7 +181,7 @@ def test_a_new_version_is_not_ready_without_its_dead_letter_topic(principal: str
             await admin.create_acls(
                 [Acl(*cluster, "User:ANONYMOUS", "*", Operation.CLUSTER_ACTION, PermissionType.ALLOW)]
             )
-        new = await node.start(counting("counts", "more", dead_letter_topic="failed"))
+        new = await node.start(counting("counts", "more", dead_letter_topic="failed", retry_delays_ms=[]))
         assert "not found yet: [failed]" in str(new.runner.health)
 
     with_a_node(check, WITH_ACLS | {"auto.create.topics.enable": "false"})

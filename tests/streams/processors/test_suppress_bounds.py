@@ -18,7 +18,7 @@ def test_a_full_buffer_emits_the_same_results_after_restarts() -> None:
 
 
 def test_a_full_buffer_ends_the_application_and_skipped_records_do_not_fill_it() -> None:
-    app = App("app", error_handler=log_and_continue)
+    app = App("app", error_handler=log_and_continue, retry_delays_ms=[])
     table = app.stream(NUMBERS).to_table("latest")
     table.suppress("slow", time_limit=HOUR, max_records=2)
     table.map_values(lambda number: 1 / number)

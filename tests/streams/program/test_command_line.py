@@ -86,7 +86,7 @@ def test_a_record_that_fails_ends_the_application_with_what_the_user_can_change(
     with pytest.raises(SystemExit) as ended:
         app.main(["run"])
     assert re.search(message, str(ended.value))
-    assert "To skip such records, set dead_letter_topic." in str(ended.value)
+    assert "To skip such records, set dead_letter_topic and retry_delays_ms." in str(ended.value)
     assert "asyncio" not in str(ended.value)
 
 

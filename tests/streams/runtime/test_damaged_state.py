@@ -140,7 +140,7 @@ def test_a_full_disk_is_an_error_that_names_the_directory(
 
 
 def test_a_record_is_not_skipped_because_the_state_is_damaged(tmp_path: Path) -> None:
-    app = App("app", dead_letter_topic="failed")
+    app = App("app", dead_letter_topic="failed", retry_delays_ms=[])
     app.stream(Topic("beats", key=bytes, value=bytes)).group_by_key().count("counts")
     topology, (part,) = app.topology, app.topology.subtopologies()
     records: list[RawRecord] = [

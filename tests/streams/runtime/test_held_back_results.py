@@ -224,10 +224,10 @@ def test_each_held_back_result_has_its_own_attempts(is_async: bool) -> None:
     def service(pulse: int) -> int:
         calls[pulse] += 1
         if pulse < 0 or calls[pulse] < 3:
-            raise RuntimeError
+            raise KeyError
         return pulse
 
-    app = new_app(retry_delays_ms=[100, 100], **DEAD_LETTERS)
+    app = new_app(retry_delays_ms=[100, 100], dead_letter_topic=FAILED.name)
     calling(app, service, is_async, closed(app)).to(OUT)
 
     async def check(node: SimulatedNode) -> None:

@@ -51,7 +51,7 @@ def test_records_are_dropped_if_they_are_late_lack_a_key_or_fail_and_all_have_an
     async def work() -> None:
         id_, now_ms = WordCount(ottla_servers).id, int(time() * 1000)
         app, beats = (
-            App(id_, bootstrap_servers=ottla_servers, error_handler=log_and_continue),
+            App(id_, bootstrap_servers=ottla_servers, error_handler=log_and_continue, retry_delays_ms=[]),
             Topic(id_, value=int),
         )
         app.stream(beats).group_by_key().windowed_by(TimeWindows(timedelta(seconds=1))).count("beats")

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.integration
 PULSES = Topic("pulses", key=str, value=int)
 OUT = Topic("out", key=str, value=int)
 FAILED = Topic("failed", key=str, value=int)
-DEAD_LETTERS: dict[str, Any] = {"dead_letter_topic": FAILED.name}
+DEAD_LETTERS: dict[str, Any] = {"dead_letter_topic": FAILED.name, "retry_delays_ms": [100, 1_000, 10_000]}
 
 
 @pytest.mark.parametrize(
@@ -69,7 +69,7 @@ def test_each_failing_record_gets_its_retries_and_then_one_dead_letter() -> None
     def check_pulse(pulse: int) -> int:
         calls.append(pulse)
         if pulse < 0 or calls.count(pulse) == 1:
-            raise RuntimeError
+            raise ValueError
         return pulse
 
     app = App(
@@ -77,7 +77,7 @@ def test_each_failing_record_gets_its_retries_and_then_one_dead_letter() -> None
         bootstrap_servers=SERVERS,
         max_poll_interval_ms=2_000,
         retry_delays_ms=[100, 3_000],
-        **DEAD_LETTERS,
+        dead_letter_topic=FAILED.name,
     )
     app.stream(PULSES).map_values(check_pulse).to(OUT)
 

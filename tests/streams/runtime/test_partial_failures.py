@@ -261,7 +261,12 @@ def test_an_overdue_call_is_a_failed_attempt(guarantee: str, timeout: str) -> No
         calls[pulse] += 1
         return await hang_for_negative(pulse)
 
-    app = new_app(processing_guarantee=guarantee, retry_delays_ms=[100], **{timeout: 15_000}, **DEAD_LETTERS)
+    app = new_app(
+        processing_guarantee=guarantee,
+        retry_delays_ms=[100],
+        **{timeout: 15_000},
+        dead_letter_topic=FAILED.name,
+    )
     app.stream(PULSES).map_values_async(service).to(OUT)
 
     async def check(node: SimulatedNode) -> None:
@@ -385,7 +390,7 @@ def test_a_permanent_error_gets_no_retry(error: type[Exception], is_async: bool)
     def service(_pulse: int) -> int:
         raise error
 
-    app = new_app(retry_delays_ms=[60_000], permanent_errors=[error], **DEAD_LETTERS)
+    app = new_app(retry_delays_ms=[60_000], permanent_errors=[error], dead_letter_topic=FAILED.name)
     calling(app, service, is_async).to(OUT)
 
     async def check(node: SimulatedNode) -> None:
@@ -401,7 +406,7 @@ def test_a_restart_uses_up_no_attempt(fault: ProcessFault) -> None:
     def service(_pulse: int) -> int:
         raise KeyError
 
-    app = new_app(retry_delays_ms=[60_000], **DEAD_LETTERS)
+    app = new_app(retry_delays_ms=[60_000], dead_letter_topic=FAILED.name)
     calling(app, service, is_async=False).to(OUT)
 
     async def check(node: SimulatedNode) -> None:
@@ -589,7 +594,7 @@ def test_a_record_whose_step_is_cancelled_or_panics_becomes_a_dead_letter(
             raise error
         return pulse
 
-    app = new_app(retry_delays_ms=[], **DEAD_LETTERS)
+    app = new_app(retry_delays_ms=[], dead_letter_topic=FAILED.name)
     calling(app, service, is_async).to(OUT)
 
     async def check(node: SimulatedNode) -> None:
@@ -602,14 +607,14 @@ def test_a_record_whose_step_is_cancelled_or_panics_becomes_a_dead_letter(
 
 
 @with_each_kind_of_step
-def test_by_default_a_record_gets_three_retries_and_then_a_topic_that_keeps_30_days(is_async: bool) -> None:
+def test_after_its_retries_a_record_goes_to_a_new_topic_that_keeps_30_days(is_async: bool) -> None:
     calls: list[int] = []
 
     def service(pulse: int) -> int:
         calls.append(pulse)
         return 6 // pulse
 
-    app = new_app(dead_letter_topic="new-dead-letters")
+    app = new_app(dead_letter_topic="new-dead-letters", retry_delays_ms=[100, 1_000, 10_000])
     calling(app, service, is_async).to(OUT)
 
     async def check(node: SimulatedNode) -> None:

@@ -29,7 +29,7 @@ def test_the_log_of_a_skipped_record_does_not_quote_it(place: str, caplog: pytes
         return Topic[str, Any](name, key=str, value=Refusing() if refuses else str)
 
     extractors: dict[str, Any] = {"timestamp extractor": quote, "timestamp": lambda record: record.value}
-    app = App("app", error_handler=log_and_continue)
+    app = App("app", error_handler=log_and_continue, retry_delays_ms=[])
     names = app.stream(topic("in", refuses=place == "deserializer"), timestamp=extractors.get(place))
     step: Any = quote if place == "step" else str.strip
     names.map_values(step).to(topic("out", refuses=place == "serializer"))

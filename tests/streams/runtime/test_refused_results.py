@@ -29,7 +29,7 @@ async def prepared_app(bootstrap: str, *lines: bytes, **settings: Any) -> App:
         await admin.create_topic(name, 1)
         for line in lines:
             await producer.send(name, line, key=None if line == b"no key" else b"ana")
-    app = App(name, bootstrap_servers=bootstrap, **settings)
+    app = App(name, bootstrap_servers=bootstrap, retry_delays_ms=[100, 1_000, 10_000], **settings)
     stream = app.stream(
         Topic(name), timestamp=lambda record: YEAR_2200_MS if record.value == b"future" else 1
     )
@@ -99,6 +99,7 @@ def test_without_transactions_the_state_has_no_effect_of_a_refused_result(ottla_
             processing_guarantee="at_least_once",
             commit_interval_ms=1,
             error_handler=log_and_continue,
+            retry_delays_ms=[],
         )
         app.stream(Topic(name, value=bytes)).group_by_key().reduce("all", bytes.__add__).to(
             Topic(f"{name}-out")

@@ -78,7 +78,7 @@ def fail_for_multiples_of(divisor: int) -> Callable[[int], int]:
 
 def test_records_that_fail_before_in_or_after_a_call_are_skipped_as_without_it() -> None:
     def results(call: Callable[[Stream[str, int]], Stream[str, int]]) -> tuple[object, ...]:
-        app = App("ward", dead_letter_topic="failed")
+        app = App("ward", dead_letter_topic="failed", retry_delays_ms=[])
         orders = app.stream(ORDERS)
         orders.group_by_key().count("counts").to(RESULTS)
         called = call(orders.map_values(fail_for_multiples_of(3), value=int))
@@ -113,7 +113,7 @@ def test_a_call_that_is_cancelled_from_within_fails_only_its_record() -> None:
         response.set_result(number) if number else response.cancel()
         return int(await response)
 
-    app = App("ward", error_handler=log_and_continue)
+    app = App("ward", error_handler=log_and_continue, retry_delays_ms=[])
     app.stream(ORDERS).map_values_async(call).to(RESULTS)
     driver = TopologyTestDriver(app)
     for number in (0, 1):

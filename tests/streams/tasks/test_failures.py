@@ -1,6 +1,7 @@
 """Records that can't be decoded, processed or written end the application, or are skipped."""
 
 from datetime import timedelta
+from pathlib import Path
 from typing import Any, Literal
 
 import pytest
@@ -23,7 +24,7 @@ TOO_LARGE = 2_000_000
 
 
 def app_with_dead_letters(**settings: Any) -> App:
-    return App("app", dead_letter_topic=FAILED.name, **settings)
+    return App("app", dead_letter_topic=FAILED.name, retry_delays_ms=[], **settings)
 
 
 def text_of(length: int) -> str:
@@ -105,7 +106,7 @@ def test_the_handler_gets_each_kind_of_failure_and_decides() -> None:
 
 @pytest.mark.integration
 def test_without_dead_letters_a_skipped_record_is_logged_and_undone(caplog: pytest.LogCaptureFixture) -> None:
-    app = App("app", error_handler=log_and_continue)
+    app = App("app", error_handler=log_and_continue, retry_delays_ms=[])
     app.stream(NUMBERS).group_by_key().reduce("sums", int.__add__).map_values(text_of).to(TEXTS)
     with SimulatedTestDriver(app) as driver:
         for number in (1, -5, 1):
@@ -210,5 +211,35 @@ def test_an_error_whose_text_fails_has_a_dead_letter() -> None:
 
 
 def test_properties_name_the_dead_letter_topic_with_kafkas_key() -> None:
-    app = App("app", properties={"errors.dead.letter.queue.topic.name": "failed"})
+    app = App("app", properties={"errors.dead.letter.queue.topic.name": "failed", "retry.delays.ms": ""})
     assert app.settings.dead_letter_topic == "failed"
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"dead_letter_topic": "failed"},
+        {"error_handler": log_and_continue},
+        {"properties": {"errors.dead.letter.queue.topic.name": "failed"}},
+    ],
+)
+def test_an_application_that_can_skip_records_requires_retry_delays(settings: dict[str, Any]) -> None:
+    with pytest.raises(ValueError, match=r"(?s)retry_delays_ms=\[\].*\[100, 1000, 10000\].*permanent_errors"):
+        App("app", **settings)
+
+
+def test_an_application_that_cannot_skip_records_retries_by_default() -> None:
+    assert App("app").settings.failure_policy.decide(ValueError()).delay_ms == 100
+
+
+@pytest.mark.parametrize(("text", "delays_ms"), [("100,1000", [100, 1000]), ("5 , 0 ", [5, 0]), ("", [])])
+def test_a_properties_file_lists_the_retry_delays(text: str, delays_ms: list[int], tmp_path: Path) -> None:
+    file = tmp_path / "app.properties"
+    file.write_text(f"retry.delays.ms={text}\n")
+    assert App("app", properties=file, dead_letter_topic="failed").settings.retry_delays_ms == delays_ms
+
+
+@pytest.mark.parametrize("text", ["1s", "100,,1000", "-1", "[100]"])
+def test_invalid_retry_delays_are_rejected(text: str) -> None:
+    with pytest.raises(ValueError, match=r"retry[._]delays[._]ms"):
+        App("app", properties={"retry.delays.ms": text})

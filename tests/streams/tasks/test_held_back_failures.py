@@ -55,7 +55,7 @@ def run(app: App, build: Callable[[App], Stream[str, int]]) -> TopologyTestDrive
 
 @pytest.mark.parametrize("build", [suppressed, closed, unmatched, after_grace])
 def test_a_held_back_result_that_fails_is_the_only_dead_letter(build: Any) -> None:
-    driver = run(App("app", dead_letter_topic=FAILED.name), build)
+    driver = run(App("app", dead_letter_topic=FAILED.name, retry_delays_ms=[]), build)
     assert [number for _, number in driver.read(FAILED)] == [0]
     assert driver.read(RESULTS) == [("b", 3)]
 
@@ -71,7 +71,7 @@ class NoZero(Long):
 
 @pytest.mark.parametrize("step", ["suppress", "close", "ttl", "left_join", "grace"])
 def test_a_held_back_result_that_cannot_be_decoded_is_never_skipped(step: str) -> None:
-    app = App("app", dead_letter_topic=FAILED.name)
+    app = App("app", dead_letter_topic=FAILED.name, retry_delays_ms=[])
     numbers = app.stream(NUMBERS).map_values(int, value=NoZero())
     match step:
         case "suppress":
@@ -102,12 +102,12 @@ def test_the_handler_gets_a_held_back_result_once_and_can_end_the_application() 
         return "fail"
 
     with pytest.raises(ZeroDivisionError):
-        run(App("app", error_handler=handle), suppressed)
+        run(App("app", error_handler=handle, retry_delays_ms=[]), suppressed)
     assert records == [("slow-store", None, b"a")]
 
 
 def test_a_key_expires_although_a_later_step_fails_for_its_deletion() -> None:
-    app = App("app", dead_letter_topic=FAILED.name)
+    app = App("app", dead_letter_topic=FAILED.name, retry_delays_ms=[])
     table = app.stream(NUMBERS).to_table("latest", ttl=SECOND)
     table.to_stream(deletions=True).map_values(int.__abs__)  # type: ignore[arg-type]  # fails for None
     driver = TopologyTestDriver(app)
@@ -132,7 +132,7 @@ def test_a_timer_that_fails_is_undone_and_called_again(clock: Literal["wall", "s
             if self.context.timestamp == 1_000:
                 raise ValueError("first call")
 
-    app = App("app", dead_letter_topic=FAILED.name)
+    app = App("app", dead_letter_topic=FAILED.name, retry_delays_ms=[])
     app.stream(NUMBERS).process(Report, CALLS).to(RESULTS)
     driver = TopologyTestDriver(app)
     for number in (1, 2):

@@ -33,7 +33,7 @@ def test_a_record_without_a_timestamp_fails() -> None:
 
 
 def test_the_dead_letter_of_a_record_without_a_timestamp_has_the_current_time() -> None:
-    task = counting_task(dead_letter_topic="failed")
+    task = counting_task(dead_letter_topic="failed", retry_delays_ms=[])
     task.process([WITHOUT_TIMESTAMP], now_ms=9)
     outputs, changes = task.effects.take()
     assert ([output[:5] for output in outputs], changes) == ([("failed", None, b"ana", b"well", 9)], [])
@@ -41,7 +41,13 @@ def test_the_dead_letter_of_a_record_without_a_timestamp_has_the_current_time() 
 
 def test_max_request_size_lets_large_values_pass_repartitions_and_changelogs() -> None:
     size = 2_000_000
-    app = App("ward", bootstrap_servers=SERVERS, max_request_size=size, dead_letter_topic="failed")
+    app = App(
+        "ward",
+        bootstrap_servers=SERVERS,
+        max_request_size=size,
+        dead_letter_topic="failed",
+        retry_delays_ms=[],
+    )
     app.stream(NOTES).repartition("again").to_table("latest").map_values(len, value=int).to(OUT)
 
     async def check(node: SimulatedNode) -> None:

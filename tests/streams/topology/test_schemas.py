@@ -142,7 +142,7 @@ def test_state_with_schemas_survives_faults() -> None:
 
 @pytest.mark.parametrize("read", [App.stream, App.table, App.global_table])
 def test_a_record_is_not_skipped_because_the_registry_is_unreachable(read: Any) -> None:
-    app = App("app", dead_letter_topic=DEAD.name)
+    app = App("app", dead_letter_topic=DEAD.name, retry_delays_ms=[])
     with schema_registry() as url:
         read(app, Topic("in", key=str, value=avro(url)))
         driver, newer = TopologyTestDriver(app), Topic("in", key=str, value=avro(url, "age"))
@@ -153,7 +153,7 @@ def test_a_record_is_not_skipped_because_the_registry_is_unreachable(read: Any) 
 
 
 def test_a_record_with_a_schema_that_does_not_exist_is_skipped() -> None:
-    app = App("app", dead_letter_topic=DEAD.name)
+    app = App("app", dead_letter_topic=DEAD.name, retry_delays_ms=[])
     with schema_registry() as url:
         app.stream(Topic("in", value=avro(url)))
         driver = TopologyTestDriver(app)

@@ -58,7 +58,7 @@ def test_an_aggregate_that_would_not_read_back_fails_only_its_record(type_: Any,
         failures.append(failure)
         return "continue"
 
-    app = App("ward", error_handler=note)
+    app = App("ward", error_handler=note, retry_delays_ms=[])
     grouped = app.stream(PULSES).group_by_key()
     totals = grouped.aggregate("totals", type_, lambda _, pulse: good if pulse else bad, value=type_)
     driver = TopologyTestDriver(app)
@@ -109,7 +109,7 @@ class Calling:
 
 def stored_after(store: Any, *functions: Callable[[Context[Any, Any], int], object]) -> list[Any]:
     """Process the values 1 and 2 with a chain of processors that share `store`, and return its values."""
-    app, found = App("ward", error_handler=log_and_continue), list[Any]()
+    app, found = App("ward", error_handler=log_and_continue, retry_delays_ms=[]), list[Any]()
     stream = app.stream(PULSES)
     last = stream.filter(lambda pulse: pulse == 0)
     last.process(partial(Calling, lambda context, _: found.extend(context.store(store).values())), store)
@@ -521,7 +521,12 @@ def test_a_new_field_of_stored_values_needs_a_default(ottla_servers: str) -> Non
         pulses = await _write_pulse(ottla_servers)
 
         def version(initial: Any) -> tuple[App, Any]:
-            app = App(pulses.name, bootstrap_servers=ottla_servers, error_handler=log_and_continue)
+            app = App(
+                pulses.name,
+                bootstrap_servers=ottla_servers,
+                error_handler=log_and_continue,
+                retry_delays_ms=[],
+            )
             windows = app.stream(pulses).group_by_key().windowed_by(TimeWindows(MINUTE))
             return app, windows.aggregate("seen", lambda: initial, lambda old, _: old, value=type(initial))
 

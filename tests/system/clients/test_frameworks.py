@@ -76,7 +76,7 @@ def test_django_can_use_its_database_after_a_blocking_send_under_gevent(start: s
 
 def test_the_test_driver_refuses_the_orm_in_a_plain_step_and_names_the_remedy() -> None:
     names = Topic("names", key=str, value=str)
-    app = App("ward", dead_letter_topic="failed")
+    app = App("ward", dead_letter_topic="failed", retry_delays_ms=[])
     app.stream(names).map_values(async_unsafe(lambda name: name))
     with pytest.raises(SynchronousOnlyOperation, match="map_values_async"):
         TopologyTestDriver(app).send(names, "ana", key="a")

@@ -36,7 +36,7 @@ async def main() -> None:
             await consumer.process_in_transactions(
                 bill,
                 producer,
-                permanent_errors=[KeyError],  # a ward without a price
+                retry_delays_ms=[],  # pricing is pure computation, so a retry would fail again
                 dead_letter_topic="billing-dead-letters",
             )
 

@@ -106,7 +106,8 @@ vitals = Topic("vitals", key=str, value=Vitals)
 last_signs = StateStore("last-signs", key=str, value=LastSign)
 pulseless = StateStore("pulseless", key=str, value=str)  # the admission in each bed whose last pulse was 0
 
-app = App("monitoring", properties=KAFKA, dead_letter_topic="monitoring-dead-letters")
+# No step calls another system, so retrying a failed record would only delay the other patients' alarms.
+app = App("monitoring", properties=KAFKA, dead_letter_topic="monitoring-dead-letters", retry_delays_ms=[])
 occupants = app.stream(events.admissions).map_values(occupant)
 pulses = app.stream(vitals).join(occupants.to_table("occupants"), with_admission)
 pulses.to(events.pulses)

@@ -190,7 +190,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         producer: Producer,
         *,
         max_records: int = 500,
-        retry_delays_ms: Sequence[int] = RETRY_DELAYS_MS,
+        retry_delays_ms: Sequence[int] | None = None,
         outage_errors: OutageErrors = (),
         permanent_errors: ErrorClasses = (),
         handler_timeout_ms: int | None = None,

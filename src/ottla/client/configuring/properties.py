@@ -1,7 +1,7 @@
 """Converts Kafka's client properties, from a file or the environment, to settings."""
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import fields
 from datetime import timedelta
 from pathlib import Path
@@ -126,6 +126,8 @@ def _parse(key: str, text: str, annotation: Any) -> object:
             return choice
     if key == "partition.assignment.strategy":
         return [JAVA_NAMES.get(name.strip(), name.strip()) for name in word.split(",")]
+    if Sequence[int] in kinds:
+        return [parse_type(key, number, "LONG") for number in word.split(",")] if word else []
     try:
         if timedelta in kinds and word.startswith("by_duration:"):  # KIP-1106
             return timedelta(milliseconds=duration_ms(word.removeprefix("by_duration:")))

@@ -18,7 +18,6 @@ of its own, which includes its receipt.
 """
 
 import asyncio
-import logging
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from functools import partial
 from typing import Generic
@@ -37,7 +36,6 @@ from ottla.client.consuming.user_code import as_async, call_in_loop, check_handl
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.backlog import Backlog, PendingRecord
 from ottla.client.core.batch_sizes import BatchSizes
-from ottla.client.core.circuit_breaker import CircuitBreaker, circuit_of
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import (
     NOT_FAILED,
@@ -61,7 +59,6 @@ from ottla.client.topic import Key, UndecodableRecord, Value
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 
-_log = logging.getLogger("ottla.client")
 _TRANSACTION_S = 0.1
 """How long to add records to a transaction, as in Kafka Streams.
 
@@ -92,6 +89,8 @@ _INTERRUPTED = frozenset(
 
 If a newer producer has fenced this producer instead, the abort fails too, which ends the processing.
 """
+_ABORT_POLICY = FailurePolicy()
+"""Retries errors that no record caused. Under the user's policy, one broker error could stop the service."""
 _CHECK_INTERVAL_S = 0.1
 _TOO_SLOW = "The handler takes longer than the transaction_timeout_ms of the producer."
 _UNUSABLE = (TransactionState.UNINITIALIZED, TransactionState.OPEN, TransactionState.FAILED)
@@ -171,7 +170,6 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._longest_call_s = 0.0
         """The duration of the longest call in the current transaction, without its wait for the brokers."""
         self._now_s = asyncio.get_running_loop().time
-        self._breaker = CircuitBreaker(self._now_s, _log.warning)
         self._renewed: set[TopicPartition] = set()
         """The partitions of the last renewal of offsets."""
         self._renewal_due_s = 0.0
@@ -316,7 +314,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         if _is_interruption(error):
             self._aborts = wait_for_outage(self._aborts)
         else:
-            self._aborts = self._policy.decide(error, self._aborts)
+            self._aborts = _ABORT_POLICY.decide(error, self._aborts)
         if self._aborts.action is Action.GIVE_UP:
             raise error
         self._state.report(self, "A transaction", error, self._aborts)
@@ -366,14 +364,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         """
         partition = partition_of(record)
         previous = self._history_of(record)
-        circuit = circuit_of(record.topic, record.key, error)
-        decision = decide(
-            self._policy,
-            error,
-            previous,
-            has_letters=self._dead_letters is not None,
-            is_permanent=self._breaker.is_open(circuit),
-        )
+        decision = decide(self._policy, error, previous, has_letters=self._dead_letters is not None)
         self._failures[partition] = record.offset, decision
         self._state.fail(partition, record, error, decision)
         if decision.action is Action.WAIT:
@@ -384,8 +375,6 @@ class TransactionalProcessor(Generic[Key, Value]):
         if self._dead_letters is None:
             raise _RecordFailed(1, error)
         await self._transact_dead_letter(partial(self._transact, [record]), error, decision)
-        if self._policy.has_used_up_retries(error, decision):
-            self._breaker.open(circuit)
         return False
 
     async def _transact_dead_letter(

@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from ottla.client.core.outages import causes, is_connection_error, is_kafka_outage
+from ottla.client.core.outages import causes, has_outage_status, is_connection_error, is_kafka_outage
 from ottla.net.backoff import Backoff
 from ottla.protocol.errors import KafkaError
 
@@ -88,7 +88,7 @@ class FailurePolicy:
         """Return whether `error` says that another system is unavailable, and nothing about the record."""
         if is_kafka_outage(error):
             return True
-        if isinstance(error, self._permanent):
+        if self._is_permanent(error):
             return False
         try:
             return any(isinstance(cause, self._classes) for cause in causes(error)) or self._is_outage(error)
@@ -105,14 +105,37 @@ class FailurePolicy:
         """
         if self.is_outage(error):
             return wait_for_outage(previous)
-        is_permanent = is_permanent or isinstance(error, self._permanent)
+        is_permanent = is_permanent or self._is_permanent(error)
         if is_permanent or previous.attempts >= len(self._retry_delays_ms):
             return Decision(Action.GIVE_UP, 0, previous.attempts + 1)
         return Decision(Action.RETRY, self._retry_delays_ms[previous.attempts], previous.attempts + 1)
 
-    def has_used_up_retries(self, error: Exception, decision: Decision) -> bool:
-        """Return whether a record was given up because all its retries, at least one, have failed."""
-        return 0 < len(self._retry_delays_ms) < decision.attempts and not isinstance(error, self._permanent)
+    def _is_permanent(self, error: Exception) -> bool:
+        # HTTP clients raise one class for all statuses. Users list it for a 404, not to discard every
+        # record while the server is down.
+        return isinstance(error, self._permanent) and not has_outage_status(error)
+
+
+def resolve_retry_delays(delays_ms: Sequence[int] | None, *, can_skip_records: bool) -> Sequence[int]:
+    """Return the retry delays for Streams or transactions, where a retry blocks the whole partition.
+
+    No default is safe if failed records are skipped. With retries, one faulty device delays every other key.
+    Without them, a brief HTTP 500 skips a whole backlog. Only the application's author knows which applies.
+
+    Raises:
+        ValueError: Records can be skipped, but `delays_ms` is None.
+    """
+    if delays_ms is not None:
+        return delays_ms
+    if can_skip_records:
+        raise ValueError(
+            "retry_delays_ms is required with a dead-letter topic or an error handler, because retrying "
+            "a record blocks its whole partition.\n"
+            "- For pure computation, pass retry_delays_ms=[] to skip a failed record immediately.\n"
+            "- If your code calls other systems, pass retry_delays_ms=[100, 1000, 10000], and list the "
+            "errors that a retry can't fix in permanent_errors."
+        )
+    return RETRY_DELAYS_MS
 
 
 def _are_error_classes(classes: Sequence[object]) -> bool:

@@ -39,11 +39,12 @@ _OUTAGE_MESSAGES: Final = {
 _ERRNOS: Final = (errno.ENETDOWN, errno.ENETUNREACH, errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ETIMEDOUT)
 _WINDOWS_ERRORS: Final = (121, 1231, 1232)
 """What asyncio raises on Windows if a connection times out, or if its network or host is unreachable."""
-_SQLSTATES: Final = ("08", "57P", "53100", "53300", "25006")
-"""Prefixes for: no connection, a shutdown, a full disk, too many connections, read-only after a failover."""
+_SQLSTATES: Final = ("08", "57P", "53100", "53300", "25006", "40001", "40P01")
+"""Prefixes for: no connection, a shutdown, a full disk, too many connections, read-only after a failover,
+a serialization failure and a deadlock."""
 _SQLITE_ERRORS: Final = ("SQLITE_BUSY", "SQLITE_CANTOPEN", "SQLITE_FULL", "SQLITE_IOERR")
-_MYSQL_ERRORS: Final = (1040, 1053, 2002, 2003, 2005, 2006, 2013)
-"""Too many connections, a shutdown, and the client's codes for a failed or lost connection."""
+_MYSQL_ERRORS: Final = (1040, 1053, 1213, 2002, 2003, 2005, 2006, 2013)
+"""Too many connections, a shutdown, a deadlock, and the client's codes for a failed or lost connection."""
 _HTTP_STATUSES: Final = (429, 502, 503)
 _NOT_OUTAGES: Final = (ErrorCode.CORRUPT_MESSAGE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 """Kafka calls these errors retriable, but a healthy cluster can return them every time."""
@@ -74,7 +75,8 @@ def is_connection_error(error: BaseException) -> bool:
     """Return whether `error` or one of its causes means that a database or another service is unavailable.
 
     This is the default rule for outages. It knows the standard library, the drivers of PostgreSQL, MySQL and
-    SQLite (also below SQLAlchemy and Django), httpx, requests, aiohttp, redis, pymongo and boto3.
+    SQLite (also below SQLAlchemy and Django), httpx, requests, aiohttp, redis, pymongo and boto3. Deadlocks,
+    serialization failures and the HTTP statuses 429, 502 and 503 also count as outages.
 
     Example:
         ```python
@@ -86,6 +88,23 @@ def is_connection_error(error: BaseException) -> bool:
         ```
     """
     return any(map(_is_connection_error, causes(error)))
+
+
+def has_outage_status(error: BaseException) -> bool:
+    """Return whether `error` itself, regardless of its causes, carries HTTP status 429, 502 or 503."""
+    try:
+        return any(status in _HTTP_STATUSES for status in _http_statuses(error))
+    except Exception:  # noqa: BLE001  # on an unrelated class, these attributes can mean or raise anything
+        return False
+
+
+def _http_statuses(error: BaseException) -> Iterator[object]:
+    """Yield the values of the attributes in which HTTP libraries store the status."""
+    yield getattr(error, "status", None)  # aiohttp and urllib
+    response = getattr(error, "response", None)
+    yield getattr(response, "status_code", None)  # httpx and requests
+    if isinstance(response, dict):  # boto3
+        yield response.get("ResponseMetadata", {}).get("HTTPStatusCode")
 
 
 def _is_kafka_outage(error: BaseException) -> bool:
@@ -112,8 +131,7 @@ def _is_connection_error(error: BaseException) -> bool:
     return (
         any(name in _CONNECTION_ERRORS.get(package, ()) for package, name in classes)
         or (isinstance(error, OSError) and _is_unreachable(error))
-        or getattr(error, "status", None) in _HTTP_STATUSES
-        or getattr(getattr(error, "response", None), "status_code", None) in _HTTP_STATUSES
+        or has_outage_status(error)
     )
 
 

@@ -40,7 +40,7 @@ def add_late_step(late: Late[Any, Any], records: Step, step: str, name: str) -> 
     if late == "dead_letter" and not topology.has_dead_letter_topic:
         raise TopologyError(
             f"{name} ({call_site()}) has late='dead_letter', but the application has no dead-letter topic. "
-            "Set dead_letter_topic."
+            "Set dead_letter_topic and retry_delays_ms."
         )
     if late != "drop":
         topology.reports_late[step] = name

@@ -18,7 +18,7 @@ from ottla.streams.topology.failures import BufferFull, InvalidResult, refuses_e
 from ottla.streams.topology.graph import TopologyError
 
 _EXPECTED = (KafkaError, TopologyError, WorkerFailed, QueryFailed, UnusableSetting, BufferFull, StateFailed)
-_HOW_TO_SKIP = "To skip such records, set dead_letter_topic."
+_HOW_TO_SKIP = "To skip such records, set dead_letter_topic and retry_delays_ms."
 _INTERRUPTED = 128 + signal.SIGINT
 """Exit code after Ctrl-C."""
 

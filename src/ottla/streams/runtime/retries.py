@@ -8,8 +8,7 @@ continues from that commit record by record. Timers and held-back results have a
 A failure has one of four results:
 
 1. An outage: the task backs off, and the work uses up no attempt.
-2. Another error, with attempts left: the task backs off for the next retry delay. Work has only one attempt
-   while the `CircuitBreaker` is open for its error.
+2. Another error, with attempts left: the task backs off for the next retry delay.
 3. No attempt is left: the work is skipped in the same transaction, or the application fails.
 4. As 3, but the call was overdue or an operator has ended it, so its transaction may have timed out. The skip
    is deferred: the task starts again, and `given_up` then makes it skip the work without a call.
@@ -25,7 +24,6 @@ from typing import Final, NamedTuple, TypeVar
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.core.batch_sizes import BatchSizes
-from ottla.client.core.circuit_breaker import Circuit, CircuitBreaker, circuit_of
 from ottla.client.core.failure_policy import (
     NOT_FAILED,
     Action,
@@ -40,7 +38,6 @@ from ottla.client.dead_letters.requests import Requests
 from ottla.client.serdes.serde import RegistryError
 from ottla.streams.tasks.call_memo import Successes
 from ottla.streams.topology.failures import Failure, is_fatal
-from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.work import (
     HeldResult,
     Identity,
@@ -51,7 +48,6 @@ from ottla.streams.topology.work import (
     is_replay,
     position_of,
 )
-from ottla.streams.topology.work_keys import key_of
 
 _SINGLE_RECORDS_MAX: Final = 100
 """How many discarded records get a transaction each. Quick steps process thousands in one transaction."""
@@ -79,11 +75,7 @@ class _NextStep(NamedTuple):
 class Retries:
     """The attempts of the failed records, and the back-off of their tasks. Times are monotonic seconds."""
 
-    def __init__(
-        self, topology: Topology, policy: FailurePolicy, now_s: Callable[[], float], *, can_skip: bool
-    ) -> None:
-        self._topology = topology
-        self._breaker = CircuitBreaker(now_s, _log.warning)
+    def __init__(self, policy: FailurePolicy, *, can_skip: bool) -> None:
         self._policy = policy
         self._can_skip = can_skip
         self.requests = Requests()
@@ -109,8 +101,7 @@ class Retries:
         previous = self._decisions.get(identity_of(work), NOT_FAILED)
         is_given_up = error is self.given_up(work)
         is_permanent = is_given_up or is_replay(work) or failure.kind != "processing" or is_fatal(error)
-        keeps_failing = self._breaker.is_open(self._circuit_of(failure))
-        decision = self._policy.decide(error, previous, is_permanent=is_permanent or keeps_failing)
+        decision = self._policy.decide(error, previous, is_permanent=is_permanent)
         if decision.action is not Action.GIVE_UP or not self._can_skip:
             return _NextStep(decision)
         if isinstance(error, RegistryError):  # the record may be valid
@@ -126,16 +117,6 @@ class Retries:
         if is_given_up and isinstance(work, HeldResult) and position_of(work) in self.successes:
             self._given_up.setdefault(identity_of(work), error)  # a later result may need more attempts
         return is_given_up
-
-    def set_breaker(self, failure: Failure, *, is_skipped: bool) -> None:
-        """Open the circuit of work that is skipped after all its retries."""
-        if not is_skipped:  # retries come before an application fails
-            self._breaker.close(self._circuit_of(failure))
-        elif self._policy.has_used_up_retries(failure.error, self.decide(failure)):
-            self._breaker.open(self._circuit_of(failure))
-
-    def _circuit_of(self, failure: Failure) -> Circuit | None:
-        return circuit_of(*key_of(failure.work, self._topology), failure.error)
 
     def count_attempt(
         self, task_id: str, failure: Failure, discarded: int, now_s: float, *, has_progressed: bool

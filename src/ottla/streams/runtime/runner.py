@@ -165,12 +165,7 @@ class Runner:
             self.endpoint = HostInfo(host, port + worker - 1)
         self.router: Router | None = None
         """The router for queries. None until this process is a member of the group."""
-        self._retries = Retries(
-            topology,
-            settings.failure_policy,
-            asyncio.get_running_loop().time,
-            can_skip=settings.can_skip_records,
-        )
+        self._retries = Retries(settings.failure_policy, can_skip=settings.can_skip_records)
         """Outlives tasks and executors, as `_progress` does, so that an abort resets no count of attempts."""
         self._registry = RegistryWait()
         self._outputs = OutputTopics(topology, settings.dead_letter_topic)

@@ -40,7 +40,7 @@ class Skipper:
     def __init__(self, topology: Topology, settings: StreamsSettings, retries: Retries | None = None) -> None:
         """Read the error policy. Raises TopologyError if the application reads its dead-letter topic."""
         without_retries = FailurePolicy((), settings.outage_errors, settings.permanent_errors)
-        self._retries = retries or Retries(topology, without_retries, now_s=lambda: 0, can_skip=False)
+        self._retries = retries or Retries(without_retries, can_skip=False)
         self.given_up = self._retries.given_up
         self._handler = settings.error_handler or log_and_continue
         self.topic = settings.dead_letter_topic
@@ -93,7 +93,6 @@ class Skipper:
             self._fatal_error = error
             raise
         self._fatal_error = failure.error if response == "fail" else None
-        self._retries.set_breaker(failure, is_skipped=response == "continue")
         return response == "continue"
 
     def report(

@@ -76,11 +76,6 @@ def windowed(key: type[K] | Serde[K], size: timedelta | None = None) -> Serde[Wi
     return SessionSerde(inner) if size is None else WindowSerde(inner, milliseconds(size))
 
 
-def without_window(data: bytes, *, is_session: bool) -> bytes:
-    """Return the key within an encoded `Windowed`."""
-    return data[: -(_END_AND_START if is_session else _START).size]
-
-
 def _split(data: bytes | None, times: Struct) -> tuple[bytes, tuple[Any, ...]]:
     if data is None or len(data) < times.size:
         raise ValueError("the key of a window is too short")

@@ -49,7 +49,7 @@ class Failure(NamedTuple):
             return "continue" if failure.kind == "deserialization" else "fail"
 
 
-        app = App("ward", error_handler=skip_undecodable)
+        app = App("ward", error_handler=skip_undecodable, retry_delays_ms=[])
         ```
     """
 

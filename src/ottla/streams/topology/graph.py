@@ -202,12 +202,6 @@ class Store:
         return key, value
 
     @property
-    def key_serde(self) -> Serde[Any]:
-        assert isinstance(self.create, partial), "all steps create their stores in this way"
-        key: Serde[Any] = self.create.args[0]
-        return key
-
-    @property
     def changelog_retention_ms(self) -> int | None:
         """How long the changelog must keep records.
 

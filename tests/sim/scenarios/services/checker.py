@@ -9,7 +9,7 @@ from ottla.client.core.dead_letter import DeadLetter
 from ottla.sim.invariants import Invariant, Violation
 from tests.sim.scenarios.services.dependency import TEMPORARY, Condition, Defect, Dependency
 from tests.sim.scenarios.services.kinds import Kind
-from tests.sim.scenarios.services.records import key_of, number_at
+from tests.sim.scenarios.services.records import number_at
 
 _PAUSE_S: Final = 45
 """Longer than all retries of a record and every back-off, but shorter than the stall timeout."""
@@ -119,20 +119,10 @@ class Checker:
         """Check that each dead letter of these records has a reason. They must still have their defects."""
         for number in sorted(set(numbers).intersection(self.letters) - self.skipped):
             defect = self._dependency.defects.get(number)
-            has_retries = (
-                self._kind.has_retries
-                and number not in self._returning
-                and not self._was_breaker_open(number)
-            )
+            has_retries = self._kind.has_retries and number not in self._returning
             if defect in (None, Defect.BAD_GATEWAY) or (defect in TEMPORARY and has_retries):
                 text = f"{number} is a dead letter after {self._error_classes[number]}"
                 raise Violation(Invariant.FAILURE_POLICY, text)
-
-    def _was_breaker_open(self, number: int) -> bool:
-        """No temporary defect raises an error of data, so only the breaker of a key is an excuse."""
-        earlier = self.letters[: self.letters.index(number)]
-        alike = [other for other in earlier if self._error_classes[other] == self._error_classes[number]]
-        return self._kind.has_circuit_breaker and key_of(number) in map(key_of, alike)
 
     def check_repeats(self, restarts: Counter[int]) -> None:
         """Check how often each record was handled. `restarts` has the orderly restarts while it was open."""

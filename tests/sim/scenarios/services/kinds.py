@@ -29,8 +29,6 @@ class Kind(NamedTuple):
     is_exactly_once: bool = False
     outlasts_hung_calls: bool = True
     """Whether the reader goes on after a call that it can't cancel. A worker kills such a task instead."""
-    has_circuit_breaker: bool = False
-    """Whether a key gets no retries after one of its records was a dead letter."""
     buffer_s: int = 0
     """How long after the start of an attempt its call can begin."""
 
@@ -45,9 +43,7 @@ class Kind(NamedTuple):
         return [defect for defect in Defect if applies.get(defect, True)]
 
 
-_STREAMS: Final = Kind(
-    "Streams", readers.Streams, partition_of, has_output=True, works_in_batches=True, has_circuit_breaker=True
-)
+_STREAMS: Final = Kind("Streams", readers.Streams, partition_of, has_output=True, works_in_batches=True)
 _SINK: Final = Kind(
     "a sink", sinks.SinkTask, key_of, has_retries=False, works_in_batches=True, outlasts_hung_calls=False
 )
@@ -70,7 +66,6 @@ KINDS: Final = (
         has_output=True,
         works_in_batches=True,
         is_exactly_once=True,
-        has_circuit_breaker=True,
     ),
     _STREAMS._replace(is_exactly_once=True),
     _STREAMS._replace(name="Streams at least once", reader=readers.StreamsAtLeastOnce),

@@ -4,8 +4,9 @@ import asyncio
 from typing import Final
 
 from ottla.sim.invariants import Invariant, Violation
+from tests.sim.scenarios.scenario import Options
 from tests.sim.scenarios.services.dependency import Defect
-from tests.sim.scenarios.services.readers import Storing
+from tests.sim.scenarios.services.readers import Storing, Streams, Transacting
 from tests.sim.scenarios.services.records import KEY_COUNT, PARTITION_COUNT
 from tests.sim.scenarios.services.scenario import NODE_SETTINGS, ServiceRun
 from tests.sim.scenarios.services.sinks import OrderedSinkTask
@@ -21,9 +22,13 @@ class LongLifeRun(ServiceRun):
 
     _node_settings = NODE_SETTINGS | SHORT_EXPIRY
 
+    def __init__(self, seed: int, options: Options) -> None:
+        super().__init__(seed, options)
+        self._deployment.retry_delays_ms = ()  # the documented choice for input from faulty devices
+
     async def _run_episodes(self) -> None:
         episodes = [self._deploy_after_quiet_week, self._fail_over_to_spare]
-        # These kinds have no circuit breaker, and retry each record while its partition waits.
+        # These kinds retry each record while its partition waits.
         if not (issubclass(self._kind.reader, Storing | OrderedSinkTask) or self._kind.buffer_s):
             episodes.append(self._fail_keys)
         await self._handle_all_keys()
@@ -40,8 +45,9 @@ class LongLifeRun(ServiceRun):
         await self._check_results()
 
     async def _fail_keys(self) -> None:
-        """Without a breaker, a valid record of a failing key waits for the retries, so only one key fails."""
-        keys = self._random.sample(range(KEY_COUNT), KEY_COUNT if self._kind.has_circuit_breaker else 1)
+        """Fail any key, or only one if the reader retries, because retries delay a key's valid records."""
+        has_retries = not issubclass(self._kind.reader, Streams | Transacting)
+        keys = self._random.sample(range(KEY_COUNT), 1 if has_retries else KEY_COUNT)
         defects = self._dependency.defects
         for _ in range(_FAULT_S):
             numbers = self._next_numbers()

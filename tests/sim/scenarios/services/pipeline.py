@@ -104,7 +104,11 @@ class PipelineRun:
                     raise ValueError
 
             await consumer.process_in_transactions(
-                copy, producer, permanent_errors=(ValueError,), dead_letter_topic=f"{_ORDERS}.failed"
+                copy,
+                producer,
+                retry_delays_ms=(100, 1_000, 10_000),
+                permanent_errors=(ValueError,),
+                dead_letter_topic=f"{_ORDERS}.failed",
             )
 
     # --- episodes ----------------------------------------------------------------------------------

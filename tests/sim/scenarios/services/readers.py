@@ -34,6 +34,8 @@ class Deployment:
     """The settings of a `Consumer` that are not the default."""
     max_poll_interval_ms: int
     stored_offsets: dict[TopicPartition, int] = field(default_factory=dict)
+    retry_delays_ms: tuple[int, ...] = (100, 1_000, 10_000)
+    """For Streams and transactions, which have no default when they write dead letters."""
 
 
 class Reader(ABC):
@@ -129,7 +131,10 @@ class Transacting(Forwarding):
     async def _run(self) -> None:
         async with Producer(transactional_id=self._instance, **SETTINGS) as self._producer, self._consumer:
             await self._consumer.process_in_transactions(
-                self._handle, self._producer, dead_letter_topic=FAILED
+                self._handle,
+                self._producer,
+                retry_delays_ms=self._deployment.retry_delays_ms,
+                dead_letter_topic=FAILED,
             )
 
 
@@ -218,6 +223,7 @@ class Streams(Reader):
             GROUP,
             processing_guarantee=self._guarantee,
             dead_letter_topic=FAILED,
+            retry_delays_ms=self._deployment.retry_delays_ms,
             max_poll_interval_ms=self._deployment.max_poll_interval_ms,
             **SETTINGS,
         )
