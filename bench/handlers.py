@@ -1,8 +1,9 @@
 """One consumer passes JSON records as objects to a handler, in a process of its own.
 
-Run as `python -m bench.handlers LIBRARY STYLE BOOTSTRAP TOPIC COUNT DATABASE`. STYLE is `async`, `blocking`
-or `batches`. Each call of the handler runs one INSERT in DATABASE, a connection string of PostgreSQL. If that
-is empty, the handler only counts. The output is that of `bench.python_client`.
+Run as `python -m bench.handlers LIBRARY STYLE BOOTSTRAP TOPIC COUNT DATABASE`. STYLE is `async`, `blocking`,
+`loop` or `batches`. The last two receive a list of records. The handler runs one INSERT per record, or one
+per list with `batches`. DATABASE is a PostgreSQL connection string. If it is empty, the handler only counts.
+The output is that of `bench.python_client`.
 
 Each consumer is the only member of a new group, and commits only offsets of records that are handled.
 """
@@ -24,6 +25,7 @@ import psycopg
 from bench.readings import SQL_TYPES, Reading
 
 BATCH_SIZE = 500
+_LOOP_SIZE = 100
 _INSERT = f"insert into readings values ({', '.join(['%s'] * len(SQL_TYPES))})"
 _ARRAYS = ", ".join(f"%b::{type_}[]" for type_ in SQL_TYPES.values())
 _INSERT_BATCH = f"insert into readings select * from unnest({_ARRAYS})"
@@ -62,6 +64,10 @@ class _Handlers:
             self._cursor.execute(_INSERT, _row(value))
         self._count(1)
 
+    def handle_each(self, values: list[Reading]) -> None:
+        for value in values:
+            self.handle(value)
+
     def handle_batch(self, values: list[Reading]) -> None:
         if self._cursor:
             self._cursor.execute(_INSERT_BATCH, [*map(list, zip(*map(_row, values), strict=True))])
@@ -96,6 +102,12 @@ def _ottla(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> None:
     with blocking.Consumer(readings, bootstrap_servers=bootstrap, group_id=_GROUP) as consumer:
         if style == "blocking":
             consumer.process(lambda record: handlers.handle(record.value))
+        elif style == "loop":
+            consumer.process(
+                lambda records: handlers.handle_each([record.value for record in records]),
+                batch_size=_LOOP_SIZE,
+                batch_wait_ms=0,
+            )
         else:
             consumer.process(
                 lambda records: handlers.handle_batch([record.value for record in records]),
@@ -133,8 +145,7 @@ def _confluent(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> N
         if style == "batches":
             handlers.handle_batch(values)
         else:
-            for value in values:
-                handlers.handle(value)
+            handlers.handle_each(values)
 
 
 def _faststream(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> None:
@@ -142,8 +153,10 @@ def _faststream(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> 
     from faststream import AckPolicy
     from faststream.confluent import KafkaBroker
 
+    batch_size = {"loop": _LOOP_SIZE, "batches": BATCH_SIZE}.get(style)
+
     async def decode(message: Any) -> Reading | list[Reading]:
-        return [*map(_decode, message.body)] if style == "batches" else _decode(message.body)
+        return [*map(_decode, message.body)] if batch_size else _decode(message.body)
 
     broker = KafkaBroker(bootstrap, logger=None, apply_types=False, decoder=decode)
     subscriber = broker.subscriber(
@@ -151,7 +164,7 @@ def _faststream(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> 
         group_id=_GROUP,
         auto_offset_reset="earliest",
         ack_policy=AckPolicy.MANUAL,
-        **({"batch": True, "max_records": BATCH_SIZE} if style == "batches" else {}),
+        **({"batch": True, "max_records": batch_size} if batch_size else {}),
     )
 
     def commit_after(value: Reading) -> None:
@@ -166,6 +179,10 @@ def _faststream(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> 
         handlers.handle(value)
         commit_after(value)
 
+    def handle_each(values: list[Reading]) -> None:
+        for value in values:
+            handle(value)
+
     def handle_batch(values: list[Reading]) -> None:
         handlers.handle_batch(values)
         subscriber.consumer.consumer.commit(asynchronous=True)
@@ -175,7 +192,8 @@ def _faststream(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> 
         await broker.start()
         await asyncio.Event().wait()
 
-    subscriber({"async": handle_async, "blocking": handle, "batches": handle_batch}[style])
+    by_style = {"async": handle_async, "blocking": handle, "loop": handle_each, "batches": handle_batch}
+    subscriber(by_style[style])
     asyncio.run(run())
 
 

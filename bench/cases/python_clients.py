@@ -30,7 +30,12 @@ _AVRO_RECORDS = 30_000
 _SINGLE_RECORDS = 5_000
 _BATCHED_RECORDS = 50_000
 """Also for an empty handler. Both are multiples of the batch size, also with `--quick`."""
-_STYLES = {"async": "an async handler", "blocking": "a blocking handler", "batches": "a batch handler"}
+_STYLES = {
+    "async": "an async handler",
+    "blocking": "a blocking handler",
+    "loop": "a looping handler",
+    "batches": "a batch handler",
+}
 _TIMEOUT_S = 60
 
 
