@@ -79,3 +79,18 @@ def test_a_key_in_a_query_url_is_plain_text(type_: Any, key: Any, text: str) -> 
     serde = serde_for(type_)
     assert path_of(KeyQuery("table", key), serde) == f"/table/{text}"
     assert read_key(serde, f"/table/{text}") == key
+
+
+@pytest.mark.parametrize(
+    "type_", [Literal[0, 1], Literal[1] | None, Annotated[int, Meta(le=1)], Annotated[float, Meta(le=1)]]
+)
+def test_a_sum_may_exceed_the_limits_of_its_values(type_: Any) -> None:
+    flags, rows = Topic("flags", key=str, value=type_), Topic("rows", key=str, value=type_)
+    app = App("ward")
+    stream_sums = app.stream(flags).group_by_key().sum("stream-sums")
+    table_sums = app.table(rows).group_by(lambda _: "ward", key=str).sum("table-sums")
+    driver = TopologyTestDriver(app)
+    for bed in "abc":
+        driver.send(flags, 1, key="ward")
+        driver.send(rows, 1, key=bed)
+    assert driver.query(stream_sums)["ward"] == driver.query(table_sums)["ward"] == 3

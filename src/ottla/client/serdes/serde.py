@@ -17,7 +17,7 @@ from ottla.client.serdes.json_serdes import (
 )
 from ottla.client.serdes.round_trip import check_reads_back
 from ottla.client.serdes.scalars import Converter, plain_class, plain_value, union_converter
-from ottla.client.serdes.type_hints import allows_none, union_members, without_none
+from ottla.client.serdes.type_hints import allows_none, union_members, unwrap, without_none
 from ottla.protocol.errors import KafkaError
 
 T = TypeVar("T")
@@ -298,6 +298,15 @@ def format_name(serde: Serde[Any]) -> str:
 def base_serde(serde: Serde[Any]) -> Serde[Any]:
     """Return the serde that produces the bytes, without the wrappers that validate or allow null."""
     return base_serde(serde.serde) if isinstance(serde, _Nullable | _Validated) else serde
+
+
+def without_constraints(serde: Serde[Any]) -> Serde[Any]:
+    """Return a serde with the same format, but without the limits of an enum, `Literal` or `Annotated`."""
+    if isinstance(serde, _Nullable):
+        return _Nullable(without_constraints(serde.serde))
+    if isinstance(serde, Json):
+        return Json(unwrap(serde.types[0]).type_)
+    return base_serde(serde)
 
 
 def exact_serializer(serde: "Serde[Any]") -> Callable[[Any], bytes | None]:

@@ -58,7 +58,7 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
         """
         number_of = None if of is None else self._function(of, "value")
         remove = statistics.summing(number_of, sign=-1).combine
-        format_ = self._step.value if of is None else statistics.SUM
+        format_ = statistics.sum_format(self._step.value) if of is None else statistics.SUM
         return self._aggregate(name, "AGGREGATE", statistics.summing(number_of), remove, format_)
 
     def mean(self, name: str, of: Callable[[*Key, V], float | Decimal] | None = None) -> dsl.Table[K, float]:

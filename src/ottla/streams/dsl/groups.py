@@ -74,7 +74,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
             doses = orders.group_by_key().sum("doses", lambda order: order.milligrams)
             ```
         """
-        format_ = self._format_of(None, None, name) if of is None else statistics.SUM
+        format_ = statistics.sum_format(self._format_of(None, None, name)) if of is None else statistics.SUM
         return self._aggregate(name, "AGGREGATE", statistics.summing(self._of(of)), format_, ttl)
 
     def mean(

@@ -16,8 +16,9 @@ from msgspec import Struct
 
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.json_serdes import Json
-from ottla.client.serdes.serde import Serde, serde_for
+from ottla.client.serdes.serde import Serde, serde_for, without_constraints
 from ottla.streams.processors.aggregating import Aggregation
+from ottla.streams.topology.types import Format, Unknown
 from ottla.streams.topology.user_function import UserFunction
 
 _NUMBER_TYPE: Final[Any] = int | float
@@ -84,6 +85,11 @@ class MeanSerde:
 
 
 MEAN: Final[Serde[Any]] = MeanSerde()
+
+
+def sum_format(values: Format) -> Format:
+    """Return the format for a sum of these values. The sum may exceed any limit on a single value."""
+    return values if isinstance(values, Unknown) else without_constraints(values)
 
 
 def summing(of: UserFunction | None, sign: int = 1) -> Aggregation:
