@@ -47,7 +47,7 @@ async def transactions(node: SimulatedNode, step: Step, delays_ms: list[int]) ->
     await asyncio.gather(consumer.start(), producer.start())
 
     async def handle(record: Any) -> None:
-        await producer.send(OUT, step(record.value))
+        await producer.enqueue(OUT, step(record.value))
 
     processing = asyncio.create_task(
         consumer.process_in_transactions(handle, producer, retry_delays_ms=delays_ms, **_POLICY)
@@ -109,7 +109,7 @@ def test_retries_never_depend_on_other_records(start: Start, seed: int, delays_m
 def test_without_retries_a_faulty_50_hz_device_does_not_delay_other_keys(start: Start, seed: int) -> None:
     random = Random(seed)
     error = random.choice(_ERRORS)
-    ticks = 500
+    ticks = 250
     sent_s: dict[int, float] = {}
     delays_s: dict[int, float] = {}
 
@@ -128,9 +128,9 @@ def test_without_retries_a_faulty_50_hz_device_does_not_delay_other_keys(start: 
         _running = asyncio.create_task(measure_delays(node)), await start(node, step, [])
         for tick in range(ticks):
             await node.producer.enqueue(PULSES, -1, key=b"faulty")
-            if random.random() < 0.2:
-                sent_s[tick] = node.world.loop.time()
-                await node.producer.enqueue(PULSES, tick, key=b"bed-%d" % random.randrange(20))
+            for number in range(20 * tick, 20 * tick + random.randrange(20)):  # about 500 records a second
+                sent_s[number] = node.world.loop.time()
+                await node.producer.enqueue(PULSES, number, key=b"bed-%d" % random.randrange(20))
             await asyncio.sleep(0.02)
         await node.settle()
         assert max(delays_s.values()) < 1

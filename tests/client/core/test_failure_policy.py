@@ -52,6 +52,7 @@ def boto3_error(status: int) -> Any:
         ),
         error_of("pymysql.err.OperationalError", 1213),
         error_of("MySQLdb.OperationalError", 1213),
+        error_of("pymysql.err.OperationalError", 1927),
         boto3_error(503),
         URLError(ssl.SSLEOFError()),
         error_of("requests.exceptions.RetryError", "ResponseError('too many 503 error responses')"),

@@ -4,6 +4,8 @@ import asyncio
 import threading
 from collections import Counter
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import Any
 
 import pytest
@@ -20,6 +22,7 @@ from ottla.client import (
 )
 from ottla.testing import broker
 from tests.client.processing.test_processing import Record, a_consumer, write
+from tests.client.producing.test_transaction_states import committed
 from tests.client.running import run
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 from tests.support.waiting import wait_until_async
@@ -251,3 +254,42 @@ def test_transactions_with_a_dead_letter_topic_require_retry_delays(ottla_server
         pytest.raises(ValueError, match=r"(?s)retry_delays_ms=\[\].*\[100, 1000, 10000\].*permanent_errors"),
     ):
         consumer.process_in_transactions(print, producer, dead_letter_topic="failed")
+
+
+@pytest.mark.parametrize("method", ["send", "enqueue"])
+@pytest.mark.parametrize("is_in_own_thread", [False, True])
+def test_a_dead_letter_never_commits_what_its_handler_wrote(
+    ottla_servers: str, topic: str, method: str, is_in_own_thread: bool
+) -> None:
+    numbers = range(30)
+    with (
+        blocking.Producer(bootstrap_servers=ottla_servers, transactional_id=topic) as producer,
+        blocking.Consumer(topic, bootstrap_servers=ottla_servers, group_id=topic) as consumer,
+        ThreadPoolExecutor() as pool,
+    ):
+
+        def handle(record: Record) -> None:
+            if record.offset % 10 == 4:
+                raise ValueError
+            write_result = partial(getattr(producer, method), f"{topic}.results", record.value)
+            if is_in_own_thread:
+                pool.submit(write_result).result()
+            else:
+                write_result()
+            if record.offset % 10 == 6:
+                raise ValueError
+            if record.offset == numbers[-1]:
+                consumer.stop()
+
+        with producer.transaction():
+            for number in numbers:
+                producer.enqueue(topic, b"%d" % number, partition=0)
+        consumer.process_in_transactions(
+            handle, producer, retry_delays_ms=[], dead_letter_topic=f"{topic}.failed"
+        )
+        metrics = {metric.name: value for metric, value in consumer.metrics().items()}
+    assert metrics["processing-dead-letter-total"] == 6
+    failed = [b"4", b"6", b"14", b"16", b"24", b"26"]
+    assert Counter(committed(ottla_servers, f"{topic}.failed")) == Counter(failed)
+    results = committed(ottla_servers, f"{topic}.results")
+    assert Counter([*failed, *results]) == Counter(b"%d" % number for number in numbers)

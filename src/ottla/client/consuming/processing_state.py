@@ -227,8 +227,8 @@ class ProcessingState:
             self._cluster.metrics.count("processing.retry")
             _log.warning("%s, retrying in %d ms: %s", subject, decision.delay_ms, loggable(error))
 
-    def count_dead_letter(self) -> None:
-        self._cluster.metrics.count("processing.dead.letter")
+    def count_dead_letters(self, count: int = 1) -> None:
+        self._cluster.metrics.count("processing.dead.letter", count)
 
     def end_outage(self, waiter: Hashable) -> None:
         """Called when `waiter` has succeeded, or was given up."""

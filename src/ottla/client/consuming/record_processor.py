@@ -388,7 +388,7 @@ class RecordProcessor(Generic[Key, Value]):
         try:
             if letters and pending.final_error is not None:
                 await letters.send(record, pending.final_error, pending.decision.attempts)
-                self._state.count_dead_letter()
+                self._state.count_dead_letters()
             if letters and (replay := self._replayed.get(id(record))):
                 await replay.receipt.send(letters.producer)
             else:

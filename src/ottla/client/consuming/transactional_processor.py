@@ -11,7 +11,8 @@ decides the record's next state:
     interrupted  no record is the cause, as in a rebalance    it is fetched again, and has used no attempt
     in doubt     the outcome of the commit is unknown         `_settle` finds it committed or interrupted
 
-Without a dead-letter topic, a record that is given up ends the processing with its error.
+Without a dead-letter topic, a record that is given up ends the processing with its error. If the handler's
+last attempt wrote nothing, no abort is needed, and the dead letter joins the open transaction.
 
 A replay has no offset to commit, and is not fetched again. So it waits in a `Backlog`, and gets a transaction
 of its own, which includes its receipt.
@@ -56,7 +57,7 @@ from ottla.client.producer import Producer
 from ottla.client.producing.enqueued_writes import EnqueuedWrites
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import Key, UndecodableRecord, Value
-from ottla.protocol.errors import ApiError, ErrorCode
+from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
 
 _TRANSACTION_S = 0.1
@@ -120,7 +121,7 @@ class TransactionalProcessor(Generic[Key, Value]):
     A transaction commits one offset for each partition. So while a record waits for a retry, its whole
     partition waits. The record is then fetched again, and no transaction stays open meanwhile.
 
-    Only the failure of a transaction with one record counts as an attempt. The records of a larger one run
+    Only the abort of a transaction with one record counts as an attempt. The records of a larger one run
     again, each in its own transaction. So an abort repeats a successful call once, and not without end.
     """
 
@@ -155,6 +156,8 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._stopped = state.stopped
         self._committed_count = 0
         """Number of records that the last transaction committed. A cancelled transaction may still commit."""
+        self._dead_letter_count = 0
+        """Number of dead letters that `_add_dead_letter` has added to the current transaction."""
         self._failures: dict[TopicPartition, tuple[int, Decision]] = {}
         """The offset and the history of the last record that has failed alone in each partition.
 
@@ -346,12 +349,47 @@ class TransactionalProcessor(Generic[Key, Value]):
             return await self._on_failure(first, SkippedByOperator())
         self._backoff_round = self._backoff.start(self._now_s())
         try:
-            await self._transact(self._sizes.take(records), self._handle)
+            await self._transact(self._sizes.take(records), self._handle_or_dead_letter)
         except _RecordFailed as failed:
             self._sizes.shrink(records[: failed.count])
             return failed.count == 1 and await self._on_failure(first, failed.error)
         self._sizes.grow(self._committed_count)
         return False
+
+    async def _handle_or_dead_letter(self, record: RawRecord) -> None:
+        self._producer.buffer.watch_for_records()
+        try:
+            await self._handle(record)
+        except Exception as error:
+            if not await self._add_dead_letter(record, error):
+                raise
+
+    async def _add_dead_letter(self, record: RawRecord, error: Exception) -> bool:
+        """Add a failed record's dead letter to the open transaction. Returns False if that must be aborted.
+
+        After an abort, each earlier record needs a transaction of its own. A busy partition could not keep
+        up if every invalid record from a faulty device had that cost.
+        """
+        if self._dead_letters is None or _is_interruption(error) or self._needs_rollback():
+            return False
+        decision = decide(self._policy, error, self._history_of(record), has_letters=True)
+        if decision.action is not Action.GIVE_UP:
+            return False
+        self._state.fail(partition_of(record), record, error, decision)
+        try:
+            await self._dead_letters.send(record, error, decision.attempts)
+        except KafkaError:  # after the abort, `_transact_dead_letter` tries again and handles the error
+            return False
+        self._dead_letter_count += 1
+        return True
+
+    def _needs_rollback(self) -> bool:
+        """Return whether the failed call wrote to the transaction, may still do so, or found it broken."""
+        return (
+            self._producer.buffer.has_new_records
+            or not self._state.forget_ended_calls()
+            or self._producer.transaction_state is not TransactionState.OPEN
+        )
 
     def _history_of(self, record: RawRecord) -> Decision:
         offset, decision = self._failures.get(partition_of(record), (None, NOT_FAILED))
@@ -389,7 +427,7 @@ class TransactionalProcessor(Generic[Key, Value]):
             if not is_refused_content(refused.error):
                 raise
             await transact(partial(letters.send_without_content, error=error, attempts=decision.attempts))
-        self._state.count_dead_letter()
+        self._state.count_dead_letters()
 
     async def _transact(self, records: list[RawRecord], process: _Process) -> None:
         """Process the first records in one transaction, and set `_committed_count`. Raises _RecordFailed.
@@ -403,6 +441,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         next_offsets: dict[TopicPartition, CommittedOffset] = {}
         ends_s = self._now_s() + _TRANSACTION_S
         self._longest_call_s = 0
+        self._dead_letter_count = 0
         count = 0
         try:
             async with self._producer.transaction():
@@ -428,6 +467,7 @@ class TransactionalProcessor(Generic[Key, Value]):
             state = self._producer.transaction_state
             if state is TransactionState.COMMITTED and count:
                 self._committed_count = count
+                self._state.count_dead_letters(self._dead_letter_count)
                 self._state.finish(records[count - 1])
                 self._backoff.end()
                 self._end_aborts()

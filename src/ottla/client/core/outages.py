@@ -43,8 +43,8 @@ _SQLSTATES: Final = ("08", "57P", "53100", "53300", "25006", "40001", "40P01")
 """Prefixes for: no connection, a shutdown, a full disk, too many connections, read-only after a failover,
 a serialization failure and a deadlock."""
 _SQLITE_ERRORS: Final = ("SQLITE_BUSY", "SQLITE_CANTOPEN", "SQLITE_FULL", "SQLITE_IOERR")
-_MYSQL_ERRORS: Final = (1040, 1053, 1213, 2002, 2003, 2005, 2006, 2013)
-"""Too many connections, a shutdown, a deadlock, and the client's codes for a failed or lost connection."""
+_MYSQL_ERRORS: Final = (1040, 1053, 1213, 1927, 2002, 2003, 2005, 2006, 2013)
+"""Too many connections, a shutdown, a deadlock, and a killed, failed or lost connection."""
 _HTTP_STATUSES: Final = (429, 502, 503)
 _NOT_OUTAGES: Final = (ErrorCode.CORRUPT_MESSAGE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 """Kafka calls these errors retriable, but a healthy cluster can return them every time."""

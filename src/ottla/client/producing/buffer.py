@@ -85,6 +85,8 @@ class RecordBuffer:
         """FIFO lock for callers that wait for buffer space."""
         self._inbox = Inbox[_Checked](self._append_all)
         self._is_closed = False
+        self.has_new_records = False
+        """Whether any task or thread has tried to append a record since `watch_for_records`."""
         self.appender = Appender(partitioners, self._in_order, self._add_batch)
 
     def offer(
@@ -122,6 +124,7 @@ class RecordBuffer:
         ticket: Hashable | None = None,
     ) -> Batch:
         """Wait for earlier calls, metadata and memory, and add a record to a batch. Raises ApiError."""
+        self.has_new_records = True
         transaction = self.check_open()
         self.deliveries.raise_failure()
         headers = check_record(topic, headers, partition, timestamp_ms)
@@ -160,6 +163,11 @@ class RecordBuffer:
         """Make the next record use `wait_and_append`, because `append` and `offer` do not check the state."""
         self.appender.bytes_left = 0
         self._inbox.close()
+
+    def watch_for_records(self) -> None:
+        """Reset `has_new_records`. Calls that are still waiting to append count as new."""
+        self.revoke_allowance()  # the fast paths don't set the flag
+        self.has_new_records = bool(self._waiting)
 
     def halt(self, failure: Failed) -> None:
         """Fail all later records of a partition. Call it in `deliveries.on_outcome`, before they are sent."""
