@@ -11,8 +11,8 @@ import psycopg
 import pytest
 
 from ottla.connect import ConnectError, Retry, SourceRecord
+from ottla.connect.connectors.postgres import replication
 from ottla.connect.connectors.postgres import source as capturing
-from ottla.connect.connectors.postgres import stream
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.progress import CaptureProgress
 from ottla.connect.connectors.postgres.review import review
@@ -540,7 +540,7 @@ def test_a_task_that_waits_for_kafka_lets_the_server_shut_down(
         async def poll(self) -> list[SourceRecord]:
             records = await super().poll()
             if ("c", 1, 0) in summary(records):
-                monkeypatch.setattr(stream, "_UNREAD_MS_MAX", 0, raising=False)
+                monkeypatch.setattr(replication, "_UNREAD_MS_MAX", 0)
                 database.execute("insert into beds values (2, 0)")
                 await asyncio.to_thread(postgres.stop)
                 monkeypatch.undo()

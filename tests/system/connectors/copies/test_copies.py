@@ -13,7 +13,7 @@ from uuid import uuid4
 import pytest
 
 from ottla.connect import ConnectError
-from ottla.connect.connectors.postgres import snapshot, stream
+from ottla.connect.connectors.postgres import changes, snapshot, stream
 from ottla.connect.connectors.postgres import source as capturing
 from ottla.connect.connectors.postgres.migrations import Migrations
 from ottla.connect.connectors.sql.source import SqlSource
@@ -178,7 +178,7 @@ def test_a_listed_pair_is_refused(request: pytest.FixtureRequest, column: Column
 PLANTED: dict[str, Callable[[pytest.MonkeyPatch], None]] = {
     "milliseconds count as microseconds": lambda patch: patch.setitem(logical_types._NANOSECONDS, "ms", 1000),
     "migrations are not noticed": lambda patch: patch.setattr(Migrations, "_of_columns", lambda *_, **__: ()),
-    "a new key loses long values": lambda patch: patch.setattr(stream, "lacks_values", lambda *_: False),
+    "a new key loses long values": lambda patch: patch.setattr(changes, "lacks_values", lambda *_: False),
 }
 
 

@@ -83,6 +83,10 @@ class CaptureProgress(NamedTuple):
             former=former,
         )
 
+    def at(self, position: int, changes: int) -> "CaptureProgress":
+        """Return a copy at another position. This runs for every change, and is faster than `_replace`."""
+        return CaptureProgress(position, changes, *self[2:])
+
     def has_passed(self, oid: int) -> bool:
         """Return whether the running snapshot has no more rows to read from a table."""
         return oid < (self.table_oid or 0) or (bool(self.only) and oid not in self.only)

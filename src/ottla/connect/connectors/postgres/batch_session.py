@@ -1,0 +1,23 @@
+"""A connection for the queries that a batch of changes needs. A streaming connection can't run queries."""
+
+from ottla.connect.connectors.postgres.config import CaptureConfig
+from ottla.connect.connectors.postgres.session import Session
+
+
+class BatchSession:
+    """A session that connects on first use, because most batches don't need one."""
+
+    def __init__(self, config: CaptureConfig) -> None:
+        self._config = config
+        self._session: Session | None = None
+
+    async def get(self) -> Session:
+        if self._session is None:
+            self._session = await Session.connect(self._config.libpq_options())
+        return self._session
+
+    async def aclose(self) -> None:
+        """Close the connection. The next call to `get` opens a new one."""
+        if (session := self._session) is not None:
+            self._session = None
+            await session.aclose()

@@ -1,0 +1,84 @@
+"""Decides which records and warnings a streamed change produces.
+
+An interrupted snapshot resumes with a newer view of the tables, so the rows it has already read may be out of
+date. A stream therefore runs first, up to the newer view, and shares the work with the snapshot.
+
+Invariants:
+
+- Every change to a row that was already read is emitted. Updates to unread rows are left to the snapshot.
+- An insert is skipped only if the snapshot will read its key.
+- Deletes and truncates are never left to the snapshot, which can't remove a row. After a crash or a Kafka
+  restore, a copy may contain rows that the offset counts as unread.
+
+For example, a snapshot stopped at key 5. We emit an update to row 3 and skip one to row 8. If row 9 was
+inserted and deleted again, we emit both changes. Skipping everything above key 5 would be simpler, but would
+lose outbox events, whose rows are gone before a snapshot can see them.
+"""
+
+from typing import Final
+
+from ottla.connect.api.records import SourceRecord
+from ottla.connect.connectors.postgres.batch_session import BatchSession
+from ottla.connect.connectors.postgres.config import CaptureConfig
+from ottla.connect.connectors.postgres.events import Events, Place, completed
+from ottla.connect.connectors.postgres.large_values import lacks_values, with_current_values
+from ottla.connect.connectors.postgres.later_snapshots import after_signal
+from ottla.connect.connectors.postgres.pgoutput import TableChange
+from ottla.connect.connectors.postgres.progress import CaptureProgress
+from ottla.connect.connectors.postgres.relations import StreamedTable
+from ottla.connect.connectors.postgres.row_lookup import is_in_table
+from ottla.connect.connectors.postgres.snapshot import Snapshot
+
+_REMOVALS: Final = frozenset({"d", "t"})
+"""The `op` codes for delete and truncate."""
+_ALL_OPERATIONS: Final = _REMOVALS | {"c", "u"}
+
+
+class ChangeHandler:
+    """The rules for a single change. `snapshot` is the snapshot that follows the stream, if there is one."""
+
+    def __init__(
+        self, config: CaptureConfig, events: Events, queries: BatchSession, *, snapshot: Snapshot | None
+    ) -> None:
+        self._config = config
+        self._events = events
+        self._queries = queries
+        self._snapshot = snapshot
+
+    async def handle(
+        self, streamed: StreamedTable, change: TableChange, *, place: Place, progress: CaptureProgress
+    ) -> tuple[list[SourceRecord], CaptureProgress]:
+        """Return the change's records, and the progress with any new warning or snapshot request."""
+        name = streamed.name
+        if streamed.is_signal_table and change.op == "c":
+            progress = after_signal(change.new or [], progress)
+        if (table := streamed.table) is None:
+            if streamed.refusal:
+                self._config.check_may_leave_out(name, streamed.refusal)
+                progress = progress.with_gap(name, f"its changes were left out: {streamed.refusal}")
+            return [], progress
+        if change.op == "t" and "t" in self._config.skipped_operations:
+            progress = progress.with_gap(name, "it was truncated, and skipped.operations has t")
+        change = completed(change)
+        if streamed.has_deferrable_key and table.gets_new_key(change):
+            progress = progress.with_gap(name, "its deferrable key was updated, so a copy may lack rows")
+        if lacks_values(table, change):
+            change = await with_current_values(await self._queries.get(), table, change, place.xid)
+        skips_new_row = await self._is_left_to_snapshot(streamed, change, xid=place.xid, progress=progress)
+        operations = _REMOVALS if skips_new_row else _ALL_OPERATIONS
+        return self._events.of(table, change, place, progress.offset(), operations), progress
+
+    async def _is_left_to_snapshot(
+        self, streamed: StreamedTable, change: TableChange, *, xid: int, progress: CaptureProgress
+    ) -> bool:
+        """Return whether the new row of a change is skipped, because a snapshot follows."""
+        table = streamed.table
+        if table is None or change.new is None:
+            return False
+        if streamed.is_unread and change.oid not in progress.requested:
+            return change.op != "c" or await is_in_table(await self._queries.get(), table, change.new, xid)
+        if self._snapshot is None or change.oid in progress.repeated:
+            return False
+        if change.op == "c":
+            return await self._snapshot.will_read(table, change.new)
+        return not await self._snapshot.has_passed(table, change.new)

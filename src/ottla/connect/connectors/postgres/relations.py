@@ -1,0 +1,120 @@
+"""Turns the stream's Relation messages into what we need to know to handle a table's changes.
+
+A change identifies its table only by oid. PostgreSQL describes the table in a Relation message before its
+first change on a connection, and again after a migration.
+
+Invariants:
+
+- A change is decoded with the columns from the latest Relation message, not those in today's catalog.
+- A name that the inventory doesn't know triggers a catalog review before any change that uses it is emitted.
+
+For example, the masked column `ssn` is renamed to `tax_id`, and a row is inserted. The unknown name triggers
+a review, which finds the rename and rejects the table's changes. If we waited for the periodic review
+instead, `tax_id` would reach Kafka unmasked for several seconds.
+"""
+
+from dataclasses import dataclass
+from typing import Final
+
+from ottla.connect.api.errors import ConnectError, Retry
+from ottla.connect.connectors.postgres import inventory
+from ottla.connect.connectors.postgres.batch_session import BatchSession
+from ottla.connect.connectors.postgres.catalog import Catalog
+from ottla.connect.connectors.postgres.config import CaptureConfig
+from ottla.connect.connectors.postgres.large_values import check_visible
+from ottla.connect.connectors.postgres.pgoutput import Relation
+from ottla.connect.connectors.postgres.progress import CaptureProgress
+from ottla.connect.connectors.postgres.review import GONE, Review, review
+from ottla.connect.connectors.postgres.tables import Table
+
+_IS_DEFERRABLE: Final = "SELECT 1 FROM pg_index WHERE indrelid = %s AND indisprimary AND NOT indimmediate"
+
+
+@dataclass(slots=True)
+class StreamedTable:
+    """A published table, as of the stream's current position."""
+
+    name: str
+    is_signal_table: bool = False
+    table: Table | None = None
+    """The table's topic and schemas, or None if it isn't captured or its changes can't be read."""
+    refusal: str | None = None
+    """Why the changes of a captured table can't be read."""
+    is_unread: bool = False
+    """Whether the table has just joined the capture. A new stream follows its snapshot."""
+    has_deferrable_key: bool = False
+    """Whether two rows can have the same key until a transaction ends."""
+
+
+class Relations:
+    """The tables that the server has described on one replication connection."""
+
+    def __init__(self, config: CaptureConfig, queries: BatchSession) -> None:
+        self._config = config
+        self._queries = queries
+        self._catalog = Catalog(config)
+        self.by_oid: dict[int, StreamedTable] = {}
+        self._review: Review | None = None
+        """The review that is newer than the messages of the current batch, if one was needed."""
+
+    def start_batch(self) -> None:
+        """Forget the last review, because the next messages may be newer."""
+        self._review = None
+
+    async def apply(self, relation: Relation, xid: int, progress: CaptureProgress) -> CaptureProgress:
+        """Update a table for transaction `xid`. Return the progress with any new inventory and warnings."""
+        name = f"{relation.schema}.{relation.name}"
+        streamed = self.by_oid.setdefault(relation.oid, StreamedTable(name))
+        streamed.name = name
+        streamed.is_signal_table |= self._config.is_signal_table(relation.schema, relation.name)
+        streamed.table = None
+        streamed.refusal = None
+        progress = await self._compare_with_inventory(relation, xid, progress)
+        if streamed.refusal or not self._config.captures_table(relation.schema, relation.name):
+            return progress
+        session = await self._queries.get()
+        known = inventory.decode(progress.inventory)
+        if (state := known.get(relation.oid)) and state.is_unread:
+            streamed.is_unread = True
+        try:
+            streamed.table = await self._catalog.table(session, relation, known)
+        except Retry:
+            raise
+        except ConnectError as error:
+            streamed.refusal = str(error)
+        streamed.has_deferrable_key = bool(await session.query(_IS_DEFERRABLE, relation.oid))
+        return progress
+
+    async def _compare_with_inventory(
+        self, relation: Relation, xid: int, progress: CaptureProgress
+    ) -> CaptureProgress:
+        """Warn of names that a table or its columns had only between two reviews. Only the log has these."""
+        oid = relation.oid
+        known = inventory.decode(progress.inventory)
+        state = known.get(oid)
+        is_captured = self._config.captures_table(relation.schema, relation.name)
+        is_news = _unknown_name(relation, state) if state else is_captured or oid not in known
+        if not is_news and not inventory.has_hidden_column(state, self._config):
+            return progress
+        session = await self._queries.get()
+        await check_visible(session, xid)
+        if self._review is None:
+            self._review = await review(session, self._config, progress)
+            progress = self._review.progress
+        state = inventory.decode(progress.inventory).get(oid)
+        if oid in self._review.refusals:
+            self.by_oid[oid].refusal = self._review.refusals[oid]
+        elif state is None:
+            if is_captured:
+                return progress.with_gap(self.by_oid[oid].name, GONE)
+        elif (name := _unknown_name(relation, state)) and not (state.is_unread or oid in progress.only):
+            return progress.with_gap(state.name, f"earlier changes have the name {name}")
+        return progress
+
+
+def _unknown_name(relation: Relation, state: inventory.TableState) -> str | None:
+    """Return a name of the table or of a column that the inventory lacks."""
+    if (name := f"{relation.schema}.{relation.name}") != state.name:
+        return name
+    known = {column.name for column in state.columns.values()}
+    return next((f"{name}.{column.name}" for column in relation.columns if column.name not in known), None)
