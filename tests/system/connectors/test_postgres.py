@@ -362,20 +362,6 @@ def test_a_quiet_database_gets_heartbeats(database: Database) -> None:
         assert {record.topic for record in source.read(2)} == {"__debezium-heartbeat.db"}
 
 
-def test_the_mark_of_a_restore_stops_capture_until_it_is_removed(database: Database) -> None:
-    database.execute(BEDS)
-    with streaming(database) as source:
-        database.execute("insert into beds values (1, 0), (2, 0)")
-        offset = source.read(1)[0].source_offset or {}
-        source.restart()
-        asyncio.run(source.advance({"server": "db"}, {**offset, "database_restored": True}))
-        with pytest.raises(ConnectError, match="keep the slot"):
-            source.read(1)
-        source.restart()
-        asyncio.run(source.advance({"server": "db"}, offset))
-        assert summary(source.read(1)) == [("c", 2, 0)]
-
-
 def test_a_delete_that_kafka_has_lost_in_a_restore_is_read_again(database: Database) -> None:
     database.execute(BEDS)
     with streaming(database) as source:
@@ -459,8 +445,21 @@ def test_a_gap_in_the_changes_fails_the_task(database: Database, is_created_agai
         database.execute("delete from beds")
         if is_created_again:
             database.execute("select pg_create_logical_replication_slot(%s, 'pgoutput')", database.name)
-        with pytest.raises(ConnectError, match=r"To start anew.* sinks have no lag, and empty"):
+        advice = "keep the slot" if is_created_again else "To start anew"
+        with pytest.raises(ConnectError, match=rf"{advice}.* sinks have no lag, and empty"):
             source.read(1)
+
+
+def test_a_slot_that_is_ahead_of_the_offset_still_delivers_its_events(database: Database) -> None:
+    database.execute(BEDS)
+    with streaming(database) as source:
+        source.restart()
+        database.execute("insert into beds values (1, 0); delete from beds")
+        asyncio.run(source.advance({"server": "db"}, {"position": 1}))
+        with pytest.raises(ConnectError, match="keep the slot, and delete the offsets"):
+            source.read(1)
+        asyncio.run(source.advance({"server": "db"}, None))
+        assert summary(source.read(1)) == [("c", 1, 0)]
 
 
 def test_a_user_with_few_rights_gets_the_rows_and_columns_of_its_publication(database: Database) -> None:

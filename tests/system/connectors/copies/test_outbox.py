@@ -23,7 +23,15 @@ from tests.support.guarded import guarded_broker
 from tests.support.postgres import Database
 from tests.support.seeded import must
 from tests.support.waiting import wait_until_async
-from tests.system.connectors.copies.incidents import Incident, promotion, restored_database, small_wal_limit
+from tests.system.connectors.copies.incidents import (
+    Incident,
+    healthy_restarts,
+    lagging_promotion,
+    promotion,
+    restore_past_offset,
+    restored_database,
+    small_wal_limit,
+)
 from tests.system.connectors.copies.outbox import Outbox
 from tests.system.connectors.test_postgres import drop_slots
 
@@ -226,7 +234,14 @@ def test_each_event_arrives_in_order(
 @pytest.mark.parametrize("delivery", ["at_least_once", "exactly_once"])
 @pytest.mark.parametrize(
     "incident",
-    [pytest.param(promotion, marks=pytest.mark.needs("postgres18")), restored_database, small_wal_limit],
+    [
+        pytest.param(promotion, marks=pytest.mark.needs("postgres18")),
+        pytest.param(lagging_promotion, marks=pytest.mark.needs("postgres18")),
+        restored_database,
+        restore_past_offset,
+        healthy_restarts,
+        small_wal_limit,
+    ],
 )
 @pytest.mark.parametrize("stage", STAGES)
 def test_each_event_survives_an_incident_of_the_database(

@@ -67,6 +67,12 @@ class TableChange(msgspec.Struct, frozen=True):
     new: Row | None
 
 
+class Keepalive(NamedTuple):
+    """The server's notice that it has sent every transaction that committed before `sent_lsn`."""
+
+    sent_lsn: int
+
+
 Message = Begin | Commit | Origin | Relation | TableChange
 
 

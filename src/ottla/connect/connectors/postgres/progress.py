@@ -8,6 +8,7 @@ import msgspec
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position
 from ottla.connect.connectors.postgres.gaps import Gap, with_gaps
+from ottla.connect.connectors.postgres.history import LastCommit
 from ottla.connect.connectors.postgres.inventory import decode
 
 _LISTS: Final = ("only", "repeated", "requested", "former")
@@ -50,6 +51,8 @@ class CaptureProgress(NamedTuple):
     """All transactions before this one had ended when the inventory was read."""
     former: tuple[int, ...] = ()
     """The oids of the tables that still exist, but are no longer captured."""
+    last_commit: LastCommit | None = None
+    """Identifies the history that `position` belongs to. See `history.py`."""
 
     @classmethod
     def of(cls, offset: Position) -> Self:
@@ -81,6 +84,7 @@ class CaptureProgress(NamedTuple):
             gaps=gaps,
             checked_xid=offset.get("_checked_xid", 0),
             former=former,
+            last_commit=_decode_last_commit(offset),
         )
 
     def at(self, position: int, changes: int) -> "CaptureProgress":
@@ -115,10 +119,26 @@ class CaptureProgress(NamedTuple):
             offset["_last_key"] = msgspec.json.encode(self.last_key).decode()
         if self.gaps:
             offset["_gaps"] = _encoded(self.gaps)
+        if self.last_commit is not None:
+            offset["_last_commit"] = msgspec.json.encode((self.position, self.last_commit)).decode()
         for name in _LISTS:
             if oids := getattr(self, name):
                 offset[f"snapshot_{name}"] = " ".join(map(str, oids))
         return offset
+
+
+def _decode_last_commit(offset: Position) -> LastCommit | None:
+    """Return the last commit, unless an operator has changed the position that it was stored with.
+
+    The transactions that the operator has skipped would otherwise look like a different history.
+    """
+    if (field := offset.get("_last_commit")) is None:
+        return None
+    try:
+        position, last_commit = msgspec.json.decode(field, type=tuple[int, LastCommit])
+    except (TypeError, msgspec.DecodeError):
+        raise ConnectError("The offset's _last_commit field is invalid. Remove that field.") from None
+    return last_commit if position == offset["position"] else None
 
 
 @lru_cache(1)

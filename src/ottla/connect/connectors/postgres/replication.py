@@ -17,14 +17,16 @@ import asyncio
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from struct import Struct
-from typing import Final, NamedTuple
+from typing import Final
 
 from ottla.client.runtime.ports import wall_ms
 from ottla.connect.api.errors import Retry
 from ottla.connect.connectors.postgres.config import CaptureConfig
-from ottla.connect.connectors.postgres.pgoutput import Message, lsn_text, parse
+from ottla.connect.connectors.postgres.pgoutput import Keepalive, Message, lsn_text, parse
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 
+Messages = list[tuple[int, Message | Keepalive]]
+"""Messages in the order of their arrival, each with its LSN."""
 _HEAD: Final = Struct(">cQ")
 _DATA_AT: Final = 25
 _STATUS: Final = Struct(">cQQQq?")
@@ -33,12 +35,6 @@ _TIMEOUT: Final = "SELECT setting::int / 1000.0::float8 FROM pg_settings WHERE n
 """Reads `wal_sender_timeout`. Even a busy server responds within this time."""
 _UNREAD_MS_MAX: Final = 30_000
 """How long a connection may stay unread. A server can't shut down while it has changes to send."""
-
-
-class Keepalive(NamedTuple):
-    """The server's notice that it has sent every transaction that committed before `sent_lsn`."""
-
-    sent_lsn: int
 
 
 class Replication:
@@ -83,14 +79,14 @@ class Replication:
         finally:
             confirming.cancel()
 
-    async def read(self, wait_s: float) -> list[tuple[int, Message | Keepalive]]:
+    async def read(self, wait_s: float) -> Messages:
         """Return the next messages with their LSNs. Raises Retry if the server has stopped or hangs."""
         frames = await self._session.read(self._config.max_batch_size, wait_s)
         if not self._session.is_copying:
             raise Retry("PostgreSQL has ended the replication.")
         self._silent_s = 0 if frames else self._silent_s + wait_s
         self._check_silence()
-        messages: list[tuple[int, Message | Keepalive]] = []
+        messages: Messages = []
         for frame in frames:
             kind, lsn = _HEAD.unpack_from(frame)
             if kind == b"k":

@@ -6,6 +6,7 @@ from typing import Final
 
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.connectors.postgres.config import CaptureConfig
+from ottla.connect.connectors.postgres.history import KEEP_SLOT
 from ottla.connect.connectors.postgres.pgoutput import lsn_text, parse_lsn
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 
@@ -14,6 +15,10 @@ _SLOT: Final = """
         to_jsonb(s) ->> 'wal_status' = 'lost'
     FROM pg_replication_slots s WHERE slot_name = %s
 """
+_START_AND_CONFIRMED: Final = """
+    SELECT pg_postmaster_start_time()::text, confirmed_flush_lsn::text
+    FROM pg_replication_slots WHERE slot_name = $name AND confirmed_flush_lsn IS NOT NULL
+"""
 _END: Final = "SELECT (CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() END)::text"
 _IS_NEAR_LIMIT: Final = """
     SELECT 1 FROM pg_replication_slots, pg_size_bytes(current_setting('max_slot_wal_keep_size', true)) bytes
@@ -21,12 +26,6 @@ _IS_NEAR_LIMIT: Final = """
         CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END
         - restart_lsn
 """
-RESTORED: Final = (
-    "The log of PostgreSQL has ended before the offset, as after a restore of the database. To go on, stop "
-    "the connector, keep the slot, and delete the offsets. The events that the slot has retained then "
-    "repeat. Rows that the database has lost get no delete event. So before you resume the connector, wait "
-    "until its sinks have no lag, and empty the copies that its snapshot fills again."
-)
 START_ANEW: Final = (
     "To start anew with a snapshot, stop the connector, drop the slot, and delete the offsets. "
     "Rows that were deleted in the gap get no delete event. So before you resume the connector, "
@@ -76,6 +75,15 @@ async def confirmed_lsn(session: Session, name: str) -> int | None:
     return None
 
 
+async def server_start_and_confirmed_lsn(session: Session, name: str) -> tuple[str, int]:
+    """Return when the server started, and the slot's LSN. This also works on a replication connection."""
+    rows = await session.query(_START_AND_CONFIRMED.replace("$name", literal(name)))
+    if not rows:
+        raise Retry(f"The slot {name} has just been dropped.")  # the next attempt explains how to recover
+    ((started, confirmed),) = rows
+    return started, parse_lsn(confirmed)
+
+
 async def is_near_wal_limit(session: Session, name: str) -> bool:
     """Return whether the slot uses a quarter of `max_slot_wal_keep_size` or more."""
     return bool(await session.query(_IS_NEAR_LIMIT, name))
@@ -89,7 +97,7 @@ def check_no_gap(name: str, confirmed: int | None, position: int) -> None:
         raise ConnectError(
             f"The slot {name} is at {lsn_text(confirmed)}, after the offset {lsn_text(position)}. "
             "It was created again, another consumer has taken changes, or Kafka was restored from a backup. "
-            f"{START_ANEW}"
+            f"{KEEP_SLOT}"
         )
 
 

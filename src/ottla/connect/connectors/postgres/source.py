@@ -17,6 +17,7 @@ from ottla.connect.connectors.postgres.column_masks import MASK_PREFIXES
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.events import Events
 from ottla.connect.connectors.postgres.gaps import Gap, warning_of
+from ottla.connect.connectors.postgres.history import DIFFERENT_HISTORY
 from ottla.connect.connectors.postgres.later_snapshots import plan_snapshot, with_request
 from ottla.connect.connectors.postgres.progress import CaptureProgress, from_debezium
 from ottla.connect.connectors.postgres.publication import (
@@ -29,7 +30,6 @@ from ottla.connect.connectors.postgres.publication import (
 from ottla.connect.connectors.postgres.review import review
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import (
-    RESTORED,
     Retention,
     check_no_gap,
     confirmed_lsn,
@@ -59,8 +59,6 @@ _USED_SLOT: Final = (
     "before. When you rename or move a connector, carry its offsets over. A restart of the task ends this "
     "warning."
 )
-_RESTORED_MARK: Final = "database_restored"
-"""A field of the offset. It keeps the task failed when a new WAL has grown past the position."""
 _BLOCKERS: Final = """
     SELECT DISTINCT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity
     WHERE datname = current_database() AND usename = user
@@ -292,9 +290,13 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             return CaptureProgress(confirmed, table_oid=0 if self.takes_snapshots else None)
         progress = from_debezium(offset, confirmed or 0) if "lsn" in offset else CaptureProgress.of(offset)
         check_no_gap(self.slot_name, confirmed, progress.position)
-        if offset.get(_RESTORED_MARK) or await wal_ends_before(session, progress.position):
-            await self.task.advance(self._events.partition, {**offset, _RESTORED_MARK: True})
-            raise ConnectError(RESTORED)
+        if await wal_ends_before(session, progress.position):
+            if progress.last_commit is not None:
+                # The WAL may soon grow past the offset. Force a history check then, even if the start time
+                # hasn't changed, as after restoring a VM together with its memory.
+                progress = progress._replace(last_commit=progress.last_commit._replace(server_started=None))
+                await self.task.advance(self._events.partition, progress.offset())
+            raise ConnectError(DIFFERENT_HISTORY)
         return progress
 
     async def _snapshot(self, snapshot: Snapshot, *, catches_up: bool) -> _Batches:

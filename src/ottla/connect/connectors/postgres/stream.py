@@ -7,6 +7,7 @@ Invariants:
 
 - The position never moves backwards, and never passes a change that hasn't been handled.
 - A stream that precedes a snapshot ends exactly at the snapshot's position.
+- Nothing is emitted or confirmed until the check in `history.py` has passed.
 
 For example, at the offset (500, 2) the server resends the transaction that commits at 500, and we skip its
 first two changes. A change's own LSN wouldn't work as the offset: transactions interleave in the WAL, so a
@@ -27,12 +28,20 @@ from ottla.connect.connectors.postgres.batch_session import BatchSession
 from ottla.connect.connectors.postgres.changes import ChangeHandler
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.events import Events, Place
-from ottla.connect.connectors.postgres.pgoutput import Begin, Commit, Origin, Relation, TableChange
+from ottla.connect.connectors.postgres.history import HistoryCheck, LastCommit
+from ottla.connect.connectors.postgres.pgoutput import (
+    Begin,
+    Commit,
+    Keepalive,
+    Origin,
+    Relation,
+    TableChange,
+)
 from ottla.connect.connectors.postgres.progress import CaptureProgress
 from ottla.connect.connectors.postgres.relations import Relations
-from ottla.connect.connectors.postgres.replication import Keepalive, Replication
+from ottla.connect.connectors.postgres.replication import Messages, Replication
 from ottla.connect.connectors.postgres.session import Session
-from ottla.connect.connectors.postgres.slot import Retention
+from ottla.connect.connectors.postgres.slot import Retention, server_start_and_confirmed_lsn
 from ottla.connect.connectors.postgres.snapshot import Snapshot
 
 _WAIT_S: Final = 0.2
@@ -72,6 +81,8 @@ class Stream:
         self._queries = BatchSession(config)
         self._relations = Relations(config, self._queries)
         self._changes = ChangeHandler(config, events, self._queries, snapshot=snapshot)
+        self._held_relations: dict[int, Relation] = {}
+        """Relation messages from before the offset, by oid. The server won't send them again."""
         self._end_lsn = None if snapshot is None else snapshot.position
         self._is_at_end = False
         self._transaction: _Transaction | None = None
@@ -83,23 +94,57 @@ class Stream:
         """Yield batches of change records."""
         options = self._config.libpq_options()
         async with aclosing(await Session.connect(options, is_replication=True)) as session:
+            await self._begin_history_check(session)
             replication = Replication(
                 session,
                 self._config,
                 received_lsn=lambda: self.progress.position,
                 released_lsn=self._released_lsn,
             )
-            async with replication.streaming(self.progress.position):
+            async with replication.streaming(self._history.start_lsn):
                 while not self._is_at_end:
                     async with aclosing(self._queries):
                         batch = await self._next_batch(replication)
                     with replication.paused():
                         yield batch
 
+    async def _begin_history_check(self, session: Session) -> None:
+        # Ask on the replication connection itself: during a failover, another one may reach another server.
+        started, confirmed_lsn = await server_start_and_confirmed_lsn(session, self._config.slot_name)
+        self._history = HistoryCheck(
+            self.progress.last_commit,
+            position=self.progress.position,
+            confirmed_lsn=confirmed_lsn,
+            publication=self._config.publication_name,
+            server_started=started,
+        )
+        if self._history.has_passed:
+            self._remember(self._history.last_commit)
+
+    def _skip_overlap(self, messages: Messages) -> Messages:
+        """Pass the messages before the offset to the history check, and return the remaining ones."""
+        for index, (_, message) in enumerate(messages):
+            self._history.observe(message)
+            if self._history.has_passed:
+                self._remember(self._history.last_commit)
+                return messages[index:]
+            if isinstance(message, Relation):
+                # It may predate a migration, so applying it now could bring back a dismissed warning.
+                self._held_relations[message.oid] = message
+        return []
+
+    def _remember(self, last_commit: LastCommit) -> None:
+        self.progress = self.progress._replace(last_commit=last_commit)
+
     async def _next_batch(self, replication: Replication) -> list[SourceRecord]:
         messages = await replication.read(_WAIT_S)
-        if not messages and self._end_lsn is not None:
-            replication.request_keepalive()  # the response says whether the end is reached
+        waits_for_lsn = self._end_lsn is not None or not self._history.has_passed
+        if waits_for_lsn and not messages:
+            replication.request_keepalive()
+        if not self._history.has_passed:
+            messages = self._skip_overlap(messages)
+            if not messages:
+                return []
         now_ms = wall_ms()
         self._events.now_us = now_ms * 1000
         self._relations.start_batch()
@@ -114,6 +159,8 @@ class Stream:
         return await self._with_progress(records, now_ms)
 
     def _released_lsn(self) -> int:
+        if not self._history.has_passed:
+            return 0
         stored = self._task.stored_offset(self._events.partition) or {}
         return self._retention.released_lsn(int(stored.get("position", 0)), wall_ms())
 
@@ -121,8 +168,7 @@ class Stream:
         transaction = self._transaction
         match message:
             case Begin():
-                self._transaction = _Transaction(message)
-                self._advance_to(message.commit_lsn)
+                self._on_begin(message)
             case Commit():
                 self._transaction = None
                 self._previous_commit_lsn = message.end_lsn
@@ -135,7 +181,16 @@ class Stream:
                 transaction.origin = message
             case Relation():
                 assert transaction is not None, "a relation precedes a change"
+                self._held_relations.pop(message.oid, None)
                 self.progress = await self._relations.apply(message, transaction.begin.xid, self.progress)
+
+    def _on_begin(self, begin: Begin) -> None:
+        self._transaction = _Transaction(begin)
+        self._advance_to(begin.commit_lsn)
+        if not self._is_at_end:  # otherwise the transaction belongs to the stream after the snapshot
+            self._remember(
+                self._history.last_commit._replace(lsn=begin.commit_lsn, committed_us=begin.committed_us)
+            )
 
     def _advance_to(self, position: int) -> None:
         if self._end_lsn is not None and position >= self._end_lsn:
@@ -151,6 +206,8 @@ class Stream:
         transaction.changes += 1
         if (commit_lsn, transaction.changes) <= (self.progress.position, self.progress.changes):
             return []  # an earlier stream has handled it
+        if change.oid in self._held_relations:
+            await self._on_message(self._held_relations[change.oid])
         records, self.progress = await self._changes.handle(
             self._relations.by_oid[change.oid],
             change,
