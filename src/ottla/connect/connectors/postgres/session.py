@@ -29,6 +29,9 @@ _SETTINGS: Final = {
     "row_security": "off",
     # Compiling a query of the catalog takes longer than running it.
     "jit": "off",
+    # While it waits for a standby, the server answers every status with a warning. That traffic could keep
+    # `read` from ever timing out.
+    "client_min_messages": "error",
 }
 _PROBE_LOCK_MS: Final = 200
 _BATCH_BYTES: Final = 4 * 1024 * 1024

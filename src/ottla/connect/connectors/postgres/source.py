@@ -39,6 +39,7 @@ from ottla.connect.connectors.postgres.slot import (
 )
 from ottla.connect.connectors.postgres.snapshot import Snapshot
 from ottla.connect.connectors.postgres.standby import STANDBY_WARNING, is_standby_candidate
+from ottla.connect.connectors.postgres.standby_wait import StandbyWait
 from ottla.connect.connectors.postgres.stream import Stream
 from ottla.connect.connectors.typed_fields.type_header import type_headers
 
@@ -112,6 +113,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
         self._problems: list[str] = []
         self._delay: list[str] = []
         self._repeats: list[str] = []
+        self._standby_wait = StandbyWait(self)
         self._owes_snapshot = self.snapshot_mode == "always"
         self._retention = Retention(self.slot_retention_ms)
         self._events = Events(
@@ -146,11 +148,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             await asyncio.wait(self._reporting, timeout=_PATIENCE_S)
 
     def _warn(self, waits: Sequence[str] = ()) -> None:
-        self.task.warn(
-            warning_of(
-                self.task.connector, self._gaps, [*waits, *self._delay, *self._repeats, *self._problems]
-            )
-        )
+        problems = [*waits, *self._standby_wait.warnings, *self._delay, *self._repeats, *self._problems]
+        self.task.warn(warning_of(self.task.connector, self._gaps, problems))
 
     def _with_incomplete(self, progress: CaptureProgress) -> CaptureProgress:
         while self._incomplete:
@@ -247,6 +246,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                 self._gaps = stream.progress.gaps
                 yield batch
                 stream.progress = self._with_incomplete(stream.progress)
+                await self._standby_wait.check_if_due(stream.progress)
                 now_ms = wall_ms()
                 has_news = (stream.progress.requested, stream.progress.inventory) != (
                     before.requested,
@@ -316,6 +316,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                 async with aclosing(stream.batches()) as batches:
                     async for batch in batches:
                         yield batch
+                        await self._standby_wait.check_if_due(stream.progress)
+                self._standby_wait.warnings.clear()  # reading the rows doesn't depend on a standby
                 snapshot.progress = stream.progress
             self._gaps = snapshot.progress.gaps
             reported_ms = 0
