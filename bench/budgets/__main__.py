@@ -6,7 +6,7 @@ import platform
 import sys
 from collections.abc import Mapping, Sequence
 
-from bench.budgets import records, requests
+from bench.budgets import conversion, records, requests
 from bench.budgets.cluster import Workload, simulate
 from bench.budgets.counts import COUNTS, PYTHON, Verdict, read_budgets, update_budgets
 from bench.budgets.start import measure_start
@@ -19,6 +19,7 @@ WORKLOADS: Mapping[str, Workload] = {
     "streams": records.streams,
     "connect_sink": records.connect_sink,
     "connect_source": records.connect_source,
+    "connect_avro": conversion.connect_avro,
 }
 NAMES = (*WORKLOADS, "start")
 _MEMORY_RATIO_MAX = 2.0

@@ -24,6 +24,7 @@ _CALLED_ONCE = {
     "streams": "ottla.client.serdes.json_serdes.Json.deserialize",
     "connect_sink": "ottla.connect.tasks.pipeline.Pipeline.decode",
     "connect_source": "ottla.connect.tasks.pipeline.Pipeline.encode",
+    "connect_avro": "ottla.client.schemas.avro_plain.PlainAvro.encode",
 }
 """By budget: a method that runs once for each request or record."""
 

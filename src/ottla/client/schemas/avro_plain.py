@@ -38,6 +38,8 @@ class PlainAvro:
         self._is_labelled = is_labelled
         self._defined = set[str]()
         self._numbers = count()
+        self.branch_names: dict[Type, dict[Type, str]] = {}
+        """For each union, the names of its branches. `encode` accepts a union's value as `(name, value)`."""
         self._schema = parse_schema(self._holder("value", root))
         self._is_bytes = root.kind == "bytes"
         self._root = root
@@ -78,12 +80,14 @@ class PlainAvro:
     def _json(self, type_: Type) -> Any:
         if type_.kind == "union":
             is_labelled = self._is_labelled(type_)
-            return [
+            branches = [
                 self._holder(label_of(branch), branch)
                 if is_labelled and branch.kind != "null"
                 else self._json(branch)
                 for branch in type_.inner
             ]
+            self.branch_names[type_] = dict(zip(type_.inner, map(_name_of, branches), strict=True))
+            return branches
         if type_.inner:
             return {
                 "type": type_.kind,
@@ -101,6 +105,10 @@ class PlainAvro:
             **own,
             **({"fields": fields} if type_.kind == "record" else {}),
         }
+
+
+def _name_of(branch: str | dict[str, Any]) -> str:
+    return branch if isinstance(branch, str) else str(branch.get("name", branch["type"]))
 
 
 @lru_cache(1_000)

@@ -14,7 +14,7 @@ from ottla.client.schemas.avro_plain import with_length
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.connect import DataError, Schema, Type
 from ottla.connect.converters.registered.avro import avro_encoder, avro_schema
-from ottla.connect.converters.registered.base import Encoder, checked
+from ottla.connect.converters.registered.base import Encoder
 from ottla.connect.converters.values.schema_cache import SchemaCache
 
 _CACHED_SCHEMAS_MAX: Final = 1_000
@@ -66,5 +66,5 @@ class Avro:
 
 def _encoder(schema: Schema) -> tuple[str, Encoder]:
     written = avro_schema(schema)
-    encode = checked(avro_encoder(written), schema, "AVRO")
+    encode = avro_encoder(written, schema)
     return written.text, (lambda value: with_length(encode(value))) if schema.type is Type.BYTES else encode

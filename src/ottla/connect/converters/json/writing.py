@@ -11,7 +11,12 @@ from typing import Any, Final
 from msgspec import Raw
 
 from ottla.connect.api.schema import DATE_SCHEMA, DECIMAL_NAME, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
-from ottla.connect.converters.values.invalid_value import InvalidValue, invalid_type
+from ottla.connect.converters.values.invalid_value import (
+    REQUIRED_NULL,
+    UNKNOWN_FIELD,
+    InvalidValue,
+    invalid_type,
+)
 from ottla.connect.converters.values.numbers import (
     BITS,
     FLOATS,
@@ -33,6 +38,7 @@ _CLASSES: Final[dict[Type, type]] = {
     Type.ARRAY: list,
 }
 _TEMPORAL: Final = (DATE_SCHEMA.name, TIME_SCHEMA.name, TIMESTAMP_SCHEMA.name)
+LOGICAL_NAMES: Final = (DECIMAL_NAME, *_TEMPORAL)
 _LONG: Final = 2**63
 _INSPECTED: Final[tuple[Any, ...]] = (float, dict, list)
 _PLAIN: Final = _UNCHANGED | {int, *_INSPECTED}
@@ -120,9 +126,7 @@ class Writers:
             if value is not None:
                 return write(value)
             if default is None and not schema.optional:
-                raise InvalidValue(
-                    "Conversion error: null value for field that is required and has no default value"
-                )
+                raise InvalidValue(REQUIRED_NULL)
             return None if default is None else write(default)
 
         return write_nullable
@@ -144,18 +148,18 @@ class Writers:
         expected = _CLASSES[kind]
         if kind is Type.ARRAY:
             write = self.of(schema.value_schema)
-            return lambda value: [write(item) for item in _as(list, kind, value)]
-        return lambda value: value if value.__class__ is expected else _as(expected, kind, value)
+            return lambda value: [write(item) for item in as_builtin(list, kind, value)]
+        return lambda value: value if value.__class__ is expected else as_builtin(expected, kind, value)
 
     def _of_struct(self, schema: Schema) -> Writer:
         fields = [(name, *self._unchanged(field), self.of(field)) for name, field in schema.fields.items()]
         nulls = dict.fromkeys(schema.fields)
 
         def write_struct(value: Any) -> Any:
-            tree = nulls | (value if value.__class__ is dict else _as(dict, Type.STRUCT, value))
+            tree = nulls | (value if value.__class__ is dict else as_builtin(dict, Type.STRUCT, value))
             if len(tree) > len(nulls):
                 unknown = next(name for name in tree if name not in nulls)
-                raise InvalidValue("The schema does not have this field.").within(unknown)
+                raise InvalidValue(UNKNOWN_FIELD).within(unknown)
             for name, classes, low, high, write in fields:
                 item = tree[name]
                 kind = type(item)
@@ -174,7 +178,7 @@ class Writers:
         classes: set[type] = set()
         if schema.optional and (schema.default is None or not self.replaces_null):
             classes.add(type(None))
-        if schema.name == DECIMAL_NAME or schema.name in _TEMPORAL:
+        if schema.name in LOGICAL_NAMES:
             return classes, 0, 0
         if schema.type in (Type.BOOLEAN, Type.STRING, Type.BYTES):
             classes.add(_CLASSES[schema.type])
@@ -183,13 +187,13 @@ class Writers:
 
     def _of_map(self, schema: Schema) -> Writer:
         if schema.key_schema is None:
-            return lambda value: write_schemaless(_as(dict, Type.MAP, value))
+            return lambda value: write_schemaless(as_builtin(dict, Type.MAP, value))
         write_key = self.of(schema.key_schema)
         write = self.of(schema.value_schema)
         is_object = schema.key_schema.type is Type.STRING
 
         def write_map(value: Any) -> Any:
-            pairs = [(write_key(key), write(item)) for key, item in _as(dict, Type.MAP, value).items()]
+            pairs = [(write_key(key), write(item)) for key, item in as_builtin(dict, Type.MAP, value).items()]
             return {"null" if key is None else str(key): item for key, item in pairs} if is_object else pairs
 
         return write_map
@@ -200,7 +204,7 @@ class Writers:
         return Raw(decimal_text(value)) if self.has_numeric_decimals else decimal_to_bytes(value, schema)
 
 
-def _as(expected: type, kind: Type, value: Any) -> Any:
+def as_builtin(expected: type, kind: Type, value: Any) -> Any:
     """Return the value as the built-in class of its schema."""
     if value.__class__ is expected:
         return value
@@ -219,7 +223,7 @@ def _integer_writer(kind: Type) -> Writer:
 
     def write_integer(value: Any) -> Any:
         if value.__class__ is not int:
-            value = _as(int, kind, value)
+            value = as_builtin(int, kind, value)
         if -limit <= value < limit:
             return value
         raise InvalidValue(f"The number is too large for {kind}.")
@@ -229,7 +233,7 @@ def _integer_writer(kind: Type) -> Writer:
 
 def _write_number(kind: Type, value: Any) -> Any:
     if value.__class__ is not float:
-        value = to_float(value) if value.__class__ is int else _as(float, kind, value)
+        value = to_float(value) if value.__class__ is int else as_builtin(float, kind, value)
     return _write_float(short_float32(value) if kind is Type.FLOAT32 else value)
 
 

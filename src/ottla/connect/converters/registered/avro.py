@@ -7,8 +7,9 @@ from typing import Any
 from ottla.client.schemas.avro_plain import PlainAvro
 from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.connect.api.schema import Schema
+from ottla.connect.converters.registered.avro_reading import DatumReaders, is_labelled
 from ottla.connect.converters.registered.avro_schemas import AvroReader, AvroWriter
-from ottla.connect.converters.registered.avro_values import AvroValues, is_labelled
+from ottla.connect.converters.registered.avro_writing import DatumWriters
 from ottla.connect.converters.registered.base import Decoder, Encoder, NotInConnect, RegisteredConverter
 
 
@@ -22,12 +23,16 @@ class AvroConverter(RegisteredConverter):
         return avro_schema(schema).text
 
     def _encoder(self, registered: ResolvedSchema, schema: Schema | None) -> Encoder:
-        return avro_encoder(registered)
+        return avro_encoder(registered, schema if self._encoder_validates() else None)
+
+    def _encoder_validates(self) -> bool:
+        # The latest version can have a different structure, so the two schemas need separate passes.
+        return not self.use_latest_version
 
     def _decoder(self, registered: ResolvedSchema) -> Decoder:
         root = parsed(registered).model
         decode = PlainAvro(root, is_labelled).decode
-        values = AvroValues()
+        values = DatumReaders()
         read = values.reader_of(root)
         try:
             schema = AvroReader(values.default_of).read(root)
@@ -41,16 +46,17 @@ def avro_schema(schema: Schema) -> ResolvedSchema:
     return ResolvedSchema("AVRO", json.dumps(written, default=_latin_1))
 
 
-def avro_encoder(schema: ResolvedSchema) -> Encoder:
+def avro_encoder(schema: ResolvedSchema, origin: Schema | None) -> Encoder:
+    """Return an encoder. `origin` is the Connect schema that `schema` was generated from, if any."""
     root = parsed(schema).model
     plain = PlainAvro(root, is_labelled)
-    write = AvroValues().writer_of(root)
+    write = DatumWriters(plain.branch_names).writer_of(root, origin)
     return lambda value: plain.encode(write(value))
 
 
 def _default_of(schema: Schema) -> Any:
     type_ = parsed(avro_schema(replace(schema, default=None))).model
-    return AvroValues().writer_of(type_)(schema.default)
+    return DatumWriters().writer_of(type_)(schema.default)
 
 
 def _latin_1(data: bytes) -> str:

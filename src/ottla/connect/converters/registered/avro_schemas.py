@@ -95,7 +95,7 @@ class AvroWriter:
         self._records: list[tuple[str, Schema]] = []
 
     def write(self, schema: Schema, *, is_root: bool = False) -> Any:
-        if _is_union(schema):
+        if is_union(schema):
             members = [self.write(field, is_root=True) for field in schema.fields.values()]
             return ["null", *members] if schema.optional else members
         required = self._required(replace(schema, optional=False))
@@ -227,7 +227,7 @@ def field_name(field: avro.Field) -> str:
     return str(field.attributes.get("connect.name", field.name))
 
 
-def _is_union(schema: Schema) -> bool:
+def is_union(schema: Schema) -> bool:
     """Return whether a struct can be converted back to a union. Enum and fixed branches can't be restored."""
     return schema.name == UNION_NAME and all(
         field.type is Type.STRUCT or name == _KINDS.get(field.type, field.type.lower())

@@ -1,11 +1,10 @@
 """Settings and registry access shared by the Avro, Protobuf and JSON Schema converters."""
 
 from abc import abstractmethod
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, ClassVar, Final, Literal
+from typing import Any, ClassVar, Final, Literal, TypeVar
 
 from ottla.client.schemas.registered import SubjectStrategy, subject_for, written_with
 from ottla.client.schemas.registry import SchemaRegistry
@@ -29,6 +28,7 @@ from ottla.schemas.parsed import Kind
 
 Encoder = Callable[[Any], bytes]
 Decoder = Callable[[bytes], tuple[Schema | None, Any]]
+_Encoded = TypeVar("_Encoded")
 _CACHE_SIZE: Final = 1_000
 _STRATEGIES: Final[dict[str, SubjectStrategy]] = {
     "TopicNameStrategy": "topic",
@@ -134,18 +134,22 @@ class RegisteredConverter(Converter):
             value = as_connect_value(value)
         schema = schema or PRIMITIVES.get(type(value))
         writers = self._schemaless_writers if schema is None else self._writers.get(schema)
-        with _as_connect_errors():
+        try:
             if topic not in writers:
                 writers[topic] = self._writer(f"{topic}-{self.converter_type}", schema)
             prefix, encode = writers[topic]
             return prefix + encode(value)
+        except (RegistryError, InvalidData, RecursionError) as error:
+            raise _as_connect_error(error) from None
 
     def deserialize(self, topic: str, data: bytes | None) -> tuple[Schema | None, Any]:
         if data is None:
             return None, None
-        with _as_connect_errors():
+        try:
             registered, content = written_with(self._registry, data)
             return self._decoder_of(self._of_this_kind(registered, DataError))(content)
+        except (RegistryError, InvalidData, RecursionError) as error:
+            raise _as_connect_error(error) from None
 
     @abstractmethod
     def _text_of(self, schema: Schema) -> str:
@@ -158,6 +162,10 @@ class RegisteredConverter(Converter):
     @abstractmethod
     def _decoder(self, registered: ResolvedSchema) -> Decoder:
         """Return the function that reads the data after a schema's id."""
+
+    def _encoder_validates(self) -> bool:
+        """Return whether `_encoder` itself applies the Connect schema's defaults and validates values."""
+        return False
 
     def _successor(self, subject: str, schema: Schema, alone: ResolvedSchema) -> ResolvedSchema:
         """Return the schema to register in a subject. `alone` has the text that `_text_of` returned."""
@@ -181,7 +189,9 @@ class RegisteredConverter(Converter):
             registered = self._successor(subject, schema, alone)
             id_ = self._registry.register_blocking(subject, registered)
         encode = self._encoder(registered, schema)
-        return id_prefix(id_.number), encode if schema is None else checked(encode, schema, self.kind)
+        if schema is not None and not self._encoder_validates():
+            encode = checked(encode, schema, self.kind)
+        return id_prefix(id_.number), encode
 
     def _subject(self, topic_subject: str, name: str | None) -> str:
         try:
@@ -208,7 +218,7 @@ def _readable(registered: ResolvedSchema) -> ResolvedSchema:
     return registered
 
 
-def checked(encode: Encoder, schema: Schema, kind: Kind) -> Encoder:
+def checked(encode: Callable[[Any], _Encoded], schema: Schema, kind: Kind) -> Callable[[Any], _Encoded]:
     """Add the validation of `JsonConverter` to an encoder.
 
     Otherwise Protobuf would write 0 for a null, and Avro would truncate a date.
@@ -216,7 +226,7 @@ def checked(encode: Encoder, schema: Schema, kind: Kind) -> Encoder:
     needs_defaults = has_defaults(schema)
     check = None if kind == "JSON" else Writers(False, False).of(schema)
 
-    def encode_checked(value: Any) -> bytes:
+    def encode_checked(value: Any) -> _Encoded:
         value = with_defaults(value, schema, value) if needs_defaults else value
         if check is not None:
             check(value)
@@ -225,19 +235,15 @@ def checked(encode: Encoder, schema: Schema, kind: Kind) -> Encoder:
     return encode_checked
 
 
-@contextmanager
-def _as_connect_errors() -> Iterator[None]:
-    """Translate errors. A failure of the registry never produces a dead letter."""
-    try:
-        yield
-    except RegistryError as error:
+def _as_connect_error(error: RegistryError | InvalidData | RecursionError) -> Exception:
+    """Translate an error. A registry failure never produces a dead letter."""
+    if isinstance(error, RegistryError):
         if error.error_code == Code.INCOMPATIBLE:
-            raise SchemaRefused(f"{error} To accept it, set the subject's compatibility to NONE.") from None
-        raise (Retry if error.is_temporary else ConnectError)(str(error)) from None
-    except InvalidData as error:
-        raise DataError(f"The data can't be converted: {error}") from None
-    except RecursionError:
-        raise DataError(TOO_DEEP) from None
+            return SchemaRefused(f"{error} To accept it, set the subject's compatibility to NONE.")
+        return (Retry if error.is_temporary else ConnectError)(str(error))
+    if isinstance(error, InvalidData):
+        return DataError(f"The data can't be converted: {error}")
+    return DataError(TOO_DEEP)
 
 
 class NotInConnect(Exception):

@@ -5,6 +5,8 @@ from typing import Final, Self
 from ottla.connect.api.errors import DataError
 
 TOO_DEEP: Final = "The value is nested too deeply, or contains itself."
+REQUIRED_NULL: Final = "Conversion error: null value for field that is required and has no default value"
+UNKNOWN_FIELD: Final = "The schema does not have this field."
 _NAME_LENGTH_MAX: Final = 64
 _PATH_LENGTH_MAX: Final = 8
 

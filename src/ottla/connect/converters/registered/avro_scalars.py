@@ -1,0 +1,146 @@
+"""Converts primitives, enums, fixed values and logical types between Connect and Avro."""
+
+from collections.abc import Callable
+from datetime import date, time
+from decimal import Decimal
+from io import BytesIO
+from typing import Any, Final
+
+from fastavro import schemaless_reader, schemaless_writer
+
+from ottla.connect.api.schema import DATE_SCHEMA, DECIMAL_NAME, TIME_SCHEMA, Schema, decimal_schema
+from ottla.connect.converters.json.writing import LOGICAL_NAMES, Writers
+from ottla.connect.converters.registered.avro_schemas import (
+    BIG_DECIMAL,
+    logical_schema,
+)
+from ottla.connect.converters.values.invalid_value import InvalidValue, type_name
+from ottla.connect.converters.values.numbers import (
+    BITS,
+    decimal_from_bytes,
+    decimal_text,
+    decimal_to_bytes,
+    parse_decimal,
+    scale_of,
+)
+from ottla.connect.converters.values.python_types import simplified
+from ottla.connect.converters.values.times import DAY_MS, timestamp_at, to_ms
+from ottla.schemas.avro.types import Type
+from ottla.schemas.avro.values import is_scalar_of
+
+Convert = Callable[[Any], Any]
+_PLAIN: Final = frozenset({type(None), bool, int, float, str, bytes, dict, list})
+_LOGICAL_CLASSES: Final = (Decimal, date, time)
+_UNCHANGED_CLASSES: Final = {
+    "boolean": bool,
+    "int": int,
+    "long": int,
+    "float": float,
+    "double": float,
+    "string": str,
+}
+"""The class of the values that are their own datum, by kind. Integers must also be within their limit."""
+_INTEGER_LIMITS: Final = {"int": 2**31, "long": 2**63}
+_BIG_DECIMAL: Final[Any] = {
+    "type": "record",
+    "name": "BigDecimal",
+    "fields": [{"name": "unscaled", "type": "bytes"}, {"name": "scale", "type": "int"}],
+}
+"""The content of the bytes of a `big-decimal`."""
+
+
+def misfit(value: Any, type_: Type) -> InvalidValue:
+    """Return the error for a value that an Avro type cannot hold."""
+    return InvalidValue(f"The type {type_name(value)}, or this value of it, does not fit Avro's {type_}.")
+
+
+def as_plain(value: Any) -> Any:
+    """Convert a value such as an enum member or a dataclass to the built-in type that represents it."""
+    return value if value.__class__ in _PLAIN or isinstance(value, _LOGICAL_CLASSES) else simplified(value)
+
+
+def scalar_writer(type_: Type, origin: Schema | None = None) -> Convert:
+    """Return a function that converts a Connect value to a datum. The value must also fit `origin`."""
+    kind = type_.kind
+    logical = logical_schema(type_)
+    unchanged, limit = _unchanged_values(type_, origin)
+    check = None if origin is None else Writers(replaces_null=False, has_numeric_decimals=False).of(origin)
+
+    def write_scalar(value: Any) -> Any:
+        if value.__class__ is unchanged and (not limit or -limit <= value < limit):
+            return value
+        if check is not None:
+            check(value)
+        if isinstance(value, _LOGICAL_CLASSES) or (kind == "bytes" and isinstance(value, str)):
+            value = _logical_datum(value, type_, logical)
+        elif value.__class__ not in _PLAIN:
+            value = simplified(value)
+        if kind in ("bytes", "fixed"):
+            if isinstance(value, bytes) and len(value) == type_.attributes.get("size", len(value)):
+                return value
+        elif is_scalar_of(value, type_):
+            return _float_datum(value, type_) if kind in ("float", "double") else value
+        raise misfit(value, type_)
+
+    return write_scalar
+
+
+def _unchanged_values(type_: Type, origin: Schema | None) -> tuple[Any, int]:
+    """Return the class whose values need no conversion, or None, and the limit for integers, or 0."""
+    if origin is not None and origin.name in LOGICAL_NAMES:
+        return None, 0  # Avro would accept a plain number as a date, but Connect does not
+    if origin is not None and origin.type in BITS:
+        return int, 2 ** (BITS[origin.type] - 1)
+    return _UNCHANGED_CLASSES.get(type_.kind), _INTEGER_LIMITS.get(type_.kind, 0)
+
+
+def _float_datum(value: float | str, type_: Type) -> float:
+    try:
+        return float(value)
+    except OverflowError:
+        raise InvalidValue(f"The number is too large for Avro's {type_}.") from None
+
+
+def _big_decimal_value(datum: bytes) -> str:
+    try:
+        parts: Any = schemaless_reader(BytesIO(datum), _BIG_DECIMAL, None)
+    except (EOFError, IndexError, ValueError, OverflowError):
+        raise InvalidValue("Invalid bytes for big-decimal field") from None
+    return decimal_text(decimal_from_bytes(parts["unscaled"], decimal_schema(parts["scale"])))
+
+
+def _big_decimal_datum(digits: str) -> bytes:
+    if (number := parse_decimal(digits)) is None:
+        raise InvalidValue("Avro's big-decimal needs a number.")
+    scale = scale_of(number)
+    parts = {"unscaled": decimal_to_bytes(number, decimal_schema(scale)), "scale": scale}
+    schemaless_writer(output := BytesIO(), _BIG_DECIMAL, parts)
+    return output.getvalue()
+
+
+def logical_value(datum: Any, logical: Schema) -> Any:
+    """Convert a datum with a logical type to a Connect value."""
+    if logical is BIG_DECIMAL:
+        return _big_decimal_value(datum)
+    if logical.name == DECIMAL_NAME:
+        return decimal_from_bytes(datum, logical)
+    if logical is DATE_SCHEMA:
+        return timestamp_at(datum * DAY_MS).date()
+    if logical is TIME_SCHEMA and not 0 <= datum < DAY_MS:
+        raise InvalidValue("The time is not within a day.")
+    return timestamp_at(datum).time() if logical is TIME_SCHEMA else timestamp_at(datum)
+
+
+def _logical_datum(value: Decimal | date | time | str, type_: Type, logical: Schema | None) -> Any:
+    if logical is BIG_DECIMAL:
+        return _big_decimal_datum(str(value))
+    if (
+        logical is None
+        or isinstance(value, str)
+        or isinstance(value, Decimal) != (logical.name == DECIMAL_NAME)
+    ):
+        return value
+    if isinstance(value, Decimal):
+        data = decimal_to_bytes(value, logical)
+        return data.rjust(type_.attributes.get("size", 0), b"\xff" if value < 0 else b"\0")
+    return to_ms(value) // DAY_MS if logical is DATE_SCHEMA else to_ms(value)
