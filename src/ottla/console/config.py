@@ -3,7 +3,6 @@
 import re
 from collections.abc import Mapping
 from dataclasses import field
-from ipaddress import ip_network
 from pathlib import Path
 from typing import Final, Self
 
@@ -34,7 +33,6 @@ class ConsoleConfig(ServiceConfig):
     bootstrap_servers: list[str] = setting(default=["localhost:9092"], key="kafka.bootstrap.servers")
     base_path: str = ""
     host_names: list[str] = setting(default=[])
-    proxy_addresses: list[str] = setting(default=[], check=lambda addresses: list(map(ip_network, addresses)))
     is_read_only: bool = setting(default=False, key="read.only")
     audit_file: Path | None = None
     audit_topic: str = ""

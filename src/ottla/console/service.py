@@ -5,7 +5,6 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import aclosing, asynccontextmanager
 from dataclasses import replace
 from functools import partial
-from ipaddress import ip_network
 
 from ottla.console.access.audit import open_audit_trail
 from ottla.console.access.tickets import Tickets
@@ -57,7 +56,6 @@ def _service(console: Console, sockets: Sequence[socket.socket]) -> Service:
         sockets=sockets,
         cookie_credentials=console.tickets.credentials,
         on_refused_credentials=console.audit.write_refused_login,
-        proxies=[ip_network(address) for address in config.proxy_addresses],
         error_page=partial(error_page, console),
         host_names=[
             *map(str.lower, [*config.host_names, socket.gethostname()]),

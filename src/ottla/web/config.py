@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import field
+from ipaddress import ip_network
 from pathlib import Path
 from typing import Any, ClassVar, Final, Self
 
@@ -49,6 +50,8 @@ class ServiceConfig(Configurable):
     """
     rest_behind_proxy: bool = False
     """Whether a proxy protects the REST interface, so that it may run without TLS or authentication."""
+    proxy_addresses: list[str] = setting(default=[], check=lambda addresses: list(map(ip_network, addresses)))
+    """Addresses or networks of proxies that are trusted to add the client's address to `X-Forwarded-For`."""
     access_control_allow_origin: list[str] = setting(default=[])
     """Sites whose pages may call the REST interface, such as `https://portal.example`."""
     user_claim: str = setting(default="sub", key="sasl.oauthbearer.sub.claim.name")

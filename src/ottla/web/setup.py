@@ -1,5 +1,6 @@
 """Sets up the listeners, TLS and authentication of a service from its configuration."""
 
+from ipaddress import ip_network
 from pathlib import Path
 
 from ottla.config.config_exception import ConfigException
@@ -44,6 +45,7 @@ def http_service(
         listeners=listeners,
         tls=tls,
         authenticator=authenticator,
+        proxies=[ip_network(address) for address in config.proxy_addresses],
         is_behind_proxy=config.rest_behind_proxy,
         allowed_origins=config.access_control_allow_origin,
     )
