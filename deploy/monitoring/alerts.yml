@@ -189,13 +189,13 @@ groups:
             or get errors. The log of the broker names the cause.
 
       - alert: OttlaCertificateExpiresSoon
-        expr: min by (job, instance, subject) (ottla_certificate_expiry_timestamp_seconds) - time() < 30 * 86400
+        expr: min by (job, instance, connector, subject) (ottla_certificate_expiry_timestamp_seconds) - time() < 30 * 86400
         labels: {severity: warning}
         annotations:
           summary: "The certificate {{ $labels.subject }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
           description: >-
             After that, no client and no other node can connect. Replace the file with a renewed certificate. The
-            node needs no restart. If the alert stays, the log of the node says why it refuses the new file.
+            node or connector needs no restart. If the alert stays, its log says why it rejects the new file.
 
       - alert: OttlaNodeOverloaded
         expr: rate(ottla_event_loop_lag_seconds_sum[5m]) > 0.3

@@ -47,11 +47,11 @@ class Acceptor:
 
     async def _accept(self) -> None:
         try:
-            accepted, _ = await asyncio.get_running_loop().sock_accept(self._listening)
+            accepted, peer = await asyncio.get_running_loop().sock_accept(self._listening)
         except ConnectionError:
             return  # the client has left already
         except OSError as error:  # usually too many open files
             _log.warning("Failed to accept a connection: %s", error.strerror)
             await asyncio.sleep(_RETRY_S)
         else:
-            self._handshakes.start(accepted)
+            self._handshakes.start(accepted, address=peer[0])

@@ -18,6 +18,7 @@ from ottla.web.acceptor import Acceptor
 from ottla.web.audit import handle_audited
 from ottla.web.connections import BoundedServer
 from ottla.web.errors import HttpError
+from ottla.web.handshake_log import HandshakeLog
 from ottla.web.handshakes import Handshakes
 from ottla.web.listeners import Listener, bind
 from ottla.web.messages import Request, Response, error_response
@@ -51,8 +52,8 @@ async def serving(service: Service, routes: Sequence[Route]) -> AsyncIterator[li
                 from ottla.web.tls import listener_context  # imports cryptography
 
                 assert service.tls is not None, "the service checks its settings"
-                context = listener_context(service.tls)
-            handshakes = Handshakes(server, context)
+                context = service.tls_context or listener_context(service.tls)
+            handshakes = Handshakes(server, context, HandshakeLog(service.name))
             stack.push_async_callback(handshakes.aclose)
             bound = service.sockets or await bind(listener, sockets)
             for sock in bound:

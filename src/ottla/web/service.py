@@ -3,6 +3,7 @@
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from socket import socket
+from ssl import SSLContext
 
 from ottla.net.tls.settings import TlsSettings
 from ottla.web.errors import HttpError
@@ -23,6 +24,8 @@ class Service:
     """Listening sockets inherited from another process. The service must then have exactly one listener."""
     tls: TlsSettings | None = None
     """Required if a listener has the scheme `https`."""
+    tls_context: Callable[[], SSLContext] | None = None
+    """Returns the context for each new connection. By default, it is created from `tls`."""
     authenticator: Authenticator | None = None
     cookie_credentials: Callable[[Mapping[str, str]], Credentials | None] | None = None
     """Finds the credentials of a browser in the headers of its request."""

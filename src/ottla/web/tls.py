@@ -31,7 +31,7 @@ def tls_settings(properties: Mapping[str, str], prefix: str) -> TlsSettings:
     return TlsSettings(**settings, client_auth=client_auth)
 
 
-def listener_context(settings: TlsSettings) -> Callable[[], ssl.SSLContext]:
+def listener_context(settings: TlsSettings) -> CurrentContext:
     """Return a function that gives each new connection the current context. Raises ConfigException.
 
     TLS sessions belong to their context, so a client can't resume one after the trust store has changed.

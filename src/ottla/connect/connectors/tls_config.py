@@ -1,13 +1,16 @@
 """Kafka's `ssl.*` settings, for connectors that use TLS with an external system."""
 
 import ssl
+from functools import cached_property
 from pathlib import Path
 from typing import Final, Literal
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Configurable, Secret, setting
 from ottla.net.tls.contexts import client_context
+from ottla.net.tls.current_context import CurrentContext
 from ottla.net.tls.settings import TlsSettings
+from ottla.web.tls import listener_context
 
 JAVA_TLS_KEYS: Final = (
     "*ssl.*store.type",
@@ -90,6 +93,16 @@ class TlsServerConfig(_Stores):
         if self.ssl_keystore_location is None:
             return None
         return self._stores()._replace(client_auth=self.ssl_client_auth)
+
+    @cached_property
+    def tls_context(self) -> CurrentContext | None:
+        """The listener's self-reloading context, or None without TLS. Raises ConfigException."""
+        settings = self.tls_settings()
+        return None if settings is None else listener_context(settings)
+
+    def certificate_expiries(self) -> dict[str, float]:
+        """Return when the certificate in use and its issuers expire, in epoch seconds by subject."""
+        return {} if self.tls_context is None else self.tls_context.expiries()
 
 
 def _text(value: Path | Secret | None) -> str | None:

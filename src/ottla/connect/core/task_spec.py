@@ -68,6 +68,8 @@ class TaskProgress:
     """The records of a sink that have waited for `task.stuck.timeout.ms`."""
     waiting_reason: str | None = None
     """The last error of the waiting record that the status names, without record content."""
+    certificate_expiries: Mapping[str, float] = field(default_factory=dict)
+    """When a listening source's certificate and its issuers expire, in epoch seconds by subject."""
     topics: set[str] = field(default_factory=set)
     """The topics that the task has read or written."""
 

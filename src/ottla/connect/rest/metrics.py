@@ -18,7 +18,13 @@ _LABEL_LENGTH_MAX: Final = 1_000
 
 async def get_metrics(context: Context, _: Request) -> Response:
     return metrics_response(
-        [*_connectors(context), *_tasks(context), *_task_counts(context), *_clients(context)]
+        [
+            *_connectors(context),
+            *_tasks(context),
+            *_task_counts(context),
+            *_clients(context),
+            _certificates(context),
+        ]
     )
 
 
@@ -90,6 +96,17 @@ def _clients(context: Context) -> Iterator[Family]:
             "Bytes received.",
             [(labels, total.received_bytes) for labels, total in totals],
         )
+
+
+def _certificates(context: Context) -> Family:
+    """Use the same metric as the nodes, so that one alert covers both."""
+    expiries: list[_Sample] = [
+        ({"connector": task.connector, "task": task.task, "subject": subject}, expiry_s)
+        for task, supervised in context.herder.supervisor.tasks.items()
+        for subject, expiry_s in supervised.progress.certificate_expiries.items()
+    ]
+    text = "When the certificate of a listener, or of an authority that signed it, expires."
+    return gauge("ottla_certificate_expiry_timestamp_seconds", text, expiries)
 
 
 def _tasks(context: Context) -> Iterator[Family]:

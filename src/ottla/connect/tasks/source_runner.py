@@ -35,6 +35,7 @@ _SHARE_OF_LAST_RECORDS: Final = 0.5
 _NEVER_GIVE_UP: Final = dict.fromkeys(("delivery_timeout_ms", "max_block_ms", "retries"), 2**40)
 """The producer settings of a source that can't get its records again. As a time, the value is 34 years."""
 _BACKLOG_CHECK_S: Final = 0.2
+_CERTIFICATE_CHECK_S: Final = 5.0
 _RECOVERY_S: Final = 1.0
 _ATTEMPT_S_MAX: Final = 20.0
 """Limits the time until a recovery is noticed, which must stay below `task.stuck.timeout.ms`."""
@@ -46,6 +47,13 @@ class _SingleTopicSource(Protocol):
 
     @property
     def only_topic(self) -> str: ...
+
+
+@runtime_checkable
+class _TlsServer(Protocol):
+    """A source that can listen with TLS."""
+
+    def certificate_expiries(self) -> dict[str, float]: ...
 
 
 class SourceRunner(BaseRunner, ReplayTarget):
@@ -160,6 +168,8 @@ class SourceRunner(BaseRunner, ReplayTarget):
             self.progress.is_started = True
             if self._needs_drain:
                 self._spawn(self._report_backlog())
+            if isinstance(self._source, _TlsServer):
+                self._spawn(self._report_certificates(self._source))
             await (self._run() if self._is_pushed else self._poll())
 
     async def _start_writer(self) -> None:
@@ -251,6 +261,19 @@ class SourceRunner(BaseRunner, ReplayTarget):
         while True:
             self.progress.has_backlog = self._source.has_backlog
             await asyncio.sleep(_BACKLOG_CHECK_S)
+
+    async def _report_certificates(self, server: _TlsServer) -> None:
+        """Keep the expiry times current, because a certificate can be renewed without a restart."""
+        has_warned = False
+        while True:
+            try:
+                self.progress.certificate_expiries = server.certificate_expiries()
+            except Exception as error:  # noqa: BLE001  # a metric must not stop a feed
+                # OpenSSL serves some certificates that the stricter parser in `cryptography` rejects.
+                if not has_warned:
+                    self._steps.survive(f"The certificate's expiry time is not exported: {explain(error)}")
+                has_warned = True
+            await asyncio.sleep(_CERTIFICATE_CHECK_S)
 
     async def _store_regularly(self) -> None:
         while True:

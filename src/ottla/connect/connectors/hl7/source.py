@@ -30,9 +30,9 @@ from ottla.schemas.hl7.charsets import check_encoding
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.json_form import to_json
 from ottla.schemas.hl7.message import Message
+from ottla.web.handshake_log import HandshakeLog
 from ottla.web.handshakes import Handshakes
 from ottla.web.listeners import BACKLOG, Listener, bind
-from ottla.web.tls import listener_context
 
 _ACCEPT_RETRY_S: Final = 1
 _LARGE_BYTES: Final = 2**14
@@ -158,9 +158,9 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         await asyncio.gather(*self._handlers, return_exceptions=True)
 
     async def _listen(self, stack: AsyncExitStack) -> None:
-        tls = self.tls_settings()
+        tls = self.tls_context
         listener = Listener("mllp", self.host, self.port)
-        self._handshakes = Handshakes(partial(inbound_protocol, self._accept), tls and listener_context(tls))
+        self._handshakes = Handshakes(partial(inbound_protocol, self._accept), tls, HandshakeLog(self._name))
         stack.push_async_callback(self._handshakes.aclose)
         for bound_socket in await bind(listener, stack.enter_context(ExitStack())):
             bound_socket.setblocking(False)
@@ -179,7 +179,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         """Accept connections. While there is no room, the operating system queues them with their bytes."""
         while True:
             try:
-                accepted, _ = await asyncio.get_running_loop().sock_accept(listening)
+                accepted, peer = await asyncio.get_running_loop().sock_accept(listening)
             except OSError as error:
                 self.task.warn(f"The source can't accept a connection: {error.strerror}.")
                 await asyncio.sleep(_ACCEPT_RETRY_S)
@@ -191,7 +191,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                 ):
                     self._may_have_room.clear()
                     await self._may_have_room.wait()
-                connecting = self._handshakes.start(socket.socket(fileno=accepted.detach()))
+                connecting = self._handshakes.start(socket.socket(fileno=accepted.detach()), address=peer[0])
             connecting.add_done_callback(lambda _: self._may_have_room.set())
             # A slow TLS handshake must not block others.
             await (asyncio.sleep(0) if has_tls else asyncio.wait([connecting]))

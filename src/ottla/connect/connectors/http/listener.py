@@ -144,6 +144,7 @@ class ListeningSource(Source, TlsServerConfig):
             name=f"The connector {self.task.connector}",
             listeners=[Listener("https" if tls else "http", self.host, self.port)],
             tls=tls,
+            tls_context=self.tls_context,
             authenticator=SenderLogin(Credentials(self.connection_user or "", password, token))
             if has_login
             else None,
