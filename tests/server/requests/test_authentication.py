@@ -15,6 +15,7 @@ from ottla.protocol.wire.messages.metadata_request import MetadataRequest, Metad
 from ottla.protocol.wire.messages.sasl_authenticate_request import SaslAuthenticateRequest
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 from ottla.sim.history import History
+from ottla.sim.loop import SimLoop
 from ottla.sim.world import SimWorld
 from tests.server.requests.node_in_process import Client, a_fetch_request, a_frame, a_produce_request
 from tests.sim.scenarios.single_node import CONTROLLER_PORT, HOST, PORT, single_node
@@ -102,6 +103,41 @@ def test_no_other_request_is_handled_while_a_client_repeats_its_login() -> None:
         await channel.request(SaslHandshakeRequest(mechanism="PLAIN"))
         with pytest.raises(Disconnected):
             await channel.request(a_fetch_request(topic_id))
+
+    run(story)
+
+
+@pytest.mark.parametrize("api", ["produce", "fetch"])
+@pytest.mark.parametrize("clients", [1, 3])
+def test_a_session_that_expires_while_the_broker_is_frozen_serves_no_more_requests(
+    api: str, clients: int
+) -> None:
+    """Repeated produce requests take a fast path, and those of several clients are appended together."""
+
+    async def story(_: Channel) -> None:
+        await create_topic("topic", 1, {}, History())
+        channels = [Channel(HOST, LOGIN_PORT, "client") for _ in range(clients)]
+        for channel in channels:
+            await channel.open()
+            await channel.request(SaslHandshakeRequest(mechanism="PLAIN"))
+            await channel.request(SaslAuthenticateRequest(auth_bytes=b"\0ana\0secret"))
+        (topic,) = (
+            await channels[0].request(MetadataRequest(topics=[MetadataRequestTopic(name="topic")]))
+        ).topics
+        request = a_produce_request(topic.topic_id) if api == "produce" else a_fetch_request(topic.topic_id)
+        await asyncio.sleep(59)
+        for channel in channels * 2:
+            await channel.request(request)
+
+        loop = asyncio.get_running_loop()
+        assert isinstance(loop, SimLoop)
+        loop.freeze(HOST)
+        await asyncio.sleep(1.5)
+        loop.call_later(0.1, loop.thaw, HOST)
+        results = await asyncio.gather(
+            *(channel.request(request) for channel in channels), return_exceptions=True
+        )
+        assert all(isinstance(result, Disconnected) for result in results)
 
     run(story)
 

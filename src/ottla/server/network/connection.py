@@ -125,6 +125,9 @@ class Connection(asyncio.BufferedProtocol):
     def buffer_updated(self, nbytes: int) -> None:
         batch = self._batch
         requests = self._requests
+        if self._session_end is not None:
+            # After a stall, sockets are read before timers fire. That must not extend a session.
+            self._session_end.run_if_due(int(batch.mono_s() * 1000))
         is_alone = batch.last_read is self and not batch.members
         # After a full buffer the event loop reads again at once, which must count for its budget.
         batch.last_read = self if nbytes < len(self._buffers.readable) else None

@@ -41,6 +41,13 @@ class Deadline:
             self.action = None
             self._heap.on_cancelled()
 
+    def run_if_due(self, now_ms: int) -> None:
+        """Run the action now if its time has come, instead of waiting for a timer that may be late."""
+        action = self.action
+        if action is not None and now_ms >= self.at_ms:
+            self.cancel()
+            action()
+
     def __lt__(self, other: "Deadline") -> bool:
         return self.at_ms < other.at_ms
 
