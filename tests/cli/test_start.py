@@ -15,6 +15,7 @@ import pytest
 
 from ottla.cli.main import run
 from ottla.server.config.definitions import KAFKA_SERIES
+from tests.support.nodes.ottla_node import both_listeners
 from tests.support.nodes.start_command import STARTED, environment, properties, refused, started, stop
 from tests.support.oracle.ports import free_ports
 from tests.support.waiting import wait_until
@@ -243,3 +244,14 @@ def test_an_interrupted_log_recovery_is_not_a_clean_shutdown(tmp_path: Path) -> 
         assert stop(process) == 0
     was_loaded = "The broker has been unfenced" in (tmp_path / "out").read_text()
     assert (tmp_path / "data/.kafka_cleanshutdown").exists() == was_loaded
+
+
+@pytest.mark.parametrize("listener", ["PLAINTEXT", "CONTROLLER"])
+def test_a_metrics_port_that_a_listener_also_uses_is_named_in_the_error(
+    listener: str, tmp_path: Path
+) -> None:
+    ports = dict(zip(("PLAINTEXT", "CONTROLLER"), free_ports(2), strict=True))
+    settings = [*both_listeners(*ports.values()), f"ottla.metrics.listener=127.0.0.1:{ports[listener]}"]
+    error = refused([f"--override={setting}" for setting in settings], tmp_path)
+    assert f"ottla.metrics.listener and the listener {listener} both use port {ports[listener]}." in error
+    assert "log.dirs" not in error

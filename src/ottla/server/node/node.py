@@ -22,12 +22,13 @@ from ottla.server.node.roles.broker_assembly import build_broker
 from ottla.server.node.roles.broker_server import BrokerServer
 from ottla.server.node.roles.controller_server import ControllerServer, build_controller
 from ottla.server.node.roles.quorum_replica import QuorumReplica, build_replica
-from ottla.server.node.roles.resources import Platform, Resources
+from ottla.server.node.roles.resources import OpenListener, Platform, Resources
 from ottla.server.node.security.authorization import build_authorizer
 from ottla.server.node.security.peer_security import peer_security
 from ottla.server.node.security.server_security import server_security
 from ottla.server.node.storage.log_directories import prepare_log_directories
 from ottla.server.node.system.host_addresses import HostAddresses
+from ottla.server.node.system.ports import bind_failure, check_metrics_port
 from ottla.server.requests.api import Api
 from ottla.server.requests.context import Services
 from ottla.server.requests.fast.gathered_produce import start_together
@@ -120,7 +121,7 @@ class Node:
     async def start(self) -> None:
         """Start the node. When this returns, the node is ready for clients.
 
-        Raises StorageError, OSError, PortTaken, RegistrationFailed.
+        Raises ConfigException, StorageError, OSError, PortTaken, RegistrationFailed.
         """
         config = self.config
         platform = self.platform
@@ -128,6 +129,7 @@ class Node:
             new_endpoint = partial(self._endpoint, address.host, platform.clock.now())
             self._metrics_listener = MetricsListener(address, new_endpoint)
             await self._metrics_listener.open()  # first, so that /health succeeds while long logs load
+            check_metrics_port(address.port, config.listeners)
         found = prepare_log_directories(
             platform.disk,
             platform.entropy,
@@ -163,28 +165,37 @@ class Node:
         authorizer = services.authorizer = build_authorizer(config, replica.metadata)
         if "controller" in config.roles:
             self.controller = build_controller(self._resources, services, replica)
-            await self.controller.open_listeners(self._listen, early=True)
+            await self.controller.open_listeners(self._prepare_listener, early=True)
         replica.start()
         if self.controller is not None:
-            await self.controller.open_listeners(self._listen, early=False)
+            await self.controller.open_listeners(self._prepare_listener, early=False)
         if "broker" in config.roles:
             if authorizer is not None:
                 from ottla.server.node.security.lockout import check_broker
 
                 await check_broker(config, replica.metadata, authorizer)
             self.broker = build_broker(self._resources, services, replica.metadata, found.formatted)
-            await self.broker.start(self._listen)
+            await self.broker.start(self._prepare_listener)
         if self.controller is not None:
             self.controller.announce()
         replica.driver.log.use_workers()
         self.has_started = True
         _log.info("[KafkaRaftServer nodeId=%d] Kafka Server started", config.node_id)
 
-    async def _listen(self, listener: Listener, apis: Mapping[int, Api], services: Services) -> None:
-        """Open a listener. Raises OSError."""
+    async def _prepare_listener(
+        self, listener: Listener, apis: Mapping[int, Api], services: Services
+    ) -> OpenListener:
+        """Load a listener's security, and return a function that opens its port. Raises ConfigException."""
         security = await server_security(listener, self.config, self.configs, services, self.tls_contexts)
         pipeline = RequestPipeline(apis, listener, services, security)
-        await self.acceptor.listen(listener, pipeline, security.tls)
+
+        async def open_listener() -> None:
+            try:
+                await self.acceptor.listen(listener, pipeline, security.tls)
+            except OSError as error:
+                raise bind_failure(listener, error) from error
+
+        return open_listener
 
     def _apply_quotas(self, image: MetadataImage, delta: MetadataDelta) -> None:
         assert self.services is not None, "created before the metadata is read"

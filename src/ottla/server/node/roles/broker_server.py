@@ -9,7 +9,7 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import Uuid
 from ottla.server.core.metadata.delta import MetadataDelta, between
 from ottla.server.core.metadata.image import EMPTY, MetadataImage
-from ottla.server.node.roles.resources import Listen, Resources
+from ottla.server.node.roles.resources import OpenListener, PrepareListener, Resources
 from ottla.server.node.storage.log_directories import StorageError
 from ottla.server.requests.api import served_apis
 from ottla.server.requests.context import Services
@@ -54,7 +54,7 @@ class BrokerServer:
         self._loaded = False
         """Whether all logs were loaded. Only then can they be marked as cleanly closed."""
 
-    async def start(self, listen: Listen) -> None:
+    async def start(self, prepare: PrepareListener) -> None:
         lifecycle = self.lifecycle
         broker = self._services.broker
         assert broker is not None, "built before it is started"
@@ -70,7 +70,13 @@ class BrokerServer:
             from ottla.server.node.roles.tiering_assembly import prepare_store  # other brokers start sooner
 
             prepare_store(self._resources, broker.image)
-        self._configs.publish(broker.image, between(EMPTY, broker.image))
+        configured = broker.image
+        self._configs.publish(configured, between(EMPTY, configured))
+        # The dynamic configuration comes first, because it may replace a key store. Unfencing comes later,
+        # because a broker that exits after it has joined the ISRs blocks writes until its session expires.
+        listeners = await self._prepare_listeners(prepare)
+        if broker.image is not configured:  # the metadata changed while an identity provider was responding
+            self._configs.publish(broker.image, between(configured, broker.image))
         await self._logs.load(
             lambda partition, topic_id: _is_assigned(
                 broker.image, self._resources.config.node_id, partition, topic_id
@@ -85,7 +91,8 @@ class BrokerServer:
         self._loaded = True
         lifecycle.set_ready()
         await lifecycle.unfenced.wait()
-        await self._open_listeners(listen)
+        for open_listener in listeners:
+            await open_listener()
         self._watching = [self._resources.tasks.start(watch()) for watch in self._watches]
         self._upkeep.start()
         self._moves.resume()
@@ -120,11 +127,13 @@ class BrokerServer:
         if not self.lifecycle.unfenced.is_set():
             self.lifecycle.send_heartbeat_soon()
 
-    async def _open_listeners(self, listen: Listen) -> None:
+    async def _prepare_listeners(self, prepare: PrepareListener) -> list[OpenListener]:
         apis = served_apis(ottla.server.requests.apis, "broker")
-        for listener in self._resources.config.listeners:
-            if listener.kind == "broker":
-                await listen(listener, apis, self._services)
+        return [
+            await prepare(listener, apis, self._services)
+            for listener in self._resources.config.listeners
+            if listener.kind == "broker"
+        ]
 
 
 def _refuse_tiered_topics(image: MetadataImage, broker: int) -> None:

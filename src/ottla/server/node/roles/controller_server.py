@@ -12,7 +12,7 @@ from ottla.server.core.raft.upgrade import upgraded_voters
 from ottla.server.node.configuration.rules import NodeConfigRules
 from ottla.server.node.configuration.settings import controller_config
 from ottla.server.node.roles.quorum_replica import QuorumReplica
-from ottla.server.node.roles.resources import Listen, Resources
+from ottla.server.node.roles.resources import PrepareListener, Resources
 from ottla.server.node.storage.bootstrap_checkpoint import read_bootstrap
 from ottla.server.requests.api import served_apis
 from ottla.server.requests.context import Services
@@ -33,7 +33,7 @@ class ControllerServer:
         self._services = services
         self._metadata = replica.metadata
 
-    async def open_listeners(self, listen: Listen, *, early: bool) -> None:
+    async def open_listeners(self, prepare: PrepareListener, *, early: bool) -> None:
         """Open either the early listeners, or the listeners that must wait until the ACLs are loaded.
 
         Early listeners open before the quorum starts, so that peers can connect.
@@ -43,7 +43,8 @@ class ControllerServer:
             if listener.kind == "controller" and self._starts_early(listener) is early:
                 if not early:
                     await self._metadata.caught_up.wait()
-                await listen(listener, apis, self._services)
+                open_listener = await prepare(listener, apis, self._services)
+                await open_listener()
 
     def _starts_early(self, listener: "Listener") -> bool:
         values = self._resources.config.values

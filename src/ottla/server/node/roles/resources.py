@@ -16,8 +16,10 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.loop.tasks import Tasks
 
-Listen = Callable[[Listener, Mapping[int, Api], Services], Awaitable[None]]
-"""Opens a listener that serves these APIs. Raises OSError."""
+OpenListener = Callable[[], Awaitable[None]]
+"""Opens the port of a prepared listener. Raises PortTaken."""
+PrepareListener = Callable[[Listener, Mapping[int, Api], Services], Awaitable[OpenListener]]
+"""Loads the keys and certificates for a listener that will serve these APIs. Raises ConfigException."""
 
 
 @dataclass(slots=True)

@@ -19,14 +19,26 @@ class PortTaken(Exception):
 def check_ports(listeners: tuple[Listener, ...]) -> None:
     """Raise PortTaken for the first listener that can't be bound."""
     for listener in listeners:
-        hosts = bind_hosts(listener.host)
-        for host in [hosts] if isinstance(hosts, str) or hosts is None else hosts:
-            error = _bind_error(host, listener.port)
-            if error is not None:
-                shown = f"{listener.host or '0.0.0.0'}:{listener.port}"
-                raise PortTaken(
-                    f"Socket server failed to bind to {shown}: {error.strerror}. {_advice(error)}"
-                )
+        if (error := _listener_error(listener)) is not None:
+            raise bind_failure(listener, error)
+
+
+def check_metrics_port(port: int, listeners: tuple[Listener, ...]) -> None:
+    """Raise PortTaken if the metrics listener, which must already be open, has taken a listener's address."""
+    for listener in listeners:
+        if listener.port == port and _listener_error(listener) is not None:
+            raise PortTaken(
+                f"ottla.metrics.listener and the listener {listener.name} both use port {port}. "
+                "Choose another port for one of them."
+            )
+
+
+def bind_failure(listener: Listener, error: OSError) -> PortTaken:
+    """Return the exception that explains why a listener can't be bound."""
+    address = f"{listener.host or '0.0.0.0'}:{listener.port}"
+    return PortTaken(
+        f"Socket server failed to bind to {address}: {error.strerror or error}. {_advice(error)}"
+    )
 
 
 def is_free(port: int) -> bool:
@@ -46,6 +58,14 @@ def _advice(error: OSError) -> str:
     if error.errno == errno.EADDRINUSE:
         return "Stop what uses the port, or change listeners (--port)."
     return "Change listeners (--port)."
+
+
+def _listener_error(listener: Listener) -> OSError | None:
+    hosts = bind_hosts(listener.host)
+    for host in [hosts] if isinstance(hosts, str) or hosts is None else hosts:
+        if (error := _bind_error(host, listener.port)) is not None:
+            return error
+    return None
 
 
 def _bind_error(host: str | None, port: int) -> OSError | None:
