@@ -115,6 +115,16 @@ groups:
             The replicas in this directory are offline. The log of the broker names the directory and the error.
             Free space or replace the disk, and then restart the broker. Format a new disk before the start.
 
+      - alert: OttlaCompactionStopped
+        expr: kafka_log_logcleanermanager_uncleanable_partitions_count > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has stopped compacting a replica that contains a corrupt batch."
+          description: >-
+            Erased values stay on its disk. Search the broker's log for "uncleanable" to find the partition. Repair
+            the replica on that broker, even if it is not the leader. If no replica is intact, delete the records up
+            to the end of the damaged segment, and then restart that broker.
+
       - alert: OttlaDiskAlmostFull
         expr: ottla_disk_usable_bytes / ottla_disk_total_bytes < 0.1
         for: 1m

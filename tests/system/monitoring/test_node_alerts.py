@@ -51,6 +51,19 @@ def test_a_failed_log_directory_raises_an_alert(tmp_path: Path) -> None:
         prometheus.expect("OttlaLogDirectoryOffline")
 
 
+def test_a_corrupt_batch_that_stops_compaction_raises_an_alert(tmp_path: Path) -> None:
+    with watched(tmp_path, "log.cleaner.backoff.ms=100") as (node, prometheus):
+        assert node.create("a", cleanup_policy="compact", segment_bytes="1048576") == ErrorCode.NONE
+        assert node.produce("a", 600_000) == ErrorCode.NONE
+        prometheus.expect_none_of("OttlaCompactionStopped")
+        (segment,) = tmp_path.glob("**/a-0/*.log")
+        with segment.open("r+b") as file:
+            file.seek(1_000)
+            file.write(b"damage")
+        assert node.produce("a", 600_000) == ErrorCode.NONE
+        prometheus.expect("OttlaCompactionStopped")
+
+
 def test_a_shortened_log_raises_an_alert(tmp_path: Path) -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
     with (

@@ -104,6 +104,8 @@ class PartitionLog(ReadableLog):
         )
         self.truncations = 0
         """Number of truncations. Compaction checks it between its steps."""
+        self.is_uncleanable = False
+        """Whether compaction has found a corrupt batch. It skips this log until the broker restarts."""
         self.first_gap = first_gap
         """The first missing offset in the part of the log that was not flushed before a crash, or None.
 

@@ -17,12 +17,13 @@ async def families(broker: Broker, slices: Slices) -> list[Family]:
     replicas = partial(_replication_factor, broker)
     topics = list(broker.partitions.traffic)  # listing all partitions at once would take too long
     held = list[Partition]()
-    leaders = under_replicated = under_min_isr = 0
+    leaders = under_replicated = under_min_isr = uncleanable = 0
     async for some in slices.batches(
         partition for topic in topics for partition in broker.partitions.of_topic(topic)
     ):
         partitions += some
         for partition in some:
+            uncleanable += partition.log.is_uncleanable and partition.log.config.compacts
             if partition.leader is not None:
                 leaders += 1
                 under_replicated += len(partition.leader.isr) < replicas(partition)
@@ -60,6 +61,11 @@ async def families(broker: Broker, slices: Slices) -> list[Family]:
             "ottla_transactions_held_offset",
             "The last stable offset of a partition in which an open transaction hides records.",
             _samples(held, lambda partition: partition.last_stable_offset),
+        ),
+        gauge(
+            "kafka_log_logcleanermanager_uncleanable_partitions_count",
+            "Replicas that are no longer compacted because they contain a corrupt batch.",
+            uncleanable,
         ),
         gauge("kafka_log_log_size", "Bytes of a replica.", samples(lambda partition: partition.log.size)),
     ]

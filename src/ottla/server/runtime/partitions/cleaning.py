@@ -52,7 +52,6 @@ class Cleaner:
         """The limit for reads and writes together. Zero or less means no limit."""
         self._unthrottled_bytes = 0.0
         """Bytes that were read or written, and for which the cleaner has not paused yet."""
-        self._given_up: set[str] = set()
         self._skipped_until_ms: dict[str, int] = {}
         """By its directory, when to try a log again whose copy did not fit."""
         self._room_bytes = 0
@@ -94,10 +93,11 @@ class Cleaner:
         self._skipped_until_ms = {
             path: end for path, end in self._skipped_until_ms.items() if end > now.mono_ms
         }
-        skipped = {*self._given_up, *self._skipped_until_ms}
         for partition in self._partitions:
             log = partition.log
-            if not log.config.compacts or partition.is_offline or log.directory in skipped:
+            if not log.config.compacts or partition.is_offline:
+                continue
+            if log.is_uncleanable or log.directory in self._skipped_until_ms:
                 continue
             if len(log.segments) > 1 and not self._directories.is_moving(log.partition):
                 checkpoint = self._directories.cleaned_offset(partition.topic_partition)
@@ -145,7 +145,7 @@ class Cleaner:
                 log.partition,
                 error,
             )
-            self._given_up.add(log.directory)
+            log.is_uncleanable = True
             return False
         self._directories.set_cleaned_offset(log.partition, cleaned.end_offset)
         _log.info(
