@@ -30,7 +30,7 @@ from ottla.server.runtime.loop.disk_steps import complete, end_of
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.partitions.copying import UNSOUND, append_copied
 from ottla.server.runtime.partitions.log_directories import LogDirectories
-from ottla.server.runtime.partitions.log_directory import LogDirectory
+from ottla.server.runtime.partitions.log_directory import CaseClash, LogDirectory
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.partitions.partitions import Partitions
 
@@ -126,13 +126,14 @@ class DirectoryMoves:
                 await complete(target.prepare_for(topic_partition))
                 await complete(partition.settled())
             if not self._is_moot(partition, target):
+                target.check_name(topic_partition)
                 del self._running[topic_partition]  # a switch is never cancelled
                 partition.switch = switch
                 await complete(self._switch(partition, target, copy))
         except OSError as error:
             self._fail(topic_partition, target, error)
-        except UNSOUND as damage:
-            _log.error("Partition %s can't be moved to %s: %s", topic_partition, target.path, damage)
+        except (CaseClash, *UNSOUND) as error:
+            _log.error("Partition %s can't be moved to %s: %s", topic_partition, target.path, error)
         self._directories.drop_future(topic_partition)
         partition.switch = None
         switch.finish(None)

@@ -139,6 +139,7 @@ class LogDirectories:
         """Return the log of a partition and its checkpointed high watermark. Create it if there is none.
 
         Return None if a failed directory may contain the log, or if all directories have failed.
+        Raises CaseClash.
         """
         for directory in self._directories:
             if partition in directory:

@@ -62,6 +62,10 @@ _CONSEQUENCES = {
 """What the node does if it can't read a checkpoint file."""
 
 
+class CaseClash(Exception):
+    """A partition's directory is taken by a topic whose name differs only in case."""
+
+
 class LogDirectory:
     """The partitions in one log directory."""
 
@@ -190,7 +194,8 @@ class LogDirectory:
         return offsets
 
     def create(self, partition: TopicPartition, topic_id: bytes, now: Now) -> PartitionLog:
-        """Create the log of a new partition. `prepare_for` must come first."""
+        """Create the log of a new partition. `prepare_for` must come first. Raises CaseClash, OSError."""
+        self.check_name(partition)
         partition_dir = f"{self.path}/{partition}"
         log = self._new_log(partition_dir, partition, now)
         self._write_topic_id(log, topic_id)
@@ -200,10 +205,32 @@ class LogDirectory:
 
     def prepare_for(self, partition: TopicPartition) -> DiskSteps[None]:
         """Pause until a deleted log of `partition` has left its name and the checkpoints. Raises OSError."""
-        if (deleted := self._deleted.get(f"{self.path}/{partition}")) is not None:
+        deleted = self._deleted.get(f"{self.path}/{partition}")
+        if deleted is None and (other := self._clashing_name(partition)) is not None:
+            deleted = self._deleted.get(f"{self.path}/{other}")
+        if deleted is not None:
             yield from deleted.changes.finished()
         for file in self._files.values():
             yield from file.forget_deleted(partition, self._logs)
+
+    def check_name(self, partition: TopicPartition) -> None:
+        """Raise CaseClash if the partition would share its directory with another topic. Raises OSError."""
+        if (other := self._clashing_name(partition)) is not None:
+            raise CaseClash(
+                f"The topics {partition.topic} and {other.rpartition('-')[0]} differ only in case, and "
+                f"{self.path} is on a case-insensitive file system. Check which topic holds your data, and "
+                "keep only one of them."
+            )
+
+    def _clashing_name(self, partition: TopicPartition) -> str | None:
+        """Return the differently spelled directory that the partition's path leads to, if there is one."""
+        name = str(partition)
+        if not self._disk.is_dir(f"{self.path}/{name}"):
+            return None
+        listed = self._disk.list(self.path)
+        if name in listed:
+            return None
+        return next((other for other in listed if other.lower() == name.lower()), None)
 
     def create_future(self, partition: TopicPartition, topic_id: bytes, now: Now) -> PartitionLog:
         """Create an empty future log for a partition that moves here. Startup does not load it as the log."""

@@ -1,5 +1,6 @@
 """All partitions of this broker: creates, finds and deletes them, and applies their state in the metadata."""
 
+import logging
 from collections.abc import Callable, Collection, Iterator
 from functools import partial
 
@@ -24,7 +25,10 @@ from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.partitions.log_directories import LogDirectories
+from ottla.server.runtime.partitions.log_directory import CaseClash
 from ottla.server.runtime.partitions.partition import Partition
+
+_log = logging.getLogger("kafka.server.ReplicaManager")
 
 
 class Partitions:
@@ -62,7 +66,7 @@ class Partitions:
         self._by_name: dict[str, dict[int, Partition]] = {}
         self._names: dict[bytes, str] = {}
         self._out_of_reach: set[TopicPartition] = set()
-        """Partitions whose logs are in a failed log directory."""
+        """Partitions whose logs are in a failed log directory, or could not be created."""
         self.traffic: dict[str, TopicTraffic] = {}
         """Traffic counters by topic name, for each topic that has a partition on this broker."""
         self.traffic_of_removed = TopicTraffic()
@@ -212,13 +216,22 @@ class Partitions:
     def _get_or_create(
         self, topic: Topic, index: int, state: PartitionRegistration, now: Now
     ) -> Partition | None:
-        """Return the partition, creating it if needed, or None if its log is in a failed directory."""
+        """Return the partition, creating it if needed, or None if its log can't be opened."""
         found = self.find(topic.name, index)
         if found is not None:
             return found
         topic_partition = TopicPartition(topic.name, index)
         self._names[topic.id] = topic.name
-        opened = self._directories.open_log(topic_partition, topic.id, now, is_new=state.partition_epoch == 0)
+        try:
+            opened = self._directories.open_log(
+                topic_partition, topic.id, now, is_new=state.partition_epoch == 0
+            )
+        except CaseClash as clash:
+            opened = None
+            if topic_partition not in self._out_of_reach:
+                _log.error(
+                    "Can't create the log for %s. %s Then restart this broker.", topic_partition, clash
+                )
         if opened is None:
             self._out_of_reach.add(topic_partition)
             return None
