@@ -1,9 +1,11 @@
 """Kerberos tickets of clients and nodes, by the system's library (RFC 4752)."""
 
+import os
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 from ottla.config.config_exception import ConfigException
+from ottla.config.system_properties import system_property
 from ottla.extras import install_command
 from ottla.net.connection_security import authentication_failed
 from ottla.protocol.security_protocol import GSSAPI_NO_PROTECTION
@@ -39,6 +41,7 @@ class GssapiClient:
 
         Without a keytab, the ticket of `kinit` is used.
         """
+        _use_java_krb5_conf()
         target = gssapi.Name(f"{service}@{host}", gssapi.NameType.hostbased_service)
         try:
             self._context = gssapi.SecurityContext(
@@ -74,6 +77,7 @@ class KerberosService:
 
     def __init__(self, keys: KerberosKeys) -> None:
         """Load the node's keys. Raises ConfigException if they can't be used."""
+        _use_java_krb5_conf()
         try:
             self._credentials = _credentials(keys, "accept")
             user = gssapi.Name("user", gssapi.NameType.user).canonicalize(gssapi.MechType.kerberos)
@@ -119,6 +123,16 @@ def service_name(options: Mapping[str, str], value: Callable[[str], str | None])
     if not names:
         raise ConfigException("No serviceName defined in either JAAS or Kafka config")
     return names.pop() or ""
+
+
+def _use_java_krb5_conf() -> None:
+    """Use `-Djava.security.krb5.conf` from KAFKA_OPTS as the default for KRB5_CONFIG.
+
+    A path that doesn't exist is ignored, because it would hide a working /etc/krb5.conf.
+    """
+    path = system_property("java.security.krb5.conf", os.environ)
+    if path is not None and os.access(path, os.F_OK):
+        os.environ.setdefault("KRB5_CONFIG", path)
 
 
 def _credentials(keys: KerberosKeys, usage: str) -> Any:

@@ -10,6 +10,7 @@ from uuid import uuid4
 
 import pytest
 
+from ottla.config.config_exception import ConfigException
 from tests.support.nodes.ottla_node import OttlaNode
 from tests.support.oracle.apache_kafka import CLUSTER_ID, ApacheKafka, run_tool
 from tests.support.oracle.ports import free_ports
@@ -52,6 +53,12 @@ def bootstrap(realm: KerberosRealm, tmp_path_factory: pytest.TempPathFactory) ->
         "controller": {"node.id": "1", "listeners": f"CONTROLLER://localhost:{controller}"},
         "broker": {"node.id": "2", "listeners": f"CLIENTS://localhost:{broker}"},
     }
+    # The broker finds the realm the way a JVM does. For the controller, KRB5_CONFIG overrides an empty file.
+    environments = {
+        "controller": realm.environment | {"KAFKA_OPTS": f"-Djava.security.krb5.conf={os.devnull}"},
+        "broker": realm.environment | {"KAFKA_OPTS": f"-Djava.security.krb5.conf={realm.configuration}"},
+    }
+    del environments["broker"]["KRB5_CONFIG"]
     with ExitStack() as stack:
         nodes = []
         for role, own in roles.items():
@@ -62,7 +69,7 @@ def bootstrap(realm: KerberosRealm, tmp_path_factory: pytest.TempPathFactory) ->
             format_ = [sys.executable, "-m", "ottla", "storage", "format", "--config", str(properties)]
             initial = ["--standalone"] if role == "controller" else []
             subprocess.run([*format_, "--cluster-id", CLUSTER_ID, *initial], check=True, capture_output=True)
-            node = OttlaNode(directory, properties, environment=realm.environment)
+            node = OttlaNode(directory, properties, environment=environments[role])
             stack.callback(node.kill)
             node.launch()
             nodes.append(node)
@@ -134,3 +141,14 @@ def test_tools_log_in_to_apache_kafka(
         create_topic(f"localhost:{clients}", client_properties, realm)
     finally:
         node.kill()
+
+
+def test_a_missing_krb5_conf_in_kafka_opts_does_not_hide_the_default_file(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    from ottla.net.kerberos import KerberosKeys, KerberosService  # needs gssapi
+
+    monkeypatch.setenv("KAFKA_OPTS", "-Djava.security.krb5.conf=/missing/krb5.conf")
+    with pytest.raises(ConfigException, match="Can't use the Kerberos keys"):
+        KerberosService(KerberosKeys(f"kafka/localhost@{REALM}", "/missing/keytab", None))
+    assert "KRB5_CONFIG" not in os.environ
