@@ -1,6 +1,7 @@
 """Signal handlers and interruptible waits. Of all signals, a process on Windows can only be sent Ctrl-C."""
 
 import asyncio
+import faulthandler
 import signal
 import threading
 from collections.abc import Callable
@@ -12,6 +13,7 @@ from ottla.host.windows import IS_WINDOWS
 
 _SIGNAL_CHECK_S: Final = 0.1 if IS_WINDOWS else None
 """On Windows, a signal does not interrupt a thread that waits for a lock."""
+_STANDARD_ERROR: Final = 2
 
 
 def stop_signals() -> list[signal.Signals]:
@@ -36,6 +38,17 @@ def remove_signal_handler(number: signal.Signals) -> None:
         signal.signal(number, signal.SIG_DFL)
     else:
         asyncio.get_running_loop().remove_signal_handler(number)
+
+
+def dump_stacks_on_sigquit() -> None:
+    """Make `kill -3` print every thread's stack to standard error and continue, like a JVM's thread dump.
+
+    Call this only from a server's entry point. A library must leave signals to its application.
+    """
+    if not IS_WINDOWS:
+        # `faulthandler.register` would read the stacks while other threads change them, which can crash the
+        # process. A Python handler holds the GIL.
+        signal.signal(signal.SIGQUIT, lambda *_: faulthandler.dump_traceback(_STANDARD_ERROR))
 
 
 def on_parent_exit(handler: Callable[[], object]) -> None:

@@ -17,6 +17,7 @@ import pytest
 
 from ottla.cli.main import run
 from tests.support.nodes.start_command import environment, stop
+from tests.support.thread_dumps import expect_thread_dump
 from tests.support.waiting import wait_for_output, wait_until
 
 _OTTLA = [sys.executable, "-m", "ottla"]
@@ -26,7 +27,7 @@ class Step(NamedTuple):
     """The arguments of `ottla`, and the expected result.
 
     A line with `[--json]` runs without and with that option. A line that ends in `&` is a service: it runs
-    until the end of the test, and must then shut down cleanly.
+    until the end of the test, and must then shut down cleanly. It must also survive a thread dump.
     """
 
     line: str
@@ -93,6 +94,7 @@ class Terminal:
         self.cleanup.callback(process.kill)
         self.services.append(process)
         wait_for_output(process, output, ready, timeout_s=300)
+        expect_thread_dump(process.pid, output.read_text)
 
     def _execute(self, words: list[str], stdin: str) -> int:
         if not stdin:

@@ -51,6 +51,7 @@ from ottla.client.configuring.properties import client_properties
 from ottla.client.connecting.cluster import Cluster
 from ottla.host.health_socket import reporting_health
 from ottla.host.object_stores.urls import store_at
+from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.host.system_calls import full_sync
 from ottla.ottla_command import ottla_command
 from ottla.protocol.topics import is_internal
@@ -149,6 +150,8 @@ def run(
             await _run_until_stopped(Backup(cluster, repository, chosen, on_point), reporter, follows=follow)
 
     log_to_stderr()
+    if follow:
+        dump_stacks_on_sigquit()
     with ExitStack() as until_first_point:
         run_connected(target, back_up, is_service=follow)
     return EXIT_PROBLEMS if not follow and last and last.restore_point.omissions else 0

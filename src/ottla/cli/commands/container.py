@@ -36,6 +36,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.host.entropy import SystemEntropy
 from ottla.host.ports import StoreUnavailable
+from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.server.node.configuration.files import (
     environment_lines,
     file_properties,
@@ -188,6 +189,7 @@ def _as_variables(settings: Mapping[str, str]) -> str:
 def _launch(properties: Path, environment: dict[str, str]) -> None:
     """Format the log directories if needed, and replace this process by the node or its standby."""
     click.echo(f"===> Using provided cluster id {environment['CLUSTER_ID']} ...")
+    dump_stacks_on_sigquit()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))  # process 1 ignores a signal without a handler
     command = [sys.executable, "-m", "ottla", *_prepare(properties, environment)]
     os.execve(sys.executable, command, environment)  # noqa: S606  # our own interpreter

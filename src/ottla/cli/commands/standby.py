@@ -41,6 +41,7 @@ from ottla.cli.toolkit.node_restore import (
 from ottla.cli.toolkit.options import FILE, json_option
 from ottla.cli.toolkit.output import progress_bar
 from ottla.cli.toolkit.standby import follow, lock
+from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.protocol.errors import KafkaError
 from ottla.web.listeners import Listener, parse_listener
 
@@ -73,6 +74,7 @@ def run(
     new: NewNodes, url: str, key_file: str | None, window_ms: int | None, metrics: Listener | None
 ) -> None:
     """Follow the backup at URL, and keep the directories of the nodes up to date."""
+    dump_stacks_on_sigquit()
     with new.on_disk() as nodes, lock(nodes):
         standby = Standby(partial(open_backup, url, key_file), nodes, new.brokers, window_ms or WINDOW_MS)
         run_reporting(follow(standby, nodes[0], metrics))

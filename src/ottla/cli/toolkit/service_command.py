@@ -28,6 +28,7 @@ from ottla.cli.toolkit.options import (
     override_option,
 )
 from ottla.config.config_exception import ConfigException
+from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.host.system_calls import raise_open_files_limit
 from ottla.protocol.errors import KafkaError
 from ottla.server.node.system.stop_signals import on_stop_signal
@@ -81,6 +82,7 @@ class ServiceCommand(NamedTuple):
         logging.basicConfig(
             stream=sys.stdout, level=level, format="[%(asctime)s] %(levelname)s %(message)s (%(name)s)"
         )
+        dump_stacks_on_sigquit()
         raise_open_files_limit()
         try:
             with suppress(asyncio.CancelledError):

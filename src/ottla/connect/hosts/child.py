@@ -26,6 +26,7 @@ from ottla.connect.hosts.log_lines import log_to_stdout
 from ottla.connect.hosts.pipe import Pipe
 from ottla.connect.hosts.uncaught_errors import report_uncaught_errors
 from ottla.connect.tasks.secrets import scrubber
+from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.host.system_calls import peak_memory_bytes
 
 TOO_MUCH_MEMORY: Final = 97
@@ -60,6 +61,7 @@ def main(end: socket.socket, spec: ChildSpec) -> None:
     end.set_inheritable(False)
     os.register_at_fork(after_in_child=end.close)
     os.setpgid(0, 0)  # so Ctrl-C reaches only the worker, which then stops its tasks in order
+    dump_stacks_on_sigquit()
     log_to_stdout(spec.log_context)
     for logger, level in spec.log_levels.items():
         logging.getLogger(logger).setLevel(level)

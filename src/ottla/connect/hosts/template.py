@@ -8,6 +8,8 @@ import ottla.client.consumer
 import ottla.connect.hosts.child
 import ottla.connect.tasks.sink_runner
 import ottla.connect.tasks.source_runner  # noqa: F401
+from ottla.host.signals import dump_stacks_on_sigquit
 
+dump_stacks_on_sigquit()  # this module is the only code of ours that the fork server runs
 gc.set_threshold(50_000)  # By default, the collector would scan each in-flight record several times
 gc.freeze()  # otherwise the garbage collector of each child would copy these pages

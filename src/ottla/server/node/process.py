@@ -12,6 +12,7 @@ from typing import Final
 
 from ottla.host.entropy import SystemEntropy
 from ottla.host.health_socket import reporting_health
+from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.host.system_calls import raise_open_files_limit
 from ottla.ottla_command import ottla_command
 from ottla.protocol.topics import METADATA_TOPIC
@@ -59,6 +60,7 @@ def run_node(
     `prepare` is called after the directories are locked and before the node starts. `properties_file` is only
     used in error messages.
     """
+    dump_stacks_on_sigquit()
     check_node_supported(config)
     warn_about_ignored(config)
     config = _with_host_name(config)

@@ -4,6 +4,7 @@ import asyncio
 import signal
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from multiprocessing import resource_tracker
 from pathlib import Path
 
 from ottla.cli.shared.connect.files import read_connector, read_properties
@@ -16,6 +17,7 @@ from ottla.connect.config.worker_config import DistributedConfig, WorkerConfig
 from ottla.connect.hosts.log_lines import log_to_stdout
 from ottla.connect.rest.validation import validate
 from ottla.connect.worker import Connectors, run_worker
+from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.host.standard_output import unbuffered_output
 from ottla.host.system_calls import raise_open_files_limit
 from ottla.protocol.errors import KafkaError
@@ -27,6 +29,7 @@ def run_until_signal(set_up: Callable[[], Setup], on_ready: Callable[[str], None
     """Run the worker that `set_up` describes. Return 0 after SIGINT or SIGTERM, and 1 if it can't start."""
     sys.stdout = unbuffered_output()
     log_to_stdout()
+    dump_stacks_on_sigquit()
     raise_open_files_limit()  # the worker needs three file descriptors for each task
     try:
         asyncio.run(_run(*set_up(), on_ready))
@@ -74,8 +77,18 @@ def _validate(properties: Mapping[str, str], config: WorkerConfig) -> None:
         raise ConfigException(" ".join(errors))
 
 
+def _start_resource_tracker() -> None:
+    """Start the helper process of `multiprocessing` with SIGQUIT blocked, as we can't give it a handler."""
+    previous = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGQUIT])
+    try:
+        resource_tracker.ensure_running()
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, previous)
+
+
 async def _run(config: WorkerConfig, connectors: Connectors, on_ready: Callable[[str], None]) -> None:
     stop = asyncio.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         asyncio.get_running_loop().add_signal_handler(number, stop.set)
+    _start_resource_tracker()
     await run_worker(config, connectors, stop, on_ready)

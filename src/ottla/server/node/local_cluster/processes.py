@@ -6,6 +6,7 @@ import sys
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from ottla.host.signals import dump_stacks_on_sigquit
 from ottla.host.standard_output import write_or_drop
 from ottla.net.channel import Channel, Disconnected
 from ottla.ottla_command import ottla_command
@@ -35,6 +36,7 @@ def run_cluster(
 
     Raises ConfigException, StorageError, OSError.
     """
+    dump_stacks_on_sigquit()
     nodes = local_nodes(Path(directory), count, port, overrides, metrics_port=metrics_port)
     prepare(nodes)
     asyncio.run(_run(nodes, log_format, on_ready))
