@@ -18,6 +18,7 @@ from bench.cases import (
     python_clients,
     requests,
     scale,
+    search,
     security,
     size,
     start,
@@ -44,7 +45,7 @@ SECTIONS: dict[str, list[Case]] = {
     "Logs": [*logs.CASES, *backup.CASES, *aged_cluster.CASES],
     "Tiered storage": tiering.CASES,
     "Three nodes": cluster.CASES,
-    "Size": [*size.CASES, *planner.CASES],
+    "Size": [*size.CASES, *planner.CASES, *search.CASES],
     "Scale": scale.CASES,
 }
 WORKS = (

@@ -10,32 +10,16 @@ from functools import partial
 from pathlib import Path
 
 from tests.support.nodes.ottla_node import OttlaNode
-from tests.support.paths import sources
 
 from bench.cases.case import Case
 from bench.cases.clients import consume, produce, text
+from bench.commands import command_environment, run_command
 from bench.contenders import Contender
 from bench.figures import FAILOVER, RESIDENT, SHARE_OF_BACKUP, SHARE_OF_READING, THROUGHPUT, Figures
 from bench.nodes import Nodes
 
 _RECORDS = 2_000_000
 _SIZE = 1_000
-
-
-def _environment() -> dict[str, str]:
-    return os.environ | {"PYTHONPATH": sources(), "OTTLA_BACKUP_KEY": "the key of the benchmark"}
-
-
-def _run(*arguments: str) -> tuple[float, float]:
-    """Run a command of Ottla. Return its duration in seconds, and its peak memory in MB."""
-    # A child inherits the peak memory of its parent, so a small parent measures it.
-    measure = "import resource, subprocess, sys; subprocess.check_call(sys.argv[1:])"
-    measure += "; print(resource.getrusage(-1)[2])"
-    began = time.perf_counter()
-    output = subprocess.check_output(
-        [sys.executable, "-c", measure, sys.executable, "-m", "ottla", *arguments], env=_environment()
-    )
-    return time.perf_counter() - began, int(output.split()[-1]) * 1024 / 1e6
 
 
 def _measure(contender: Contender, *, restores: bool) -> Figures:
@@ -47,9 +31,9 @@ def _measure(contender: Contender, *, restores: bool) -> Figures:
         began = time.perf_counter()
         consume(nodes.bootstrap, topic, count)
         reading_s = time.perf_counter() - began
-        took_s, megabytes = _run("backup", "run", f"{directory}/backup", nodes.bootstrap)
+        took_s, megabytes = run_command("backup", "run", f"{directory}/backup", nodes.bootstrap)
         if restores:
-            took_s, megabytes = _run(
+            took_s, megabytes = run_command(
                 "restore", "cluster", f"{directory}/backup", "--dir", f"{directory}/data"
             )
     return {
@@ -65,8 +49,10 @@ def _restore_topic(contender: Contender) -> Figures:
         nodes.start()
         with nodes.topic() as topic:
             produce(nodes.bootstrap, topic, count, text(_SIZE))
-            _run("backup", "run", backup, nodes.bootstrap)
-            took_s, _ = _run("restore", "topics", backup, nodes.bootstrap, f"--topic={topic}", "--as=copy")
+            run_command("backup", "run", backup, nodes.bootstrap)
+            took_s, _ = run_command(
+                "restore", "topics", backup, nodes.bootstrap, f"--topic={topic}", "--as=copy"
+            )
     return {THROUGHPUT: count * _SIZE / 1e6 / took_s}
 
 
@@ -80,19 +66,21 @@ def _promote(contender: Contender, megabytes: int) -> Figures:
             first_site.create(["vitals"])
             produce(first_site.bootstrap, "vitals", count, text(_SIZE))
             os.sync()
-            backup_s, _ = _run("backup", "run", url, first_site.bootstrap)
+            backup_s, _ = run_command("backup", "run", url, first_site.bootstrap)
         second_site = stack.enter_context(Nodes([OttlaNode(Path(directory, "second"))]))
         target = ("--dir", f"{directory}/second/data")
         began = time.perf_counter()
         command = [sys.executable, "-m", "ottla", "standby", "run", url, *target]
-        standby = stack.enter_context(subprocess.Popen(command, env=_environment(), stdout=subprocess.PIPE))
+        standby = stack.enter_context(
+            subprocess.Popen(command, env=command_environment(), stdout=subprocess.PIPE)
+        )
         stack.callback(standby.kill)
         assert standby.stdout is not None
         assert b"Following" in standby.stdout.readline()
         standby_s = time.perf_counter() - began
 
         began = time.perf_counter()
-        _run("standby", "promote", *target)
+        run_command("standby", "promote", *target)
         second_site.start()
         second_site.append("vitals", _SIZE)
         return {FAILOVER: time.perf_counter() - began, SHARE_OF_BACKUP: backup_s / standby_s}

@@ -13,10 +13,10 @@ from typing import Any
 import pytest
 
 from ottla.cli.main import run
-from ottla.client import Admin
+from ottla.client import Admin, blocking
 from ottla.client.administering.groups import all_groups
 from ottla.testing import Kafka, broker
-from tests.overview.records.topics import with_cluster, write
+from tests.overview.records.topics import T0, with_cluster, write
 
 Output = pytest.CaptureFixture[str]
 
@@ -42,7 +42,8 @@ def topic(kafka: Kafka) -> str:
         (["--from-beginning"], range(30)),
         (["--partition", "1", "--offset", "8"], [25, 28]),
         (["--since", "2h", "--value", "9"], [9, 19, 29]),
-        (["--since", "1m"], []),
+        (["--since", "1m ago"], []),
+        (["--where", "n=2"], [2]),
     ],
 )
 def test_the_chosen_records_are_printed_oldest_first(
@@ -50,6 +51,66 @@ def test_the_chosen_records_are_printed_oldest_first(
 ) -> None:
     assert run(["tail", topic, kafka.bootstrap, "--json", "--no-follow", *options]) == 0
     assert [json.loads(each)["value"]["n"] for each in capsys.readouterr().out.splitlines()] == list(numbers)
+
+
+@pytest.fixture(scope="module")
+def stay(kafka: Kafka) -> list[str]:
+    """A command that reads the events of two patients from several topics."""
+    topics = ["stay-orders", "stay-bills", "stay-orders.failed", "stay-sums-changelog", "stay-bills"]
+    with blocking.Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        for step, name in enumerate(topics):
+            headers = {"__connect.errors.topic": "stay-orders"} if name.endswith("failed") else {}
+            for key in ("p1", "p10"):
+                value = json.dumps({"step": step, "note": "a\tb"}, indent=0)
+                producer.send(name, value, key=key, headers=headers, timestamp_ms=T0 + step)
+    return ["tail", kafka.bootstrap, "--no-follow"]
+
+
+def test_a_pattern_merges_topics_by_time_and_names_the_skipped_ones(stay: list[str], capsys: Output) -> None:
+    assert run([*stay, "stay-*", "--key", "p1", "--fields", "step"]) == 0
+    output = capsys.readouterr()
+    assert re.findall(r"(stay\S+) .* p1 +(.*)", output.out) == [
+        ("stay-orders", "0"),
+        ("stay-bills", "1"),
+        ("stay-orders.failed", "2  (dead letter)"),
+        ("stay-bills", "4"),
+    ]
+    assert "Skipped internal topics: stay-sums-changelog." in output.err
+
+
+@pytest.mark.parametrize(
+    ("options", "line"), [([], '{"step": 3,"note": "a\\tb"}'), (["--fields=step,note"], "3\ta\\tb")]
+)
+def test_values_only_prints_one_line_per_record(
+    stay: list[str], capsys: Output, options: list[str], line: str
+) -> None:
+    assert run([*stay, "stay-*,stay-sums-changelog", "--where=step=3", "--values-only", *options]) == 0
+    assert capsys.readouterr() == (f"{line}\n" * 2, "")
+
+
+@pytest.mark.parametrize(
+    ("arguments", "code", "message"),
+    [
+        ("stay-bills --key P1", 0, "use --grep"),
+        ("stay-* --where stp=1", 0, "No scanned message contains the field stp."),
+        ("stay-bills,absent", 3, "absent: Not searched, because there is no such topic."),
+        ("absent-*", 3, "No topic matches absent-*."),
+        ("stay-bills,", 2, "Invalid topic list"),
+        ("stay-bills --fields a[0]", 2, "Invalid field path"),
+        ("stay-bills --json --fields step", 2, "whole records"),
+        ("stay-bills --json --values-only", 2, "whole records"),
+    ],
+)
+def test_an_unsuccessful_search_is_explained(
+    stay: list[str], capsys: Output, arguments: str, code: int, message: str
+) -> None:
+    assert run([*stay, *arguments.split()]) == code
+    assert message in capsys.readouterr().err
+
+
+def test_a_field_is_not_called_missing_because_no_key_matches(stay: list[str], capsys: Output) -> None:
+    run([*stay, "stay-bills", "--key=p2", "--where=step=1"])
+    assert "field" not in capsys.readouterr().err
 
 
 def test_the_time_of_a_record_names_its_zone(kafka: Kafka, topic: str, capsys: Output) -> None:
@@ -80,7 +141,7 @@ def test_a_mistyped_topic_gets_a_suggestion(kafka: Kafka, topic: str, capsys: Ou
 
 def test_a_wrong_time_is_explained(capsys: Output) -> None:
     assert run(["tail", "t", "--since", "noon"]) == 2
-    assert "is no time" in capsys.readouterr().err
+    assert "Invalid time" in capsys.readouterr().err
 
 
 @pytest.mark.integration
@@ -145,3 +206,11 @@ def test_it_waits_for_a_deleted_topic(kafka: Kafka) -> None:
         asyncio.run(change_topic(kafka, name, exists=True))
         kafka.produce(name, b"new")
         assert json.loads(tail.stdout.readline())["value"] == "new"
+
+
+@pytest.mark.integration
+def test_a_pattern_follows_topics_that_are_created_later(kafka: Kafka) -> None:
+    kafka.produce("later", b"old")
+    with running_tail(kafka, "later*") as tail:
+        kafka.produce("later.failed", b"new")
+        assert json.loads(tail.stdout.readline())["topic"] == "later.failed"

@@ -154,7 +154,7 @@ def test_each_format_of_the_form_gives_its_bytes(visitor: Visitor, kafka: Kafka)
 @pytest.mark.parametrize(
     ("query", "text"),
     [
-        ({"since": "noon"}, "is no time"),
+        ({"since": "noon"}, "Invalid time"),
         ({"partition": 9}, "The last is 0"),
         ({"cursor": "x"}, "Start again"),
     ],

@@ -108,6 +108,10 @@ class ConsoleRequest:
         """The fields of a posted form. Reading a missing field raises HttpError."""
         return _Form(parse_qsl(self.http.body.decode(errors="replace"), keep_blank_values=True))
 
+    def query_values(self, name: str) -> list[str]:
+        """Return the non-empty values of a query parameter that can be repeated."""
+        return [value for key, value in self.http.parameters if key == name and value]
+
     def whole_number(self, name: str, default: int | None = None) -> int:
         """Return a field of the form, or a query parameter. Raises HttpError."""
         text = (self.form if self.http.method == "POST" else self.query).get(name, "").strip()
@@ -126,10 +130,9 @@ class ConsoleRequest:
 
     def here(self, **changes: object) -> str:
         """Return the URL of this page with changed parameters. Empty parameters are removed."""
-        query = urlencode(
-            {name: value for name, value in (self.query | changes).items() if value not in (None, "")},
-            errors="replace",
-        )
+        current = {name: self.query_values(name) for name in self.query}
+        changed = {name: [] if value in (None, "") else [value] for name, value in changes.items()}
+        query = urlencode({**current, **changed}, doseq=True, errors="replace")
         return f"{self.config.base_path}{self.http.raw_path or '/'}{query and '?'}{query}"
 
     async def audit(self, action: str, **details: object) -> None:

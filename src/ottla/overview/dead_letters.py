@@ -12,11 +12,14 @@ from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.configs import describe_configs
+from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, LetterId, ReplayObstacle
 from ottla.client.dead_letters.fetching import fetch, fetch_letters
 from ottla.client.dead_letters.id_set import IdSet
 from ottla.client.dead_letters.states import SUFFIX, DeadLetterStatus, State, StateRecord, States
+from ottla.client.serdes.schema_ids import KEY_HEADER
 from ottla.overview.findings import Finding, NotFound, Severity, Suggestion
+from ottla.overview.records.masking import ORIGIN_HEADERS
 from ottla.overview.text import Text
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import AuthorizationFailed, KafkaError
@@ -93,6 +96,8 @@ class OpenLetter(NamedTuple):
     obstacle: Text | None
     """Why it can't be replayed, or why the reader has refused the last replay."""
     can_replay: bool
+    key_record: RawRecord
+    """The dead letter with only its key, and the headers that are needed to decode and mask it."""
 
 
 class Requested(NamedTuple):
@@ -368,6 +373,9 @@ def _has_usual_name(topic: str) -> bool:
 def _described(letter: DeadLetter, status: DeadLetterStatus) -> OpenLetter:
     obstacle = letter.obstacle or status.obstacle
     position = (letter.context.get(name, "null") for name in ("source.partition", "source.offset"))
+    key_headers = [
+        (name, data) for name, data in letter.stored.headers if name in ORIGIN_HEADERS or name == KEY_HEADER
+    ]
     return OpenLetter(
         id=letter.id,
         reader=letter.reader,
@@ -383,4 +391,5 @@ def _described(letter: DeadLetter, status: DeadLetterStatus) -> OpenLetter:
         state=status.state,
         obstacle=OBSTACLES[obstacle] if obstacle else None,
         can_replay=letter.obstacle is None and not status.is_waiting,
+        key_record=letter.stored._replace(value=None, headers=tuple(key_headers)),
     )

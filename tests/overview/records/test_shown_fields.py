@@ -153,7 +153,7 @@ def test_the_key_headers_and_a_whole_value_can_be_listed_and_found() -> None:
         ("x-a", "1"),
         ("x-stacktrace", MASK),
     ]
-    assert Matcher(Search("text", key="bed", header="x-a=1"), decoder).matching([record])
+    assert Matcher(Search("text", key="bed-7", header="x-a=1"), decoder).matching([record])
 
 
 def test_hl7_has_the_listed_fields_at_their_places_also_in_its_json() -> None:

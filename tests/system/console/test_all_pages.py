@@ -13,7 +13,18 @@ from tests.system.console.browser import check_page
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium")]
 _REPLICATED = {"offsets.topic.replication.factor": "2"}
-_SECTIONS = ["", "map", "topics", "groups", "connectors", "schemas", "transactions", "access", "access/acls"]
+_SECTIONS = [
+    "",
+    "map",
+    "topics",
+    "search",
+    "groups",
+    "connectors",
+    "schemas",
+    "transactions",
+    "access",
+    "access/acls",
+]
 _DETAILS = [
     *(
         f"topics/vitals{tab}"

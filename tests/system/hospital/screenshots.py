@@ -11,6 +11,7 @@ from tempfile import TemporaryDirectory
 from playwright.sync_api import Page
 
 from tests.support.console import Visitor
+from tests.support.http_calls import call
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 from tests.system.console.browser import check_page, chromium, new_page
@@ -21,6 +22,7 @@ _PAGES = {
     "map": "/map",
     "topics": "/topics",
     "messages": "/topics/admissions/messages",
+    "search": "/search?topics=admissions,lab-*,prescriptions,dispensed,bills,*letters&where=admission=eva",
     "topic": "/topics/vitals",
     "groups": "/groups",
     "group": "/groups/billing",
@@ -29,15 +31,25 @@ _PAGES = {
     "schemas": "/schemas",
     "transactions": "/transactions",
 }
-_IN_DOCS = ("board", "overview", "map", "messages", "group")
+_IN_DOCS = ("board", "overview", "map", "messages", "search", "group")
 _HISTORY_S = 55
 """Charts and pulses have filled their width by then."""
 _STOPPED_S = 35
 
 
 def visit(page: Page, name: str, url: str) -> None:
-    page.goto(url, wait_until="networkidle" if "messages" in url else "load")
+    page.goto(url, wait_until="networkidle" if name in ("messages", "search") else "load")
     page.wait_for_timeout(1_500 * (name == "board"))
+
+
+def admit_eva(hospital: Hospital) -> None:
+    """Create a stay for the Search page. The second drug is out of stock, and becomes a dead letter."""
+    url = f"{hospital.admissions}/admissions/eva"
+    arrival = b'{"patient": "P-eva", "name": "Eva Sanz", "born": "1991-11-02"}'
+    headers = {"Content-Type": "application/json"}
+    wait_until(lambda: call(url, "PUT", arrival, headers=headers).status, equals=200)
+    for drug in ("heparin", "warfarin"):
+        assert call(f"{url}/prescriptions/{drug}", "PUT").status == 200
 
 
 def take_all(page: Page, hospital: Hospital) -> None:
@@ -46,6 +58,7 @@ def take_all(page: Page, hospital: Hospital) -> None:
     Visitor(hospital.console).get("/")
     time.sleep(_HISTORY_S / 2)
     hospital.run("second-pharmacy")
+    admit_eva(hospital)
     time.sleep(_HISTORY_S / 2)
     for name in _IN_DOCS:
         if name == "group":

@@ -1,96 +1,119 @@
-"""`ottla tail`: show the newest records of a topic, decoded, and follow it."""
+"""`ottla tail`: search the decoded records of one or more topics, and follow them."""
 
 import asyncio
 import os
 import signal
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
 from types import SimpleNamespace
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import click
 
 from ottla.cli.toolkit.addresses import REGISTRY
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.name_completion import complete_topics
-from ottla.cli.toolkit.output import EXIT_PROBLEMS, time_text
+from ottla.cli.toolkit.output import EXIT_PROBLEMS
+from ottla.cli.toolkit.record_output import FieldTable, as_blocks, as_json, as_values
 from ottla.cli.toolkit.record_schemas import record_schemas
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.findings import NotFound
-from ottla.overview.records.cursor import Cursor, ReadRefused
-from ottla.overview.records.decoding import Content, Decoder, Shown
-from ottla.overview.records.display import in_full, one_line, tokens
-from ottla.overview.records.export import json_line
-from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import Selection, at_end, extend, open_cursor
-from ottla.overview.records.reading import read_step
-from ottla.overview.records.registered import REGISTRY_PROBLEMS
-from ottla.overview.records.search import Search
+from ottla.overview.records.cursor import ReadRefused
+from ottla.overview.records.decoding import Shown
+from ottla.overview.records.fields import parse_paths
+from ottla.overview.records.opening import Selection, at_end
+from ottla.overview.records.registered import Schemas
+from ottla.overview.records.search import Search, parse_condition
+from ottla.overview.records.timeline import Timeline
 from ottla.overview.records.times import parse_time
-from ottla.overview.text import Text
+from ottla.overview.records.topic_patterns import parse_topic_patterns, resolve_topics
 from ottla.overview.topics import fetch_topics
 
 _POLL_S: Final = 0.2
 _EXIT_S: Final = 1
 _STEP_RECORDS: Final = 2_000
-_LINE_MAX = 100
-_VALUE_MAX = 10_000
-_HEADERS_MAX = 100
-_WITHOUT_REGISTRY: Final = (
-    "Name the right one with --registry URL, or print undecoded data with --registry none."
-)
-_COLOURS: Final = {"name": "cyan", "string": "green", "number": "yellow", "word": "yellow"}
+_POLLS_PER_TOPIC_LIST: Final = 15
 _NUMBER: Final = click.IntRange(0)
+Parsed = TypeVar("Parsed")
 
 
-def _time(text: str) -> int:
-    try:
-        return parse_time(text, wall_ms(), None)
-    except ReadRefused as error:
-        raise click.BadParameter(error.text) from None
+def _parser(parse: Callable[[str], Parsed]) -> Callable[[str], Parsed]:
+    """Adapt a parser so that click reports its errors as usage errors."""
+
+    def convert(text: str) -> Parsed:
+        try:
+            return parse(text)
+        except ReadRefused as error:
+            raise click.BadParameter(error.text) from None
+
+    return convert
+
+
+_time: Final = _parser(lambda text: parse_time(text, wall_ms(), None))
 
 
 @click.command()
-@cluster_options("TOPIC", complete_topics)
+@cluster_options("TOPICS", complete_topics)
 @REGISTRY.option
 @click.option("--json", is_flag=True, help="Print each whole record as one line of JSON.")
+@click.option(
+    "--fields", type=_parser(parse_paths), metavar="PATH,...", help="Print these fields as columns."
+)
+@click.option("--values-only", is_flag=True, help="Print only values, or only --fields separated by tabs.")
 @click.option("--follow/--no-follow", default=True, help="Wait for new records.")
 @click.option("-n", "--last", type=_NUMBER, metavar="COUNT", help="Start at the last COUNT matches (10).")
 @click.option("--from-beginning", is_flag=True, help="Start at the oldest record.")
 @click.option("--offset", type=_NUMBER, metavar="OFFSET", help="Start at this offset of each partition.")
 @click.option("--since", type=_time, metavar="TIME", help="Start at this time.")
 @click.option("--until", type=_time, metavar="TIME", help="Stop before this time. Implies --no-follow.")
-@click.option("--grep", default="", help="Search in keys, values and headers.")
-@click.option("--key", default="", help="Search in keys.")
-@click.option("--value", default="", help="Search in values.")
+@click.option("--grep", default="", help="Find a substring in keys, values and headers, ignoring case.")
+@click.option("--key", help="Show only records with exactly this key.")
+@click.option(
+    "--where",
+    type=_parser(parse_condition),
+    multiple=True,
+    metavar="PATH=VALUE",
+    help="Show only records with exactly this field value. If repeated, all must match.",
+)
+@click.option("--value", default="", help="Like --grep, but only in values.")
 @click.option("--header", default="", metavar="NAME[=TEXT]", help="Show only records with this header.")
 @click.option("--partition", type=_NUMBER, metavar="NUMBER", help="Read only this partition.")
 @click.option("--uncommitted", is_flag=True, help="Include records of aborted and open transactions.")
-def command(target: TargetCluster, topic: str, from_beginning: bool, **given: Any) -> int:
-    """Show the newest records of a topic, and then new records as they arrive, until Ctrl+C.
+def command(target: TargetCluster, topics: str, from_beginning: bool, **given: Any) -> int:
+    """Show or search the records of one or more topics, and follow them until Ctrl+C.
 
-    It decodes JSON, Avro, Protobuf and HL7, and uses no registry with --registry none. It joins no group
-    and creates no topic. A TIME is like 15m, 2h or 7d ago, or like '2026-03-01 14:30'. Searches ignore case.
-    The exit code is 3 if records are left out, for example because a partition is offline.
+    TOPICS is a comma-separated list of names and patterns, such as admissions,'lab-*'. Records are merged by
+    timestamp. Patterns skip internal topics.
+
+    JSON, Avro, Protobuf and HL7 are decoded. A PATH names a field, such as patient.id or PID-3.1. A TIME is a
+    duration such as 15m or '2h ago', or a date such as '2026-03-01 14:30'.
+
+    The command doesn't join a group or create topics. It exits with 3 if some records could not be searched,
+    for example because a partition is offline.
     """
+    if given["json"] and (given["fields"] or given["values_only"]):
+        raise click.UsageError(
+            "--json prints whole records, so it can't be used with --fields or --values-only."
+        )
     if from_beginning + sum(given[start] is not None for start in ("last", "offset", "since")) > 1:
         raise click.UsageError("Give only one of --last, --from-beginning, --offset and --since.")
-    options = SimpleNamespace(topic=topic, **given)
+    options = SimpleNamespace(topics=_parser(parse_topic_patterns)(topics), **given)
     if from_beginning:
         options.offset = 0
-    decoder = Decoder(record_schemas(target))
+    schemas = record_schemas(target)
     code_after_ctrl_c = 0 if options.follow else 130
 
     async def tail(cluster: Cluster) -> int:
         try:
             with _exiting_after_ctrl_c(code_after_ctrl_c):
-                return await _Tail(cluster, decoder, options).run()
+                return await _Tail(cluster, schemas, options).run()
         except NotFound:
-            await fetch_topics(cluster, topic)  # raises NotFound with suggestions
+            await fetch_topics(cluster, topics)  # raises NotFound with suggestions
             raise
 
     try:
@@ -125,9 +148,8 @@ def _exiting_after_ctrl_c(code: int) -> Iterator[None]:
 class _Tail:
     """Prints records to standard output, and everything else to standard error."""
 
-    def __init__(self, cluster: Cluster, decoder: Decoder, options: SimpleNamespace) -> None:
+    def __init__(self, cluster: Cluster, schemas: Schemas, options: SimpleNamespace) -> None:
         self._cluster = cluster
-        self._decoder = decoder
         self._options = options
         self._search = Search(
             text=options.grep,
@@ -136,6 +158,8 @@ class _Tail:
             header=options.header,
             since_ms=options.since,
             until_ms=options.until,
+            where=options.where,
+            columns=options.fields or (),
         )
         self._selection = Selection(
             is_backwards=options.offset is None and options.since is None,
@@ -144,73 +168,88 @@ class _Tail:
             since_ms=options.since,
             is_committed_only=not options.uncommitted,
         )
-        self._has_colours = sys.stdout.isatty()
+        is_single_topic = len(options.topics) == 1 and "*" not in options.topics[0]
+        self._timeline = Timeline(cluster, self._search, schemas, is_single_topic=is_single_topic)
+        self._format = _output_format(options, shows_topic=not is_single_topic)
+        self._is_following = options.follow and options.until is None
         self._reported = set[str]()
+        self._has_gaps = False
         self._count = 0
 
     async def run(self) -> int:
-        leaders = await Leaders.of(self._cluster, self._options.topic)
-        cursor, notices = await open_cursor(leaders, self._selection)
-        self._report(notices)
-        if cursor.is_backwards:
-            cursor = await self._before_last(leaders, cursor)
-        await self._print_all(cursor)
-        is_following = self._options.follow and self._options.until is None
-        code = EXIT_PROBLEMS if self._reported else 0
-        if not self._count:
-            self._report([f"No records found.{' Waiting for new ones, until Ctrl+C.' * is_following}"])
-        while is_following:
-            await asyncio.sleep(_POLL_S)
+        timeline = self._timeline
+        await timeline.open(await self._resolve_topics(), self._selection)
+        self._report_gaps(timeline.take_notices())
+        if self._selection.is_backwards:
+            await self._seek_to_last_matches()
+        await self._print_remaining()
+        self._report(self._hints())
+        while self._is_following:
             try:
-                leaders = await Leaders.of(self._cluster, self._options.topic)
-                self._report(await extend(leaders, cursor, self._selection))
-                with suppress(
-                    ReadRefused
-                ):  # the topic was created again, so `extend` starts at its beginning
-                    await self._print_all(cursor)
+                await self._follow()
             except NotFound:
                 self._report(["The topic was deleted. Waiting for a new one, until Ctrl+C."])
             except CallTimedOut:
                 self._report([f"No broker responds at {self._cluster.address}. Trying again."])
-        return code
+        return EXIT_PROBLEMS if self._has_gaps else 0
 
-    async def _before_last(self, leaders: Leaders, backwards: Cursor) -> Cursor:
-        """Return a cursor over the last records.
+    async def _resolve_topics(self) -> list[str]:
+        topics = await resolve_topics(self._cluster, self._options.topics)
+        self._report_gaps(topics.notices)
+        if topics.skipped:
+            self._report([topics.skipped])
+        return topics.names
 
-        The records are read twice, so that they need not be kept in memory.
-        """
-        forwards = at_end(backwards)
+    async def _follow(self) -> None:
+        """Print new records for a few seconds. After that, the patterns may match new topics."""
+        topics = await self._resolve_topics()
+        for _ in range(_POLLS_PER_TOPIC_LIST):
+            await asyncio.sleep(_POLL_S)
+            await self._timeline.extend(topics, self._selection)
+            self._report_gaps(self._timeline.take_notices())
+            with suppress(ReadRefused):  # the topic was created again, so `extend` starts at its beginning
+                await self._print_remaining()
+
+    async def _seek_to_last_matches(self) -> None:
+        """Scan backwards for the last matches. They are read again later instead of being kept in memory."""
+        timeline = self._timeline
+        forwards = {topic: at_end(cursor) for topic, cursor in timeline.cursors.items()}
         missing = 10 if self._options.last is None else self._options.last
-        while missing and backwards.remaining:
-            limit = min(missing, _STEP_RECORDS)
-            step = await read_step(leaders, backwards, self._decoder, self._search, limit=limit)
-            self._report(step.notices)
-            missing -= len(step.records)
-            for record in step.records:
-                forwards.ranges[record.partition].low = record.offset
-        return forwards
+        total = timeline.remaining
+        while missing and timeline.remaining:
+            records = await self._step(min(missing, _STEP_RECORDS), total)
+            missing -= len(records)
+            for record in records:
+                forwards[record.topic].ranges[record.partition].low = record.offset
+        timeline.seek(forwards)
 
-    async def _print_all(self, cursor: Cursor) -> None:
-        while cursor.remaining:
-            leaders = await Leaders.of(self._cluster, self._options.topic)  # a pager can block for hours
-            step = await read_step(leaders, cursor, self._decoder, self._search, limit=_STEP_RECORDS)
-            self._report(step.notices)
-            self._count += len(step.records)
-            for record in step.records:
-                sys.stdout.buffer.write(self._encoded(record))
+    async def _print_remaining(self) -> None:
+        total = self._timeline.remaining
+        while self._timeline.remaining:
+            records = await self._step(_STEP_RECORDS, total)
+            self._count += len(records)
+            sys.stdout.buffer.writelines(self._format(records))
             sys.stdout.flush()
 
-    def _encoded(self, record: Shown) -> bytes:
-        """Return the output for a record. JSON is UTF-8 in any locale."""
-        if self._options.json:
-            for content in filter(None, (record.key, record.value)):
-                if content.problem in REGISTRY_PROBLEMS:  # a program would take the Base64 for the value
-                    raise click.ClickException(f"{content.problem} {_WITHOUT_REGISTRY}")
-            return json_line(self._options.topic, record)
-        text = _text(record) if self._has_colours else click.unstyle(_text(record))
-        return text.encode(sys.stdout.encoding, "backslashreplace")
+    async def _step(self, limit: int, total: int) -> list[Shown]:
+        with _progress_line(total - self._timeline.remaining, total):
+            records = await self._timeline.step(limit)
+        self._report_gaps(self._timeline.take_notices())
+        return records
 
-    def _report(self, notices: list[Text] | list[str]) -> None:
+    def _hints(self) -> Iterator[str]:
+        if self._timeline.fetched_topics:
+            yield from self._search.missing_path_hints(self._timeline.found_paths)
+        if not self._count:
+            yield f"No records found.{' Waiting for new ones, until Ctrl+C.' * self._is_following}"
+            if self._search.key is not None:
+                yield "--key matches the whole key, including case. To search for a substring, use --grep."
+
+    def _report_gaps(self, notices: Sequence[str]) -> None:
+        self._has_gaps |= bool(notices)
+        self._report(notices)
+
+    def _report(self, notices: Iterable[str]) -> None:
         """Print each notice once."""
         for notice in notices:
             if notice not in self._reported:
@@ -218,39 +257,27 @@ class _Tail:
                 print(notice, file=sys.stderr)
 
 
-def _text(record: Shown) -> str:
-    """Return a line about the record, and its headers and its value below."""
-    time = time_text(record.timestamp_ms, with_ms=True)
-    place = f"{time}  partition {record.partition}  offset {record.offset}"
-    title = click.style(place, dim=True)
-    if record.key is not None:
-        title += f"  {click.style('key', dim=True)} {click.style(one_line(record.key, _LINE_MAX), bold=True)}"
-    lines = [
-        click.style(
-            f"{one_line(Content('text', name), _LINE_MAX)}: "
-            f"{'null' if content is None else one_line(content, _LINE_MAX)}",
-            dim=True,
-        )
-        for name, content in record.headers[:_HEADERS_MAX]
-    ]
-    if len(record.headers) > _HEADERS_MAX:
-        lines.append(click.style(f"(Cut. --json prints all {len(record.headers)} headers.)", "red"))
-    lines += _value_lines(record.value)
-    return "".join([title, "\n", *(f"  {line}\n" for block in lines for line in block.split("\n"))])
+def _output_format(
+    options: SimpleNamespace, *, shows_topic: bool
+) -> Callable[[Sequence[Shown]], Iterator[bytes]]:
+    if options.json:
+        return as_json
+    if options.values_only:
+        return partial(as_values, paths=options.fields or ())
+    if options.fields:
+        return FieldTable(options.fields, shows_topic=shows_topic).lines
+    return partial(as_blocks, shows_topic=shows_topic)
 
 
-def _value_lines(value: Content | None) -> list[str]:
-    if value is None:
-        return [click.style("(no value: a tombstone)", dim=True)]
-    text = one_line(value, _LINE_MAX)
-    is_cut = False
-    if not value.is_json or text.endswith("…"):
-        text, is_cut = in_full(value, _VALUE_MAX)
-    if value.is_json:
-        text = "".join(click.style(part, _COLOURS[kind]) if kind else part for kind, part in tokens(text))
-    notes = [value.problem] if value.problem else []
-    cut = [f"Cut. --json prints all {len(value.data or b'')} bytes."] * is_cut
-    return [
-        text or click.style("(empty)", dim=True),
-        *(click.style(f"({note})", "red") for note in [*notes, *cut]),
-    ]
+@contextmanager
+def _progress_line(done: int, total: int) -> Iterator[None]:
+    """Show the progress on a terminal, and erase it again so that it never mixes with records."""
+    if not (done > 0 and sys.stderr.isatty()):
+        yield
+        return
+    line = f"Searched {done:,} of about {total:,} records. Press Ctrl+C to stop."
+    click.echo(f"{line}\r", err=True, nl=False)
+    try:
+        yield
+    finally:
+        click.echo(f"\r{' ' * len(line)}\r", err=True, nl=False)

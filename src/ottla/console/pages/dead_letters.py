@@ -6,6 +6,8 @@ from itertools import islice
 from typing import Final
 
 from ottla.client.core.dead_letter import LetterId
+from ottla.console.pages.messages import shown
+from ottla.console.rendering import contents, message_rows
 from ottla.console.rendering.listing import Listing
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview.dead_letters import (
@@ -59,6 +61,9 @@ async def list_letters(request: ConsoleRequest) -> Response:
         topic=name,
         listing=Listing(letters, total, page, pages, sort=""),
         shown={"topic_id": topic.id.hex(), "consumer": reader or ""},
+        keys={letter.id: await shown(request, letter.key_record) for letter in letters},
+        contents=contents,
+        links=message_rows,
         ends=ends,
         order_warning=ORDER_WARNING,
         waiting_hint=WAITING_HINT,

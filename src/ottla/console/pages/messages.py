@@ -3,88 +3,61 @@
 Each request reads one step and returns a cursor. `messages.js` asks for the next step.
 """
 
-from collections.abc import Sequence
-from datetime import UTC
 from http import HTTPStatus
-from typing import Final, NamedTuple
+from typing import Final
 
 from msgspec import json
 
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.runtime.ports import wall_ms
-from ottla.console.rendering import contents
+from ottla.console.pages.message_filters import (
+    ROWS,
+    SEARCHES,
+    START,
+    Reading,
+    given_cursor,
+    offset_ranges,
+    parse_filters,
+    render_reading,
+    row_limit,
+    used_filters,
+)
+from ottla.console.rendering import contents, message_rows
 from ottla.console.request import ConsoleRequest, Page
 from ottla.overview.records.cursor import Cursor
 from ottla.overview.records.decoding import Decoder, Shown
 from ottla.overview.records.export import json_line
 from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.opening import LEFT_OUT, Selection, at_end, extend, open_cursor
+from ottla.overview.records.opening import at_end, extend, open_cursor
 from ottla.overview.records.reading import read_step
 from ottla.overview.records.search import Search
 from ottla.overview.records.shown_fields import DisplayMask
 from ottla.overview.records.single import Found, read_record
 from ottla.overview.records.threads import in_thread
-from ottla.overview.records.times import parse_time
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
-_ROWS = 50
 _EXPORTED_PER_STEP = 5_000
-_FILTERS: Final = ("q", "key", "value", "header", "since", "until", "partition", "offset", "uncommitted")
-_SEARCHES: Final = _FILTERS[:4]
 _PARTITIONS_AT_ONCE: Final = 200
 """With more partitions, the page loads without rows, and its script requests the first step."""
-_START: Final = "start"
 _JSON_LINES: Final = "application/x-ndjson"
-
-
-class Reading(NamedTuple):
-    """The result of one step, and the cursor for the next step."""
-
-    records: list[Shown]
-    notices: list[Text]
-    cursor: Cursor | None
-    """None if reading has not begun."""
-    search: Search
-    partitions: int
-
-    @property
-    def has_more(self) -> bool:
-        return self.cursor is None or self.cursor.remaining > 0
-
-    @property
-    def cursor_text(self) -> str:
-        return _START if self.cursor is None else self.cursor.to_text()
-
-    @property
-    def progress(self) -> float:
-        return 0 if self.cursor is None else self.cursor.progress
-
-    def is_lasting(self, notice: Text) -> bool:
-        """Return whether a live view keeps showing a notice, because the missing records never appear."""
-        return notice is LEFT_OUT
 
 
 async def list_messages(request: ConsoleRequest) -> Response:
     """Return the page with the first rows, or further rows for the script."""
     is_live = request.query.get("order") == "live"
     topic = request.parts["topic"]
-    is_search = any(request.query.get(name) for name in _SEARCHES)
-    limit = max(1, min(_ROWS, request.whole_number("limit", _ROWS)))
-    reading = await _read(
-        request, "messages.search" if is_search else "messages.read", limit, is_live=is_live
-    )
-    return request.render(
-        "message_rows.html" if request.http.method == "POST" else "messages.html",
+    is_search = any(map(request.query_values, SEARCHES))
+    action = "messages.search" if is_search else "messages.read"
+    return await render_reading(
+        request,
+        "messages.html",
+        await _read(request, action, row_limit(request), is_live=is_live),
         topic=topic,
-        reading=reading,
         is_live=is_live,
         is_search=is_search,
-        filters=[name for name in _FILTERS if request.query.get(name)],
         mask=request.config.masks.of(topic),
-        contents=contents,
-        rows=_ROWS,
     )
 
 
@@ -106,10 +79,13 @@ async def export_messages(request: ConsoleRequest) -> Response:
 async def show_message(request: ConsoleRequest) -> Response:
     found = await audited_record(request, "messages.read")
     topic = request.parts["topic"]
+    record = await shown(request, found.record)
     return request.render(
         "message.html",
         topic=topic,
-        record=await shown(request, found.record),
+        record=record,
+        fields=await in_thread(message_rows.all_fields, record),
+        links=message_rows,
         transaction=found.transaction,
         mask=mask_of(request, found.record),
         contents=contents,
@@ -163,54 +139,26 @@ def _decoder(request: ConsoleRequest) -> Decoder:
 async def _read(request: ConsoleRequest, action: str, limit: int, *, is_live: bool) -> Reading:
     """Read the next records. An audit entry that lists their offsets is stored before they are sent."""
     topic = request.parts["topic"]
-    (selection, search) = _wanted(request)
-    details = {"topic": topic, "filters": [name for name in _FILTERS if request.query.get(name)]}
+    selection, search = parse_filters(request, wall_ms())
+    details = {"topic": topic, "filters": used_filters(request)}
     request.audited = action, details  # a refusal gets an entry too
-    given = (request.form if request.http.method == "POST" else request.query).get("cursor")
+    given = given_cursor(request)
     leaders = await Leaders.of(request.cluster, topic)
     if not given and len(leaders.topic.partitions) > _PARTITIONS_AT_ONCE and request.http.method == "GET":
-        return Reading([], [], None, search, len(leaders.topic.partitions))
-    if given and given != _START:
+        return Reading([], [], None, search)
+    if given and given != START:
         cursor = Cursor.from_text(given, len(leaders.topic.partitions))
-        backlog_max = _ROWS if search == Search() else None
+        backlog_max = ROWS if search == Search(columns=search.columns) else None
         notices = await extend(leaders, cursor, selection, backlog_max) if is_live else []
         if not cursor.remaining:
-            return Reading([], notices, cursor, search, len(leaders.topic.partitions))
+            return Reading([], notices, cursor, search)
     else:
         cursor, notices = await open_cursor(leaders, selection)
         cursor = at_end(cursor) if is_live else cursor
     async with request.watcher.readers:
         step = await read_step(leaders, cursor, _decoder(request), search, limit=limit)
-    await request.audit(action, **details, count=len(step.records), offsets=_offsets(step.records))
-    return Reading(step.records, notices + step.notices, cursor, search, len(leaders.topic.partitions))
-
-
-def _wanted(request: ConsoleRequest) -> tuple[Selection, Search]:
-    query = {name: request.query.get(name, "").strip() for name in _FILTERS}
-    since_ms, until_ms = (
-        parse_time(query[name], wall_ms(), UTC) if query[name] else None for name in ("since", "until")
-    )
-    for name in ("partition", "offset"):
-        if query[name] and not (query[name].isdecimal() and len(query[name]) < 19):
-            raise HttpError(HTTPStatus.BAD_REQUEST, Text("{name} must be a whole number.", name=name))
-    selection = Selection(
-        is_backwards=request.query.get("order") not in ("oldest", "live"),
-        partition=int(query["partition"]) if query["partition"] else None,
-        offset=int(query["offset"]) if query["offset"] else None,
-        since_ms=since_ms,
-        is_committed_only=not query["uncommitted"],
-    )
-    texts = {"text": query["q"], "key": query["key"], "value": query["value"], "header": query["header"]}
-    return selection, Search(**texts, since_ms=since_ms, until_ms=until_ms)
-
-
-def _offsets(records: Sequence[Shown]) -> dict[int, list[int]]:
-    """Return the lowest and the highest offset of each partition."""
-    found: dict[int, list[int]] = {}
-    for record in records:
-        low, high = found.get(record.partition, (record.offset, record.offset))
-        found[record.partition] = [min(low, record.offset), max(high, record.offset)]
-    return found
+    await request.audit(action, **details, count=len(step.records), offsets=offset_ranges(step.records))
+    return Reading(step.records, notices + step.notices, cursor, search)
 
 
 def _file(name: str, data: bytes) -> Response:

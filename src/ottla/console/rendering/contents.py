@@ -1,11 +1,10 @@
 """Lays out keys and values for templates."""
 
 import re
-from typing import Final, NamedTuple
+from typing import Final
 
 from ottla.overview.records.decoding import Content, Shown
 from ottla.overview.records.display import in_full, one_line, tokens, visible
-from ottla.schemas.hl7.names import NO_NAMES, SEGMENT_NAMES
 
 _LINE_MAX = 240
 _FULL_MAX = 200_000
@@ -19,15 +18,7 @@ Pieces = list[tuple[str, str]]
 """Strings with their CSS classes. The class `match` stands for a `<mark>`."""
 
 
-class Hl7Field(NamedTuple):
-    """An HL7 field with its position (`PID-5`), its name (`names`) and its value (`Doe^Jane`)."""
-
-    place: str
-    name: str
-    text: str
-
-
-def line(content: Content, *needles: str) -> Pieces:
+def line(content: Content, *needles: str | None) -> Pieces:
     """Return a one-line excerpt of the content that includes the first search match."""
     pattern = "|".join(re.escape(needle) for needle in needles if needle)
     text = one_line(content, _SEARCHED_MAX if pattern else _LINE_MAX)
@@ -62,24 +53,6 @@ def block(content: Content) -> tuple[Pieces, bool]:
     """Return the content as multi-line text, and whether the text is truncated."""
     text, is_cut = in_full(content, _FULL_MAX)
     return _coloured(content, text), is_cut
-
-
-def hl7_fields(content: Content) -> list[Hl7Field]:
-    """Return the fields that have a value, or nothing for a large message."""
-    text, is_cut = in_full(content, _COLOURED_MAX // 2)
-    lines = text.lstrip("\ufeff \t\n").split("\n")
-    separator = lines[0][3:4] or "|"
-    fields = []
-    for segment, *texts in (segment.split(separator) for segment in ([] if is_cut else lines)):
-        names = SEGMENT_NAMES.get(segment, NO_NAMES).by_number
-        fields += [
-            Hl7Field(
-                f"{segment}-{number}", names[number].key.replace("_", " ") if number in names else "", value
-            )
-            for number, value in enumerate(texts, 2 if segment == "MSH" else 1)
-            if value
-        ]
-    return fields
 
 
 def _coloured(content: Content, text: str) -> Pieces:

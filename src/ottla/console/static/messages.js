@@ -134,7 +134,7 @@ function download(parts, name) {
 
 function prepareSearch(form) {
   form.addEventListener("formdata", ({ formData }) => {
-    for (const [name, value] of [...formData]) if (!value) formData.delete(name);
+    for (const [name] of [...formData]) if (!formData.getAll(name).some(Boolean)) formData.delete(name);
   });
   form.addEventListener("input", ({ target }) => {
     if (target.name === "order") form.requestSubmit();

@@ -2,6 +2,7 @@
 
 from collections import deque
 from collections.abc import Callable
+from itertools import islice
 from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.fetched import FetchedPartition
@@ -75,6 +76,10 @@ def sift_forwards(
         hits += record_filter.matching(records)
         decoded = decoded + weight(records)
         next_ms = records[-1].timestamp
+    if len(hits) > record_filter.limit:
+        surplus = hits[record_filter.limit]
+        kept = deque(islice(hits, record_filter.limit))
+        return Chunk(kept, Range(surplus.offset, unread.high, surplus.timestamp))
     return Chunk(hits, Range(min(fetched.position, unread.high), unread.high, next_ms))
 
 

@@ -2,9 +2,9 @@
 
 import zlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode
-from typing import Annotated, Self
+from typing import Annotated, Self, TypeVar
 
-from msgspec import Meta, MsgspecError, Struct, msgpack
+from msgspec import Meta, MsgspecError, Struct, field, msgpack
 
 from ottla.overview.text import Text
 
@@ -12,6 +12,8 @@ FIRST_SPAN = 64
 SPAN_MAX = 2**40
 _RANGE_BYTES_MAX = 48
 _SPARE_BYTES = 2**16
+_TIMELINE_BYTES_MAX = 2**21
+_AnyCursor = TypeVar("_AnyCursor", bound=Struct)
 _Offset = Annotated[int, Meta(ge=0, le=2**63 - 1)]
 
 
@@ -58,6 +60,8 @@ class Cursor(Struct, array_like=True):
 
     In partitions that are added later, all records count as new, whatever their timestamps.
     """
+    found_paths: set[str] = field(default_factory=set)
+    """The search's field paths that occur in at least one scanned record."""
 
     @property
     def remaining(self) -> int:
@@ -68,15 +72,55 @@ class Cursor(Struct, array_like=True):
         """The fraction of the offsets that has been read."""
         return max(0, 1 - self.remaining / self.total) if self.total else 1
 
+    def hide_record_sizes(self) -> None:
+        """Reset the spans, which adapt to the records' sizes. A masked topic must not reveal those."""
+        for unread in self.ranges.values():
+            unread.span = FIRST_SPAN
+
     def to_text(self) -> str:
-        return urlsafe_b64encode(zlib.compress(msgpack.encode(self), 1)).decode()
+        return _to_text(self)
 
     @classmethod
     def from_text(cls, text: str, partitions: int = 0) -> Self:
         """Parse the result of `to_text`. The number of `partitions` limits its size. Raises ReadRefused."""
-        bytes_max = _SPARE_BYTES + partitions * _RANGE_BYTES_MAX
-        try:
-            data = zlib.decompressobj().decompress(urlsafe_b64decode(text), bytes_max)
-            return msgpack.decode(data, type=cls)
-        except (ValueError, zlib.error, MsgspecError):
-            raise ReadRefused(Text("The position in the topic is invalid. Start again.")) from None
+        return _from_text(cls, text, _SPARE_BYTES + partitions * _RANGE_BYTES_MAX)
+
+
+class TimelineCursor(Struct, array_like=True):
+    """The position of a search across topics. Its attributes mean the same as those of `Cursor`."""
+
+    opened_ms: _Offset
+    topics: dict[Annotated[str, Meta(max_length=249)], Cursor] = field(default_factory=dict)
+    found_paths: set[str] = field(default_factory=set)
+
+    @property
+    def total(self) -> int:
+        return sum(cursor.total for cursor in self.topics.values())
+
+    @property
+    def remaining(self) -> int:
+        return sum(cursor.remaining for cursor in self.topics.values())
+
+    @property
+    def progress(self) -> float:
+        return max(0, 1 - self.remaining / self.total) if self.total else 1
+
+    def to_text(self) -> str:
+        return _to_text(self)
+
+    @classmethod
+    def from_text(cls, text: str) -> Self:
+        """Parse the result of `to_text`. Raises ReadRefused."""
+        return _from_text(cls, text, _TIMELINE_BYTES_MAX)
+
+
+def _to_text(cursor: Struct) -> str:
+    return urlsafe_b64encode(zlib.compress(msgpack.encode(cursor), 1)).decode()
+
+
+def _from_text(class_: type[_AnyCursor], text: str, bytes_max: int) -> _AnyCursor:
+    try:
+        data = zlib.decompressobj().decompress(urlsafe_b64decode(text), bytes_max)
+        return msgpack.decode(data, type=class_)
+    except (ValueError, zlib.error, MsgspecError):
+        raise ReadRefused(Text("The position in the topic is invalid. Start again.")) from None

@@ -61,6 +61,7 @@ class Content(NamedTuple):
 class Shown(NamedTuple):
     """A decoded and masked record. None is a null key or value."""
 
+    topic: str
     partition: int
     offset: int
     timestamp_ms: int
@@ -69,6 +70,7 @@ class Shown(NamedTuple):
     headers: tuple[tuple[str, Content | None], ...]
     size: int | None
     """The size of key and value in bytes. None in a masked topic."""
+    is_dead_letter: bool
 
 
 _MASKED: Final = Content("masked", MASK)
@@ -109,10 +111,17 @@ class Decoder:
     def show(self, record: RawRecord) -> Shown:
         own = self.of(record)
         size = None if own.mask else len(record.key or b"") + len(record.value or b"")
-        key = own.key(record)
-        value = own.value(record)
-        headers = own.headers(record)
-        return Shown(record.partition, record.offset, record.timestamp, key, value, headers, size)
+        return Shown(
+            topic=record.topic,
+            partition=record.partition,
+            offset=record.offset,
+            timestamp_ms=record.timestamp,
+            key=own.key(record),
+            value=own.value(record),
+            headers=own.headers(record),
+            size=size,
+            is_dead_letter=any(name in ORIGIN_HEADERS for name, _ in record.headers),
+        )
 
     def key(self, record: RawRecord) -> Content | None:
         if record.key is None:

@@ -41,16 +41,21 @@ def bytes_per_partition(count: int) -> int:
 class Leaders:
     """The partition leaders of a topic, cached for one read step. Results omit unavailable partitions."""
 
-    def __init__(self, cluster: Cluster, topic: TopicView) -> None:
+    def __init__(self, cluster: Cluster, topic: TopicView, silent: set[int]) -> None:
         self._cluster = cluster
         self.topic = topic
-        self._silent: set[int] = set()
+        self._silent = silent
         """Brokers that have timed out. They are not asked again."""
 
     @classmethod
     async def of(cls, cluster: Cluster, name: str) -> Self:
         """Look up the leaders without creating the topic. Raises NotFound, ApiError, CallTimedOut."""
-        return cls(cluster, await _described(cluster, name))
+        return cls(cluster, await _described(cluster, name), set())
+
+    @classmethod
+    def from_view(cls, cluster: Cluster, name: str, silent: set[int]) -> Self:
+        """Like `of`, after the caller has refreshed the metadata. Topics can share their `silent` brokers."""
+        return cls(cluster, _known_topic(cluster, name), silent)
 
     async def refresh(self, failures: int) -> None:
         """Back off, and find the leaders again."""
@@ -95,12 +100,14 @@ class Leaders:
             found |= await self._ask_each(pending, ask)
         return found
 
-    async def fetch(self, offsets: Mapping[int, int], *, is_committed_only: bool) -> dict[int, PartitionData]:
-        """Fetch once. The first partition gets a whole batch of any size. Raises ApiError.
+    async def fetch(
+        self, offsets: Mapping[int, int], bytes_max: int | None = None, *, is_committed_only: bool
+    ) -> dict[int, PartitionData]:
+        """Fetch up to `bytes_max` per partition, but at least one batch from the first. Raises ApiError.
 
         A result can have the error OFFSET_OUT_OF_RANGE, and no other.
         """
-        limit = bytes_per_partition(len(offsets))
+        limit = bytes_max or bytes_per_partition(len(offsets))
 
         async def ask(node: int, led: list[int]) -> dict[int, PartitionData]:
             wanted = [
@@ -153,7 +160,12 @@ class Leaders:
 
 
 async def _described(cluster: Cluster, name: str) -> TopicView:
-    topic = (await cluster.refresh([name])).topics.get(name)
+    await cluster.refresh([name])
+    return _known_topic(cluster, name)
+
+
+def _known_topic(cluster: Cluster, name: str) -> TopicView:
+    topic = cluster.view.topics.get(name)
     if topic is None or topic.error in _NO_TOPIC:
         cluster.view.topics.pop(name, None)  # otherwise each mistyped name would stay in memory
         raise NotFound(Text("There is no topic {name}.", name=name))

@@ -21,7 +21,7 @@ _QUOTING_HEADERS: Final = (
     "x-exception-message",
     "*stacktrace",
 )
-_TOPIC_PATTERN: Final = re.compile(r"[A-Za-z0-9._*-]+")
+TOPIC_PATTERN: Final = re.compile(r"[A-Za-z0-9._*-]+")
 
 
 class DisplayMasks:
@@ -31,7 +31,7 @@ class DisplayMasks:
         """Parse comma-separated rules, given by topic patterns such as `patients.*`. Raises ValueError."""
         self._lists = {pattern: [rule.strip() for rule in text.split(",")] for pattern, text in rules.items()}
         for pattern, listed in self._lists.items():
-            if not _TOPIC_PATTERN.fullmatch(pattern):
+            if not TOPIC_PATTERN.fullmatch(pattern):
                 raise ValueError(f"'{pattern}' is no pattern of topics. Write a name, with * for any text")
             DisplayMask(listed)
 

@@ -47,11 +47,11 @@ class DisplayMask:
 
     def __init__(self, first: Iterable[str], *others: Iterable[str]) -> None:
         """Parse and intersect the lists of rules. Raises ValueError."""
-        rules = list(map(_checked, first))
+        rules = list(map(canonical_rule, first))
         for other in others:
-            pairs = [(one, two) for two in map(_checked, other) for one in rules]
-            rules = [one for one, two in pairs if _covers(two, one)]
-            rules += [two for one, two in pairs if _covers(one, two)]
+            pairs = [(one, two) for two in map(canonical_rule, other) for one in rules]
+            rules = [one for one, two in pairs if covers(two, one)]
+            rules += [two for one, two in pairs if covers(one, two)]
         self.rules = tuple(dict.fromkeys(rules))
         self.shows_key = "key" in rules
         self.shows_value = "*" in rules
@@ -68,7 +68,7 @@ class DisplayMask:
                 field.shows_all |= rule.endswith("*")
 
     def shows_header(self, name: str) -> bool:
-        return any(_covers(rule, HEADER + name) for rule in self._headers)
+        return any(covers(rule, HEADER + name) for rule in self._headers)
 
     def in_tree(self, tree: Any, encode: Callable[[Any], str] | None = None) -> str:
         """Return the listed parts of a parsed value as JSON. Raises Unmaskable."""
@@ -106,7 +106,7 @@ def _is_segment(tree: dict[str, Any]) -> bool:
     return type(name := tree.get("segment")) is str and len(name) == 3 and name.isupper()
 
 
-def _checked(rule: str) -> str:
+def canonical_rule(rule: str) -> str:
     """Return a rule in its canonical form. Raises ValueError."""
     name = rule.removeprefix(HEADER).strip()
     if rule.startswith(HEADER) and name and "*" not in name[:-1]:
@@ -118,7 +118,7 @@ def _checked(rule: str) -> str:
     )
 
 
-def _covers(wide: str, narrow: str) -> bool:
+def covers(wide: str, narrow: str) -> bool:
     """Return whether one rule shows all that another shows."""
     if wide == narrow:
         return True

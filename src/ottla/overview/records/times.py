@@ -18,13 +18,13 @@ def parse_duration(text: str) -> int | None:
 
 
 def parse_time(text: str, now_ms: int, zone: tzinfo | None) -> int:
-    """Return the milliseconds since 1970 for `15m`, a date with a time, or a timestamp. Raises ReadRefused.
+    """Return the milliseconds since 1970 for `15m`, `15m ago`, a date or a timestamp. Raises ReadRefused.
 
     Args:
         zone: The default time zone. None is the zone of this machine.
     """
     text = text.strip()
-    if (ago_ms := parse_duration(text)) is not None:
+    if (ago_ms := parse_duration(text.removesuffix(" ago"))) is not None:
         return max(0, now_ms - ago_ms)
     if re.fullmatch(r"[0-9]{12,15}", text):
         return int(text)
@@ -33,5 +33,8 @@ def parse_time(text: str, now_ms: int, zone: tzinfo | None) -> int:
         return max(0, round(time.replace(tzinfo=time.tzinfo or zone).timestamp() * 1000))
     except (ValueError, OverflowError, OSError):
         raise ReadRefused(
-            Text("“{text}” is no time. Write it like 2026-03-01 14:30, or like 15m, 2h or 7d.", text=text)
+            Text(
+                "Invalid time '{text}'. Use a duration such as 15m, or a date such as 2026-03-01 14:30.",
+                text=text,
+            )
         ) from None

@@ -1,0 +1,146 @@
+"""The output formats of `tail`. Each converts the records of one step to bytes for standard output."""
+
+import sys
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+import click
+
+from ottla.cli.toolkit.output import time_text
+from ottla.overview.records.decoding import Content, Shown
+from ottla.overview.records.display import in_full, one_line, tokens, visible
+from ottla.overview.records.export import json_line
+from ottla.overview.records.fields import Fields
+from ottla.overview.records.registered import REGISTRY_PROBLEMS
+
+_LINE_MAX: Final = 100
+_VALUE_MAX: Final = 10_000
+_HEADERS_MAX: Final = 100
+_WITHOUT_REGISTRY: Final = (
+    "Pass the correct URL with --registry, or print undecoded data with --registry none."
+)
+_COLOURS: Final = {"name": "cyan", "string": "green", "number": "yellow", "word": "yellow"}
+_TSV_ESCAPES: Final = str.maketrans({"\\": r"\\", "\t": r"\t", "\n": r"\n", "\r": r"\r"})
+_NO_LINE_BREAKS: Final = str.maketrans("", "", "\r\n")
+
+
+def as_json(records: Sequence[Shown]) -> Iterator[bytes]:
+    """Yield each whole record as a line of JSON, which is UTF-8 in any locale."""
+    for record in records:
+        _check_decoded(record.key)
+        _check_decoded(record.value)
+        yield json_line(record.topic, record)
+
+
+def as_values(records: Sequence[Shown], paths: Sequence[str]) -> Iterator[bytes]:
+    """Yield each complete value, or its fields separated by tabs."""
+    for record in records:
+        value = record.value
+        _check_decoded(value)
+        if paths:
+            columns = map(Fields(record).column, paths)
+            data = "\t".join(text.translate(_TSV_ESCAPES) for text in columns).encode(errors="replace")
+        elif value is None:
+            data = b"null"
+        elif value.is_json:
+            data = value.text.translate(_NO_LINE_BREAKS).encode(errors="replace")
+        else:
+            data = value.data or b""
+        if sys.stdout.isatty():  # a record must not control the terminal
+            data = _encoded(visible(data.decode(errors="backslashreplace").replace("\r", "\n")))
+        yield data + b"\n"
+
+
+def as_blocks(records: Sequence[Shown], *, shows_topic: bool) -> Iterator[bytes]:
+    """Yield a title line for each record, followed by its headers and its value."""
+    for record in records:
+        yield _encoded(_block(record, shows_topic=shows_topic))
+
+
+class FieldTable:
+    """A table that is printed while it is read. A column widens when a longer value arrives."""
+
+    def __init__(self, paths: Sequence[str], *, shows_topic: bool) -> None:
+        self._paths = paths
+        self._shows_topic = shows_topic
+        self._titles = ["TIME", *["TOPIC"] * shows_topic, "PARTITION", "OFFSET", "KEY", *paths]
+        self._widths = list(map(len, self._titles))
+        self._has_started = False
+
+    def lines(self, records: Sequence[Shown]) -> Iterator[bytes]:
+        rows = list(map(self._cells, records))
+        for row in rows:
+            self._widths = list(map(max, self._widths, map(len, row)))
+        if rows and not self._has_started:
+            self._has_started = True
+            yield _encoded(click.style(self._line(self._titles), bold=True) + "\n")
+        for record, row in zip(records, rows, strict=True):
+            yield _encoded(f"{self._line(row)}{_dead_letter_mark(record)}\n")
+
+    def _line(self, cells: Sequence[str]) -> str:
+        return "  ".join(map(str.ljust, cells, self._widths)).rstrip()
+
+    def _cells(self, record: Shown) -> list[str]:
+        columns = map(Fields(record).column, self._paths)
+        return [
+            time_text(record.timestamp_ms, with_ms=True),
+            *[record.topic] * self._shows_topic,
+            str(record.partition),
+            str(record.offset),
+            one_line(record.key, _LINE_MAX) if record.key else "-",
+            *(one_line(Content("text", text), _LINE_MAX) or "-" for text in columns),
+        ]
+
+
+def _check_decoded(content: Content | None) -> None:
+    """Fail during a registry outage. Otherwise a program would mistake undecoded bytes for the data."""
+    if content and content.problem in REGISTRY_PROBLEMS:
+        raise click.ClickException(f"{content.problem} {_WITHOUT_REGISTRY}")
+
+
+def _encoded(text: str) -> bytes:
+    plain = text if sys.stdout.isatty() else click.unstyle(text)
+    return plain.encode(sys.stdout.encoding, "backslashreplace")
+
+
+def _dead_letter_mark(record: Shown) -> str:
+    return click.style("  (dead letter)", "red") if record.is_dead_letter else ""
+
+
+def _block(record: Shown, *, shows_topic: bool) -> str:
+    title = click.style(time_text(record.timestamp_ms, with_ms=True), dim=True)
+    if shows_topic:
+        title += f"  {click.style(record.topic, 'magenta')}"
+    title += click.style(f"  partition {record.partition}  offset {record.offset}", dim=True)
+    if record.key is not None:
+        title += f"  {click.style('key', dim=True)} {click.style(one_line(record.key, _LINE_MAX), bold=True)}"
+    title += _dead_letter_mark(record)
+    lines = [
+        click.style(
+            f"{one_line(Content('text', name), _LINE_MAX)}: "
+            f"{'null' if content is None else one_line(content, _LINE_MAX)}",
+            dim=True,
+        )
+        for name, content in record.headers[:_HEADERS_MAX]
+    ]
+    if len(record.headers) > _HEADERS_MAX:
+        lines.append(click.style(f"(Cut. --json prints all {len(record.headers)} headers.)", "red"))
+    lines += _value_lines(record.value)
+    return "".join([title, "\n", *(f"  {line}\n" for block in lines for line in block.split("\n"))])
+
+
+def _value_lines(value: Content | None) -> list[str]:
+    if value is None:
+        return [click.style("(no value: a tombstone)", dim=True)]
+    text = one_line(value, _LINE_MAX)
+    is_cut = False
+    if not value.is_json or text.endswith("…"):
+        text, is_cut = in_full(value, _VALUE_MAX)
+    if value.is_json:
+        text = "".join(click.style(part, _COLOURS[kind]) if kind else part for kind, part in tokens(text))
+    notes = [value.problem] if value.problem else []
+    cut = [f"Cut. --json prints all {len(value.data or b'')} bytes."] * is_cut
+    return [
+        text or click.style("(empty)", dim=True),
+        *(click.style(f"({note})", "red") for note in [*notes, *cut]),
+    ]

@@ -1,0 +1,106 @@
+"""The columns, summaries and search links that pages derive from a masked message."""
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from itertools import islice
+from typing import Final, NamedTuple
+
+from ottla.overview.records.cursor import ReadRefused
+from ottla.overview.records.decoding import Content, Shown
+from ottla.overview.records.display import one_line
+from ottla.overview.records.fields import Fields, parse_path
+from ottla.overview.records.json_values import value_text
+from ottla.overview.records.keys import key_text
+from ottla.overview.records.mask_rules import MASK
+from ottla.schemas.hl7.message import Message
+from ottla.schemas.hl7.names import NO_NAMES, SEGMENT_NAMES
+
+_HL7_SUMMARY: Final = ("MSH-9", "MSH-10", "PID-3.1")
+"""The message type, the control id and the patient id."""
+_TEXT_MAX: Final = 240
+_VALUES_MAX: Final = 20
+_FIELDS_MAX: Final = 300
+_HOUR_MS: Final = 3_600_000
+
+
+class FieldValue(NamedTuple):
+    """One value to display."""
+
+    text: str
+    condition: str
+    """The `PATH=VALUE` that finds the value, or "" if it can't be searched for."""
+
+
+class Field(NamedTuple):
+    """A field path, with the first of its values in one message."""
+
+    path: str
+    values: list[FieldValue]
+    name: str = ""
+    """The field's name in the HL7 standard."""
+
+
+class Row(NamedTuple):
+    """A message in a list."""
+
+    record: Shown
+    fields: list[Field]
+    """The chosen columns. Without any, an HL7 message's summary."""
+
+
+def rows_of(records: Iterable[Shown], columns: Sequence[str]) -> list[Row]:
+    rows = []
+    for record in records:
+        fields = Fields(record)
+        paths = columns or [path for path in _HL7_SUMMARY if fields.at(path)]
+        rows.append(Row(record, [_field(fields, path) for path in paths]))
+    return rows
+
+
+def all_fields(record: Shown) -> list[Field]:
+    """Return the first fields of a message that have a value and a valid path."""
+    fields = Fields(record)
+    if fields.hl7:
+        names = dict(islice(_hl7_paths(fields.hl7), _FIELDS_MAX))
+    else:
+        names = {path: "" for path, _ in islice(fields.scalars(), _FIELDS_MAX)}
+    found = []
+    for path, name in names.items():
+        with suppress(ReadRefused):
+            found.append(_field(fields, parse_path(path))._replace(name=name))
+    return [field for field in found if field.values]
+
+
+def key_term(record: Shown) -> str:
+    """Return the text that finds a message's key, or "" if it can't be searched for."""
+    text = key_text(record.key)
+    return text if _fits_link(text) else ""
+
+
+def search_start(record: Shown) -> str:
+    """Return where a linked search starts. The last hour would miss an older message and its causes."""
+    return f"{max(0, record.timestamp_ms - _HOUR_MS):013d}"
+
+
+def _hl7_paths(message: Message) -> Iterable[tuple[str, str]]:
+    for segment in message.segments:
+        name = segment.fields[0]
+        names = SEGMENT_NAMES.get(name, NO_NAMES).by_number
+        for number in range(3 if name == "MSH" else 1, len(segment.fields)):
+            if segment.fields[number]:
+                yield f"{name}-{number}", names[number].key.replace("_", " ") if number in names else ""
+
+
+def _field(fields: Fields, path: str) -> Field:
+    found = fields.at(path)
+    values = [
+        FieldValue(one_line(Content("text", text), _TEXT_MAX), f"{path}={text}" if _fits_link(text) else "")
+        for text in map(value_text, found[:_VALUES_MAX])
+    ]
+    if len(found) > _VALUES_MAX:
+        values.append(FieldValue("…", ""))
+    return Field(path, values)
+
+
+def _fits_link(text: str) -> bool:
+    return 0 < len(text) <= _TEXT_MAX and text.isprintable() and MASK not in text

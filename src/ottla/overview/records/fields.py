@@ -1,0 +1,146 @@
+"""Finds the values at a field path, for filters and columns. Paths use the syntax in `shown_fields.py`.
+
+The input is a record that is already masked, so no result can depend on a hidden field.
+"""
+
+from collections.abc import Iterator
+from functools import cached_property
+from typing import Any, Final
+
+from ottla.overview.records.cursor import ReadRefused
+from ottla.overview.records.decoding import Shown
+from ottla.overview.records.json_values import NOT_JSON, parse_json, value_text
+from ottla.overview.records.keys import key_text
+from ottla.overview.records.mask_rules import HEADER, HL7_RULE, PARTS_MAX
+from ottla.overview.records.shown_fields import canonical_rule, covers
+from ottla.overview.text import Text
+from ottla.schemas.hl7.errors import Hl7Error
+from ottla.schemas.hl7.json_form import from_json, is_json_form
+from ottla.schemas.hl7.message import Message, Segment, part_of
+
+_UNREADABLE: Final = Text("The value is malformed or too large to split into fields.")
+_PATH_MAX: Final = 200
+"""Listed paths are cut here. Otherwise one long name would be copied for every field below it."""
+
+
+def parse_path(text: str) -> str:
+    """Return a field path in its canonical form. Raises ReadRefused."""
+    try:
+        return canonical_rule(text.strip())
+    except ValueError:
+        raise ReadRefused(
+            Text(
+                "Invalid field path '{path}'. Use a path without indexes, such as patient.id or PID-3.1.",
+                path=text,
+            )
+        ) from None
+
+
+def parse_paths(text: str) -> tuple[str, ...]:
+    """Parse a comma-separated list of field paths. Raises ReadRefused."""
+    return tuple(map(parse_path, text.split(",")))
+
+
+class Fields:
+    """The fields of one record. Its value is parsed at most once."""
+
+    def __init__(self, record: Shown) -> None:
+        self._record = record
+        self.problem: Text | None = None
+        """Why the value could not be parsed, after an attempt has failed."""
+
+    def at(self, path: str) -> list[Any]:
+        """Return the values at a valid path: one for each array element, HL7 segment and repetition."""
+        if path == "key":
+            return [text] if (text := key_text(self._record.key)) else []
+        if path.startswith(HEADER):
+            headers = (value for name, value in self._record.headers if covers(path, HEADER + name))
+            return list(filter(None, map(key_text, headers)))
+        if (place := HL7_RULE.fullmatch(path)) and (message := self.hl7):
+            return [
+                text
+                for segment in message.all(place[1])
+                for text in _hl7_values(message, segment, int(place[2] or 0), int(place[3] or 0))
+                if text
+            ]
+        values = [] if self._tree is NOT_JSON else _flattened([self._tree])
+        for name in path.removeprefix(".").split("."):
+            if name == "*":
+                return [leaf for _, leaf in _leaves(values)]
+            values = _flattened(
+                [value[name] for value in values if isinstance(value, dict) and name in value]
+            )
+        return values
+
+    def column(self, path: str) -> str:
+        """Return the values at a path as one string."""
+        return ", ".join(map(value_text, self.at(path)))
+
+    def scalars(self) -> Iterator[tuple[str, Any]]:
+        """Yield the path and the value of each scalar in a JSON value."""
+        if isinstance(self._tree, dict | list):
+            yield from _leaves(self._tree)
+
+    @cached_property
+    def hl7(self) -> Message | None:
+        """The HL7 message, if the value is one, either as text or as JSON."""
+        value = self._record.value
+        try:
+            if value is None or value.format != "HL7":
+                return from_json(self._tree) if is_json_form(self._tree) else None
+            if sum(map(value.text.count, "|~\r\n")) <= PARTS_MAX:
+                return Message.from_text(value.text)
+        except Hl7Error:
+            pass
+        self.problem = _UNREADABLE
+        return None
+
+    @cached_property
+    def _tree(self) -> Any:
+        value = self._record.value
+        if value is None or value.format in ("binary", "masked"):
+            return NOT_JSON
+        tree = parse_json(value.text) if value.is_json else value.text
+        if tree is NOT_JSON:
+            self.problem = _UNREADABLE
+        return tree
+
+
+def _hl7_values(message: Message, segment: Segment, field: int, component: int) -> list[str]:
+    """Return a field's repetitions, or one component of each. The number 0 selects the enclosing part."""
+    delimiters = message.delimiters
+    is_header = segment is message.header  # its first two fields are the delimiters themselves
+    if not field:
+        return [delimiters.field.join(["MSH", *segment.fields[2:]] if is_header else segment.fields)]
+    if is_header and field <= 2:
+        return [segment.field(field)]
+    texts = segment.field(field).split(delimiters.repetition)
+    if component:
+        texts = [part_of(text, delimiters.component, component) for text in texts]
+    return [delimiters.unescape(text, message.encoding) for text in texts]
+
+
+def _flattened(values: list[Any]) -> list[Any]:
+    """Replace arrays with their elements, at any depth."""
+    flat = []
+    stack = values[::-1]
+    while stack:
+        value = stack.pop()
+        if isinstance(value, list):
+            stack += reversed(value)
+        else:
+            flat.append(value)
+    return flat
+
+
+def _leaves(tree: Any) -> Iterator[tuple[str, Any]]:
+    """Yield each scalar with its path. It uses no recursion, because values can be nested deeply."""
+    stack = [("", tree)]
+    while stack:
+        path, value = stack.pop()
+        if isinstance(value, dict):
+            stack += [(f"{path}.{name}"[:_PATH_MAX], child) for name, child in reversed(value.items())]
+        elif isinstance(value, list):
+            stack += [(path, child) for child in reversed(value)]
+        else:
+            yield path if path == ".key" else path.removeprefix("."), value

@@ -1,0 +1,32 @@
+"""Limits the time and the memory of one read step, however many topics it reads."""
+
+import asyncio
+from typing import Final
+
+_STEP_S: Final = 0.3
+_HELD_BYTES_MAX: Final = 2**24
+
+
+class StepBudget:
+    """What a step has used so far."""
+
+    def __init__(self, held_bytes: int) -> None:
+        self.held_bytes = held_bytes
+        """The estimated memory of all matching records."""
+        self.has_advanced = False
+        self._clock = asyncio.get_running_loop().time
+        self._deadline_s = self._clock() + _STEP_S
+
+    @property
+    def is_full(self) -> bool:
+        return self.held_bytes > _HELD_BYTES_MAX
+
+    @property
+    def is_late(self) -> bool:
+        """Whether to stop fetching. A step without progress continues, or a slow read would never finish."""
+        return self.has_advanced and self._clock() > self._deadline_s
+
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether to stop at once, even though that discards fetched data."""
+        return self.is_full or self._clock() > self._deadline_s + _STEP_S

@@ -1,0 +1,171 @@
+"""Searches several topics at once, and returns their records in timestamp order."""
+
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from typing import Final
+
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.runtime.ports import wall_ms
+from ottla.overview.findings import NotFound
+from ottla.overview.records.chunks import RecordFilter
+from ottla.overview.records.cursor import Cursor, ReadRefused
+from ottla.overview.records.decoding import Decoder, Shown
+from ottla.overview.records.leaders import Leaders
+from ottla.overview.records.masking import DisplayMasks
+from ottla.overview.records.merge import merge_step
+from ottla.overview.records.opening import Selection, extend, open_cursor
+from ottla.overview.records.registered import Schemas
+from ottla.overview.records.search import Matcher, Search
+from ottla.overview.records.threads import in_thread
+from ottla.overview.records.topic_scan import TopicScan
+from ottla.overview.text import Text
+from ottla.protocol.errors import AuthorizationFailed
+
+_BUFFERED_RECORDS_MAX: Final = 20_000
+"""All partitions share this many fetched matches, so that one step's memory can hold some from each."""
+_NO_MASKS: Final = DisplayMasks({})
+
+
+class Timeline:
+    """A search in progress. Its methods raise KafkaError if the cluster is unavailable.
+
+    A topic that is missing or denied produces a notice, and the search continues in the other topics.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        search: Search,
+        schemas: Schemas,
+        masks: DisplayMasks = _NO_MASKS,
+        *,
+        is_single_topic: bool = False,
+    ) -> None:
+        """With `is_single_topic`, that topic's NotFound, AuthorizationFailed or ReadRefused is raised."""
+        self._cluster = cluster
+        self._search = search
+        self._schemas = schemas
+        self._masks = masks
+        self._is_single_topic = is_single_topic
+        self._scans: dict[str, TopicScan] = {}
+        self._matchers: dict[str, Matcher] = {}
+        self._notices: dict[Text, set[str]] = {}
+        """The topics that each notice applies to."""
+        self.cursors: dict[str, Cursor] = {}
+        self.found_paths: set[str] = set()
+        """The search's field paths that occur in at least one scanned record."""
+        self.fetched_topics: set[str] = set()
+        self.denied_topics: set[str] = set()
+
+    @property
+    def remaining(self) -> int:
+        """The number of offsets left to scan."""
+        return sum(cursor.remaining for cursor in self.cursors.values())
+
+    async def open(self, topics: Iterable[str], selection: Selection) -> None:
+        """Select the records that exist now."""
+        for topic, leaders in (await self._find_leaders(topics)).items():
+            with self._guard(topic):
+                self.cursors[topic], notices = await open_cursor(leaders, selection)
+                self._add_notices(topic, notices)
+
+    def seek(self, cursors: dict[str, Cursor]) -> None:
+        """Continue from other cursors."""
+        self.cursors = cursors
+        self._scans.clear()
+
+    async def extend(self, topics: Iterable[str], selection: Selection) -> None:
+        """Add the records that have arrived since the last call. A new topic is read from its beginning."""
+        self._scans.clear()
+        allowed = (topic for topic in topics if topic not in self.denied_topics)  # brokers log every denial
+        for topic, leaders in (await self._find_leaders(allowed)).items():
+            if topic not in self.cursors:
+                self.cursors[topic] = Cursor(
+                    topic_id=leaders.topic.id,
+                    is_backwards=False,
+                    is_committed_only=selection.is_committed_only,
+                    ranges={},
+                    opened_ms=wall_ms(),
+                )
+            with self._guard(topic):
+                self._add_notices(topic, await extend(leaders, self.cursors[topic], selection))
+
+    async def step(self, limit: int) -> list[Shown]:
+        """Scan for a fraction of a second, and return up to `limit` matching records."""
+        await self._prepare_scans(limit)
+        scans = dict(self._scans)
+        found = await merge_step(self._scans, limit, self._guard)
+        for topic, scan in scans.items():
+            self._add_notices(topic, [*scan.take_notices(), *self._matchers[topic].notices])
+            if scan.has_fetched:
+                self.fetched_topics.add(topic)
+            if self._masks:
+                scan.cursor.hide_record_sizes()
+        return await in_thread(
+            lambda: [self._matchers[record.topic].decoder.show(record) for record in found]
+        )
+
+    def take_notices(self) -> list[Text]:
+        """Return the reasons why records may have been missed since the last call."""
+        notices = self._notices
+        self._notices = {}
+        if self._is_single_topic:
+            return list(notices)
+        return [
+            Text("{topics}: {notice}", topics=", ".join(sorted(topics)), notice=notice)
+            for notice, topics in notices.items()
+        ]
+
+    async def _prepare_scans(self, limit: int) -> None:
+        """Look up the leaders again, because the caller may have been blocked for hours, as by a pager."""
+        unfinished = [topic for topic, cursor in self.cursors.items() if cursor.remaining]
+        partitions = sum(
+            unread.size > 0 for cursor in self.cursors.values() for unread in cursor.ranges.values()
+        )
+        for topic, leaders in (await self._find_leaders(unfinished)).items():
+            cursor = self.cursors[topic]
+            if topic not in self._scans:
+                decoder = Decoder(self._schemas, self._masks.of(topic), self._masks)
+                matcher = self._matchers[topic] = Matcher(self._search, decoder, self.found_paths)
+                share = min(limit, 1 + _BUFFERED_RECORDS_MAX // partitions)
+                record_filter = RecordFilter(matcher.matching, share, cursor.is_committed_only)
+                self._scans[topic] = TopicScan(leaders, cursor, record_filter)
+            self._scans[topic].leaders = leaders
+            with self._guard(topic):
+                self._scans[topic].check_same_topic()
+
+    async def _find_leaders(self, topics: Iterable[str]) -> dict[str, Leaders]:
+        names = list(topics)
+        await self._cluster.refresh(names)
+        silent_brokers = set[int]()  # shared, so that a frozen broker costs one timeout, not one per topic
+        found = {}
+        for topic in names:
+            with self._guard(topic):
+                found[topic] = Leaders.from_view(self._cluster, topic, silent_brokers)
+        return found
+
+    @contextmanager
+    def _guard(self, topic: str) -> Iterator[None]:
+        """Turn an error that affects only one topic into a notice, and stop reading that topic."""
+        try:
+            yield
+        except (AuthorizationFailed, NotFound, ReadRefused) as error:
+            if self._is_single_topic:
+                raise
+            if isinstance(error, AuthorizationFailed):
+                self.denied_topics.add(topic)
+            self._add_notices(topic, [_reason(error)])
+            self._scans.pop(topic, None)
+            self.cursors.pop(topic, None)
+
+    def _add_notices(self, topic: str, notices: Iterable[Text]) -> None:
+        for notice in notices:
+            self._notices.setdefault(notice, set()).add(topic)
+
+
+def _reason(error: AuthorizationFailed | NotFound | ReadRefused) -> Text:
+    if isinstance(error, AuthorizationFailed):
+        return Text("Not searched, because you don't have the Read permission.")
+    if isinstance(error, NotFound):
+        return Text("Not searched, because there is no such topic.")
+    return error.text
