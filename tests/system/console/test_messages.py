@@ -153,7 +153,7 @@ def test_masked_hl7_shows_its_listed_fields_by_name_also_in_spanish(
 ) -> None:
     page.goto(f"{masked}/topics/{topic}/messages/1/0")
     expect(page.get_by_role("row", name="PID-5")).to_have_count(0)
-    expect(page.get_by_role("row", name="PV1-3")).to_have_text("PV1-3locationICU^2^7")
+    expect(page.get_by_role("row", name="PV1-3")).to_have_text("PV1-3 locationICU^2^7")
     check_page(page, "message-hl7")
     page.get_by_role("link", name="Messages").click()
     page.get_by_title("Español").click()
@@ -169,7 +169,7 @@ def test_a_topic_with_a_list_of_fields_shows_only_these(page: Page, kafka: Kafka
         expect(page.get_by_role("main")).not_to_contain_text("Jane")
         check_page(page, "messages-listed-fields")
         page.goto(f"{visitor.url}/topics/{topic}/messages/1/0")
-        expect(page.get_by_role("row", name="PV1-3")).to_have_text("PV1-3locationICU^2^7")
+        expect(page.get_by_role("row", name="PV1-3")).to_have_text("PV1-3 locationICU^2^7")
         check_page(page, "message-listed-fields")
 
 
