@@ -1,3 +1,3 @@
 #!/bin/sh
 # kafka-acls.sh: Apache Kafka's tool of this name, by Ottla.
-exec "$(dirname "$0")/ottla" acls "$@"
+exec "$(dirname "$0")/ottla" acls-tool "$@"

@@ -9,7 +9,7 @@ from ottla.cli.main import run
 SERVER = "--bootstrap-server localhost:1"
 RECORDS = "--topic t --num-records 1 --record-size 1"
 TOOLS = [
-    f"acls {SERVER} --list --command-config FILE",
+    f"acls-tool {SERVER} --list --command-config FILE",
     f"broker-api-versions {SERVER} --command-config FILE",
     f"status {SERVER} --command-config FILE",
     f"cluster-tool cluster-id {SERVER} --command-config FILE",

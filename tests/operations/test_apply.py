@@ -235,6 +235,7 @@ def test_a_missing_permission_is_found_before_the_first_change(
     with_certificates["node"].apply(f"topics: {{old: }}\nacls: {{CN=ana: {rules}}}")
     refusal = with_certificates["ana"].apply(f"topics: {{new: }}\n{section}", "--prune", code=1)
     assert f"needs the permission {permission}" in refusal
+    assert "ottla acls allow User:" in refusal
     assert "Nothing is changed" in refusal
 
 

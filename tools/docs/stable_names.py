@@ -76,6 +76,7 @@ Each row includes the options of subcommands.
 {options}
 """
 JSON_OF_COMMANDS: Final = {
+    "acls": "cli/commands/acls/subcommands.py cli/toolkit/acl_display.py cli/toolkit/confirmation.py",
     "apply": "cli/toolkit/changes.py",
     "backup": "cli/commands/backup.py",
     "connect": "cli/commands/connect/confirm_offsets.py cli/commands/connect/snapshot.py "
@@ -92,6 +93,7 @@ JSON_OF_COMMANDS: Final = {
     "tail": "overview/records/export.py",
     "topics": "cli/commands/topics/*.py",
     "transactions": "cli/commands/transactions.py",
+    "users": "cli/commands/users.py cli/toolkit/acl_display.py cli/toolkit/confirmation.py",
 }
 """The files whose functions build the JSON of commands, as dictionary literals."""
 _JSON_OF_SERVICES: Final = {

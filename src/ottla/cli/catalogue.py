@@ -11,7 +11,7 @@ COMMANDS_BY_TASK: Final = {
     "Work with data": ("topics", "produce", "tail", "schemas", "connect", "dead-letters"),
     "Inspect and diagnose": ("status", "groups", "transactions"),
     "Operate": ("may-stop", "rebalance", "decommission", "backup", "restore", "standby"),
-    "Set up": ("apply", "export", "certificates", "completion", "help"),
+    "Set up": ("users", "acls", "apply", "export", "certificates", "completion", "help"),
 }
 """Ottla's own commands, grouped by task.
 
@@ -33,6 +33,7 @@ OWN_MODULES: Final = {
     for name in names
 }
 _TOOL_ACTIONS: Final = {
+    "acls": {"--add", "--list", "--remove"},
     "cluster": {"api-versions", "cluster-id", "list-endpoints", "unregister", "unregister-controller"},
     "groups": {"--list"},
     "topics": {"--alter", "--create", "--delete", "--describe", "--list"},

@@ -162,13 +162,25 @@ READERS = [
 ]
 
 _TOKENS = "delegation-tokens $S --command-config data/client.properties"
-_ACLS = "acls $S --command-config data/client.properties"
+_ADMIN = "$S --command-config data/client.properties"
+_ACLS = "acls-tool $S --command-config data/client.properties"
 SECURITY = [
     Step("start --secure --port $PORT --override delegation.token.secret.key=key &", _STARTED),
     Step(f"{_ACLS} --add --allow-principal User:ana --operation Read --topic notes", "Adding ACLs"),
     Step(f"{_ACLS} --list", "User:ana", waits=True),
     Step(f"{_ACLS} --remove --topic notes --force", _NOTHING),
     Step(f"{_ACLS} --list", _NOTHING, waits=True),
+    Step(f"users create ana {_ADMIN}", "Created user ana", stdin="first"),
+    Step(f"users create bob {_ADMIN} --json", "bob", stdin="first"),
+    Step(f"users list {_ADMIN} [--json]", "ana.*bob", waits=True),
+    Step(f"users set-password ana {_ADMIN} [--json]", "SCRAM-SHA-512", stdin="second"),
+    Step(f"acls allow ana read --topic notes {_ADMIN} [--json]", "User:ana"),
+    Step(f"acls deny bob read --topic notes {_ADMIN} --yes [--json]", "User:bob"),
+    Step(f"acls list {_ADMIN} [--json]", "allow.*deny", waits=True),
+    Step(f"users delete ana {_ADMIN} --yes", "These ACLs remain"),
+    Step(f"users delete bob {_ADMIN} --yes --json", "notes"),
+    Step(f"acls delete ana {_ADMIN} --yes", "Deleted"),
+    Step(f"acls delete bob {_ADMIN} --yes --json", "notes"),
     Step(f"{_TOKENS} --create --max-life-time-period -1", r" (?P<HMAC>\S{86}==) "),
     Step(f"{_TOKENS} --describe", "tokens : 1", waits=True),
     Step(f"{_TOKENS} --renew --hmac $HMAC --renew-time-period 600000", "Completed renew"),

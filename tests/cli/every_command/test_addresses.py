@@ -87,7 +87,7 @@ def words_of(command: str) -> list[str]:
     lines = [step.line for group in vars(steps).values() if isinstance(group, list) for step in group]
     lines = OWN_LINES + [line for line in lines if "$" in line]
     line = next(line for line in lines if line.startswith(f"{command} "))
-    return re.sub(r"--\w+ \$URL|\S*\$\w+|\[--json]", "", line).split()
+    return re.sub(r"--command-config \S+|--\w+ \$URL|\S*\$\w+|\[--json]", "", line).split()
 
 
 def slow(*values: str) -> list[object]:

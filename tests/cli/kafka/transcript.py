@@ -43,7 +43,7 @@ TOOLS = {
     "kafka-consumer-groups": Tool(f"{_TOOLS}consumer.group.ConsumerGroupCommand", "consumer-groups"),
     "kafka-share-groups": Tool(f"{_TOOLS}consumer.group.ShareGroupCommand", "share-groups"),
     "kafka-console-share-consumer": Tool(f"{_TOOLS}consumer.ConsoleShareConsumer", "console-share-consumer"),
-    "kafka-acls": Tool(f"{_TOOLS}AclCommand", "acls"),
+    "kafka-acls": Tool(f"{_TOOLS}AclCommand", "acls-tool"),
     "kafka-configs": Tool(f"{_TOOLS}ConfigCommand", "configs"),
     "kafka-dump-log": Tool(f"{_TOOLS}DumpLogSegments", "dump-log"),
     "kafka-get-offsets": Tool(f"{_TOOLS}GetOffsetShell", "get-offsets"),

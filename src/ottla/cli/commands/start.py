@@ -338,10 +338,8 @@ def _print_secure_welcome(node: "Node", services: str) -> None:
     directory = node.config.log_dirs[0]
     server = ["--bootstrap-server", f"{client.host}:{client.port}"]
     server += ["--command-config", f"{directory}/{CLIENT_FILE}"]
-    new_user = ["--alter", "--add-config", "SCRAM-SHA-512=[password=secret]"]
-    new_user += ["--entity-type", "users", "--entity-name", "alice"]
     write_or_drop(
         f"  login    with the configuration {directory}/{CLIENT_FILE}\n\n"
         f"List topics:  {ottla_command('topics', *server, '--list')}\n"
-        f"Add a user:   {ottla_command('configs', *server, *new_user)}\n"
+        f"Add a user:   {ottla_command('users', 'create', 'alice', *server)}\n"
     )

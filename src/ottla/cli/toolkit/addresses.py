@@ -20,6 +20,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.config.providers import resolve_variables
 from ottla.host.health_socket import is_in_container
+from ottla.ottla_command import ottla_command
 
 NONE: Final = "none"
 """The address that turns a service off."""
@@ -131,6 +132,11 @@ class TargetCluster:
     def announce(self, service: Service = BROKERS) -> None:
         """Print the address at which the command makes its change."""
         click.echo(f"{service.title}: {self.address(service)}", err=True)
+
+    def command(self, *words: str) -> str:
+        """Return an `ottla` command for the same cluster and credentials."""
+        config = () if self.command_config is None else ("--command-config", self.command_config)
+        return ottla_command(*words, BROKERS.flag, self.bootstrap, *config)
 
     def properties(self) -> dict[str, str]:
         """Return the client properties, without the addresses."""

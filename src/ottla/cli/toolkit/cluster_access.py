@@ -47,7 +47,7 @@ def cluster_options(
     """Add `[HOST:PORT]` and the options for a `TargetCluster`, and report the failures of that cluster.
 
     `name` declares one argument, such as `TOPIC` or the optional `[TOPIC]`, before or after the address.
-    The command receives the target first, and then that argument if it is given.
+    More optional arguments may follow it. The command receives the target, and then the given arguments.
     With `is_change`, the cluster's address is printed first.
     """
     is_required = name[:1].isalpha()
@@ -63,7 +63,7 @@ def cluster_options(
             names = [word for word in words if word != target.bootstrap]
             if is_required and not names:
                 raise click.UsageError(f"Missing argument {name}.")
-            if len(names) > (1 if name else 0):
+            if len(names) > len(name.split()):
                 raise click.UsageError(f"Unexpected argument {names[-1]!r}.")
             if is_change:
                 target.announce()

@@ -26,14 +26,24 @@ class Confirmation(NamedTuple):
     as_json: bool
 
     async def carry_out(
-        self, make: Callable[[], Awaitable[object]], *, effect: Screen, fields: dict[str, object], done: str
+        self,
+        make: Callable[[], Awaitable[object]],
+        *,
+        effect: Screen,
+        fields: dict[str, object],
+        done: str,
+        is_risky: bool = True,
     ) -> None:
-        """Call `make` if the user agrees. JSON has the `fields` instead of the `effect` and of `done`."""
-        check_json_needs_no_prompt(as_json=self.as_json, yes=self.yes, dry_run=self.dry_run)
+        """Call `make` if the user agrees. JSON has the `fields` instead of the `effect` and of `done`.
+
+        A change that is not risky is made without asking.
+        """
+        is_agreed = self.yes or not is_risky
+        check_json_needs_no_prompt(as_json=self.as_json, yes=is_agreed, dry_run=self.dry_run)
         if not self.as_json:
             print(render(effect), flush=True)
         if not self.dry_run:
-            if not self.yes:
+            if not is_agreed:
                 confirm(f"Make this change at {self.target.bootstrap}?")
             await make()
         if self.as_json:

@@ -1,4 +1,4 @@
-"""Shell completion of the names of topics, partitions and groups."""
+"""Shell completion of the names of topics, groups and users."""
 
 from collections.abc import Awaitable, Callable
 
@@ -7,6 +7,7 @@ import click
 from ottla.cli.toolkit.cluster_access import Completer, reporting_failures, run_connected, target_of
 from ottla.client.administering.groups import all_groups
 from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.scram import describe_credentials
 
 _TIMEOUT_S = 1
 
@@ -32,3 +33,9 @@ async def complete_topics(cluster: Cluster) -> list[str]:
 @_completer
 async def complete_groups(cluster: Cluster) -> list[str]:
     return [group.id for group in await all_groups(cluster)]
+
+
+@_completer
+async def complete_users(cluster: Cluster) -> list[str]:
+    credentials = await cluster.call(describe_credentials())
+    return list(credentials)

@@ -2,7 +2,8 @@
 
 import signal
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from functools import reduce
 from typing import Any
 
@@ -41,9 +42,16 @@ def confirm(question: str) -> None:
     """Ask before a change, and abort the command unless the user agrees."""
     if not sys.stdin.isatty():
         raise click.ClickException("Nothing is changed. Without a terminal, add --yes.")
-    handler = signal.signal(signal.SIGINT, signal.default_int_handler)  # asyncio's would not end the prompt
-    try:
+    with interruptible_prompt():
         click.confirm(question, abort=True)
+
+
+@contextmanager
+def interruptible_prompt() -> Iterator[None]:
+    """Let Ctrl-C end a prompt, which asyncio's signal handler would not do."""
+    handler = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        yield
     finally:
         signal.signal(signal.SIGINT, handler)
 

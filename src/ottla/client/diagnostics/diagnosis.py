@@ -14,7 +14,7 @@ from ottla.client.core.cluster_view import ClusterView
 from ottla.client.core.settings import ClientSettings
 from ottla.client.diagnostics.protocol_check import LISTENERS, find_problem
 from ottla.net.resolver import resolve
-from ottla.ottla_command import with_runnable_commands
+from ottla.ottla_command import portable_command, with_runnable_commands
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.primitives import UnsupportedVersion
@@ -92,7 +92,7 @@ async def check_topic(cluster: Cluster, topic: str) -> StepResult:
     missing = [operation for operation in (Operation.READ, Operation.WRITE) if operation not in permitted]
     if not missing:
         return StepResult(True, f"this client may read and write topic {topic}")
-    advice = _permission_advice(cluster, missing, f"--topic {topic}")
+    advice = permission_advice(cluster, missing, "--topic", topic)
     if len(missing) == 1:
         may, may_not = ("write", "read") if missing == [Operation.READ] else ("read", "write")
         return StepResult(True, f"this client may {may} topic {topic}, but not {may_not} it", advice)
@@ -105,19 +105,20 @@ async def check_group(cluster: Cluster, group: str) -> StepResult:
         await cluster.call(check_group_permission(group))
     except _FAILURES as error:
         if isinstance(error, ApiError) and error.code is ErrorCode.GROUP_AUTHORIZATION_FAILED:
-            advice = _permission_advice(cluster, [Operation.READ], f"--group {group}")
+            advice = permission_advice(cluster, [Operation.READ], "--group", group)
             return StepResult(False, f"this client may not consume with group {group}", advice)
         return StepResult(False, f"group {group} can't be used: {error}")
     return StepResult(True, f"this client may consume with group {group}")
 
 
-def _permission_advice(cluster: Cluster, missing: Sequence[Operation], resource: str) -> str:
+def permission_advice(cluster: Cluster, missing: Sequence[Operation], *resource: str) -> str:
     """Return the command that grants the client the missing permissions."""
-    operations = " ".join(f"--operation {operation.name.title()}" for operation in missing)
-    return (
-        f"A super user can allow it: ottla acls --bootstrap-server {cluster.address} --command-config FILE "
-        f"--add --allow-principal User:{user_of(cluster.settings) or 'NAME'} {operations} {resource}"
-    )
+    principal = f"User:{user_of(cluster.settings) or 'NAME'}"
+    operations = ",".join(operation.name.lower() for operation in missing)
+    literal = ["--literal"] if resource[-1].endswith("*") else []
+    connection = ["--bootstrap-server", cluster.address, "--command-config", "FILE"]
+    command = portable_command("acls", "allow", principal, operations, *resource, *literal, *connection)
+    return f"A super user can allow it: {command}"
 
 
 async def explain(settings: ClientSettings) -> str:

@@ -11,6 +11,7 @@ from typing import Any, Final
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.connecting.security import user_of
 from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
+from ottla.client.core.settings import ClientSettings
 from ottla.operations.apply.change import ApplyRefused, PlannedChange, naming, refusal_without_alter
 from ottla.operations.apply.declarations import AclRule
 from ottla.protocol.acls import (
@@ -62,19 +63,16 @@ async def plan_acls(cluster: Cluster, rules: Mapping[str, Sequence[AclRule]]) ->
     wanted: set[Acl] = set()
     for name, own_rules in rules.items():
         with naming(f"ACLs of {name}", ValueError):
-            own = {acl for rule in own_rules for acl in _acls(_principal(name), rule)}
+            own = {acl for rule in own_rules for acl in acls_of(principal_of(name), rule)}
             for acl in own - existing:
-                _check(acl)
+                check_acl(acl)
             wanted |= own
     forbidden = await refusal_without_alter(cluster)
     if added := sorted(wanted - existing):
         create = partial(cluster.call, create_acls(added))
         yield PlannedChange("create", "ACLs", create, details=_lines("+", added), refusal=forbidden)
     user = f"User:{user_of(cluster.settings)}"
-    # Brokers can map a certificate or a token to any name, and no API reveals the result.
-    administrators = {acl.principal for acl in existing if _allows_changing_acls(acl)}
-    is_known = user == f"User:{cluster.settings.sasl_username}" or user in administrators
-    doubtful = set() if is_known else administrators - set(map(_principal, rules))
+    doubtful = possible_own_principals(cluster.settings, existing) - set(map(principal_of, rules))
     by_principal = attrgetter("principal")
     for principal, group in groupby(sorted(existing - wanted, key=by_principal), by_principal):
         if principal != user:
@@ -88,7 +86,19 @@ async def plan_acls(cluster: Cluster, rules: Mapping[str, Sequence[AclRule]]) ->
             )
 
 
-def _principal(name: str) -> str:
+def possible_own_principals(settings: ClientSettings, existing: Iterable[Acl]) -> set[str]:
+    """Return the administrators that this client could be, or an empty set if its principal is known.
+
+    Brokers can map a certificate or a token to any name, and no API reveals the result.
+    """
+    user = user_of(settings)
+    administrators = {acl.principal for acl in existing if _allows_changing_acls(acl)}
+    is_known = user is not None and (user == settings.sasl_username or f"User:{user}" in administrators)
+    return set() if is_known else administrators
+
+
+def principal_of(name: str) -> str:
+    """Add `User:` to a name that has no principal type."""
     return name if ":" in name else f"User:{name}"
 
 
@@ -100,31 +110,38 @@ def _allows_changing_acls(acl: Acl) -> bool:
     )
 
 
-def _acls(principal: str, rule: AclRule) -> Iterator[Acl]:
-    resources = [(kind, name) for kind in ResourceType for name in _names(getattr(rule, kind.name.lower()))]
+def acls_of(principal: str, rule: AclRule) -> Iterator[Acl]:
+    """Yield one ACL for each operation on each resource. Raises ApplyRefused if the rule is invalid."""
+    resources = patterns_of(rule)
     operations = [
         (kind, name) for kind in PermissionType for name in _names(getattr(rule, kind.name.lower()))
     ]
     if not (resources and operations):
         raise ApplyRefused("A rule needs operations and resources, such as {allow: read, topic: vitals}.")
-    for (kind, name), (permission, operation) in product(resources, operations):
-        if (code := _OPERATIONS.get(operation.upper().replace("_", ""))) is None:
-            raise ApplyRefused(
-                f"{operation} is none of the operations {_operation_names(_OPERATIONS.values())}."
-            )
-        is_prefix = _is_prefix(name) and not rule.literal
-        yield Acl(
-            resource_type=kind,
-            resource_name=name[:-1] if is_prefix else name,
-            pattern_type=PatternType.PREFIXED if is_prefix else PatternType.LITERAL,
-            principal=principal,
-            host=rule.host,
-            operation=code,
-            permission_type=permission,
-        )
+    for pattern, (permission, operation) in product(resources, operations):
+        yield Acl(*pattern, principal, rule.host, operation_code(operation), permission)
 
 
-def _check(acl: Acl) -> None:
+def patterns_of(rule: AclRule) -> list[tuple[ResourceType, str, PatternType]]:
+    """Return the type, name and pattern type of each resource in a rule."""
+    patterns = []
+    for kind in ResourceType:
+        for name in _names(getattr(rule, kind.name.lower())):
+            if _is_prefix(name) and not rule.literal:
+                patterns.append((kind, name[:-1], PatternType.PREFIXED))
+            else:
+                patterns.append((kind, name, PatternType.LITERAL))
+    return patterns
+
+
+def operation_code(name: str) -> int:
+    """Parse an operation such as `describe_configs` or `DescribeConfigs`. Raises ApplyRefused."""
+    if (code := _OPERATIONS.get(name.upper().replace("_", ""))) is None:
+        raise ApplyRefused(f"{name} is none of the operations {_operation_names(_OPERATIONS.values())}.")
+    return code
+
+
+def check_acl(acl: Acl) -> None:
     """Refuse an ACL that would never match."""
     kind = ResourceType(acl.resource_type)
     if acl.operation not in (supported := {ALL_OPERATIONS, *SUPPORTED_OPERATIONS[kind]}):

@@ -7,6 +7,7 @@ from typing import Literal
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.permissions import cluster_permissions
+from ottla.operations.missing_permission import missing_permission
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError
 
@@ -62,4 +63,4 @@ async def refusal_without_alter(cluster: Cluster) -> str | None:
     """Return a refusal unless the user may change users and ACLs. Their requests have no dry run."""
     if Operation.ALTER in await cluster.call(cluster_permissions()):
         return None
-    return "This change needs the permission Alter on the cluster."
+    return missing_permission(cluster, Operation.ALTER)

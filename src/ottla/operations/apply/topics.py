@@ -20,6 +20,7 @@ from ottla.client.core.admin.topics import (
 from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming
 from ottla.operations.apply.configs import config_changes, own_config
 from ottla.operations.apply.declarations import TopicDeclaration
+from ottla.operations.missing_permission import missing_permission
 from ottla.operations.mover.fetching import fetch_layout
 from ottla.operations.mover.permissions import refusal_of_moves
 from ottla.operations.planner.layout import Goal, Impossible, Move
@@ -115,7 +116,7 @@ async def _refused_deletions(cluster: Cluster, names: list[str]) -> dict[str, st
     parts = SUPPORTED_OPERATIONS[ResourceType.CLUSTER]
     if refused and (await cluster.call(cluster_permissions())).issuperset(parts):
         return {}
-    return dict.fromkeys(refused, "This change needs the permission Delete on the topic.")
+    return {name: missing_permission(cluster, Operation.DELETE, name) for name in refused}
 
 
 async def _topics_after_moves(cluster: Cluster) -> list[DescribedTopic]:

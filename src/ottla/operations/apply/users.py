@@ -55,10 +55,10 @@ async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) ->
         elif password and not await _can_log_in(cluster, name, password, mechanism):
             detail = f"? The password is set, because a login with it and {mechanism} was not possible."
             yield PlannedChange("change", f"user {name}", write, details=[detail], refusal=forbidden)
-    of_brokers = await _mechanisms_of_brokers(cluster)
+    of_brokers = await broker_mechanisms(cluster)
     deletable = {f"User:{name}" for name, user in wanted.items() if not user.mechanisms}
     if of_brokers & {mechanism for _, mechanism in existing - passwords.keys()}:
-        deletable |= await _applications(cluster)
+        deletable |= await application_principals(cluster)
     for name, mechanism in sorted(existing - passwords.keys()):
         if name != cluster.settings.sasl_username:
             delete = partial(delete_password, cluster, name, mechanism=mechanism)
@@ -68,13 +68,13 @@ async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) ->
             )
 
 
-async def _applications(cluster: Cluster) -> set[str]:
+async def application_principals(cluster: Cluster) -> set[str]:
     """Return the principals that have ACLs, but none on the cluster. A broker has one, or is a super user."""
     acls = await export_acls(cluster) or {}
     return {principal for principal, rules in acls.items() if not any(rule.cluster for rule in rules)}
 
 
-async def _mechanisms_of_brokers(cluster: Cluster) -> set[str | None]:
+async def broker_mechanisms(cluster: Cluster) -> set[str | None]:
     """Return the SASL mechanisms that brokers authenticate with. No API reveals their user names."""
     brokers = [
         ConfigResource(ConfigResourceType.BROKER, str(id_)) for id_ in (await cluster.refresh([])).nodes

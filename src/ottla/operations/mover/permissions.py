@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.permissions import cluster_permissions, permissions_by_topic
+from ottla.operations.missing_permission import missing_permission
 from ottla.operations.planner.layout import Move
 from ottla.protocol.authorization import Operation
 
@@ -12,13 +13,13 @@ async def refusal_of_moves(cluster: Cluster, moves: Sequence[Move]) -> str | Non
     """Return a refusal unless the user may make these moves, throttle them, and unregister brokers."""
     on_cluster = await cluster.call(cluster_permissions())
     if Operation.ALTER not in on_cluster:
-        return "This change needs the permission Alter on the cluster."
+        return missing_permission(cluster, Operation.ALTER)
     throttled = sorted({move.name.topic for move in moves if move.added})
     if not throttled:
         return None
     if Operation.ALTER_CONFIGS not in on_cluster:
-        return "The throttle of this change needs the permission AlterConfigs on the cluster."
+        return missing_permission(cluster, Operation.ALTER_CONFIGS, subject="Throttling the moves")
     for topic, operations in (await cluster.call(permissions_by_topic(throttled))).items():
         if operations and Operation.ALTER_CONFIGS not in operations:  # a topic without any was just deleted
-            return f"The throttle of this change needs the permission AlterConfigs on the topic {topic}."
+            return missing_permission(cluster, Operation.ALTER_CONFIGS, topic, subject="Throttling the moves")
     return None

@@ -80,7 +80,7 @@ def test_status_names_the_command_that_grants_a_missing_permission(
     assert run([*status, "topic", "closed"]) == 1
     error = capsys.readouterr().err
     assert "this client may not read or write topic closed" in error
-    assert "--allow-principal User:alice --operation Read --operation Write --topic closed" in error
+    assert "acls allow User:alice read,write --topic closed" in error
     assert run([*status, "group", "reports"]) == 1
     assert "this client may not consume with group reports" in capsys.readouterr().err
     write = ("--add", "--allow-principal", "User:alice", "--producer", "--topic", "closed")

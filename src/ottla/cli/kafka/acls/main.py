@@ -1,4 +1,4 @@
-"""`ottla acls`: add, list and remove access control lists (kafka-acls.sh)."""
+"""`ottla acls-tool`: add, list and remove access control lists (kafka-acls.sh)."""
 
 import sys
 

@@ -11,7 +11,7 @@ from ottla.host.windows import require_unix
 
 _USAGE: Final = "USAGE: kafka-run-class.sh [-daemon] [-name servicename] [-loggc] classname [opts]\n"
 COMMANDS: Final = {
-    "AclCommand": "acls",
+    "AclCommand": "acls-tool",
     "BrokerApiVersionsCommand": "broker-api-versions",
     "ClusterTool": "cluster-tool",
     "ConfigCommand": "configs",

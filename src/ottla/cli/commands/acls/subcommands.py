@@ -1,0 +1,157 @@
+"""The subcommands of `ottla acls`."""
+
+import json
+from collections.abc import Sequence
+from functools import partial
+from typing import Any
+
+import click
+
+from ottla.cli.commands.acls.arguments import (
+    EPILOG,
+    complete_operations,
+    filter_options,
+    parse_acls,
+    parse_filters,
+    rule_options,
+)
+from ottla.cli.toolkit.acl_display import acls_json, acls_table
+from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
+from ottla.cli.toolkit.confirmation import Confirmation, change_options
+from ottla.cli.toolkit.name_completion import complete_users
+from ottla.cli.toolkit.options import combined, json_option
+from ottla.cli.toolkit.output import Screen, printable, render
+from ottla.cli.toolkit.permissions import require_cluster_permission
+from ottla.client.connecting.cluster import Cluster
+from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
+from ottla.operations.lockout import acl_lockout
+from ottla.ottla_command import ottla_command
+from ottla.protocol.acls import MATCH, Acl, AclFilter, PatternType, PermissionType
+from ottla.protocol.authorization import Operation, ResourceType
+
+_creation_options = combined(
+    click.argument("principal", shell_complete=complete_users),
+    click.argument("operations", shell_complete=complete_operations),
+    cluster_options(is_change=True),
+    rule_options,
+    change_options,
+)
+
+
+@click.command("list", epilog=EPILOG)
+@cluster_options("[PRINCIPAL] [OPERATIONS]", complete_users)
+@filter_options
+@json_option
+def list_acls(target: TargetCluster, *words: str, as_json: bool, **options: Any) -> None:
+    """List ACLs. A resource name also finds the prefixes and wildcards that cover it."""
+    filters = [
+        wanted._replace(pattern_type=MATCH) if wanted.pattern_type == PatternType.LITERAL else wanted
+        for wanted in parse_filters(*words, **options)
+    ]
+    acls = _matching(run_connected(target, partial(_all_acls, needed=Operation.DESCRIBE)), filters)
+    if as_json:
+        print(json.dumps({"acls": acls_json(acls)}, indent=2))
+    else:
+        print(render([acls_table(acls) if acls else "No ACLs found."]))
+
+
+@click.command(epilog=EPILOG)
+@_creation_options
+def allow(target: TargetCluster, **options: Any) -> None:
+    """Allow operations on resources.
+
+    Example: allow billing read --topic admissions --group billing
+    """
+    _create(target, "allow", **options)
+
+
+@click.command(epilog=EPILOG)
+@_creation_options
+def deny(target: TargetCluster, **options: Any) -> None:
+    """Deny operations on resources, even if another ACL allows them."""
+    _create(target, "deny", **options)
+
+
+@click.command(epilog=EPILOG)
+@cluster_options("[PRINCIPAL] [OPERATIONS]", complete_users, is_change=True)
+@filter_options
+@change_options
+def delete(
+    target: TargetCluster, *words: str, dry_run: bool, yes: bool, as_json: bool, **options: Any
+) -> None:
+    """Show the ACLs that match, and delete them.
+
+    Names match exactly: --topic lab-1 doesn't delete an ACL for 'lab-*', and neither does --topic '*'.
+    """
+    filters = parse_filters(*words, **options)
+    if filters == [AclFilter()]:
+        raise click.UsageError("Name the ACLs to delete, for example with PRINCIPAL or --topic.")
+
+    async def change(cluster: Cluster) -> None:
+        existing = await _all_acls(cluster, Operation.ALTER)
+        if not (acls := _matching(existing, filters)):
+            raise click.ClickException(f"No ACL matches. To list them: {target.command('acls', 'list')}")
+        revoked = [acl for acl in acls if acl.permission_type == PermissionType.ALLOW]
+        _check_lockout(cluster, revoked, existing)
+        await Confirmation(target, dry_run, yes, as_json).carry_out(
+            # Exact filters spare any ACL that someone creates while the user decides.
+            partial(cluster.call, delete_acls([AclFilter(*acl) for acl in acls])),
+            effect=["Deletes these ACLs:", acls_table(acls)],
+            fields={"acls": acls_json(acls)},
+            done="Deleted the ACLs.",
+        )
+
+    run_connected(target, change)
+
+
+def _create(
+    target: TargetCluster,
+    permission: str,
+    *,
+    principal: str,
+    operations: str,
+    dry_run: bool,
+    yes: bool,
+    as_json: bool,
+    **options: Any,
+) -> None:
+    acls = parse_acls(principal, permission, operations, options)
+
+    async def change(cluster: Cluster) -> None:
+        existing = await _all_acls(cluster, Operation.ALTER)
+        if permission == "deny":
+            _check_lockout(cluster, acls, existing)
+        effect: Screen = ["Creates these ACLs:", acls_table(acls)]
+        on_cluster = [AclFilter(ResourceType.CLUSTER)]
+        closes_cluster = bool(_matching(acls, on_cluster)) and not _matching(existing, on_cluster)
+        if closes_cluster:
+            effect.append(
+                "This is the first ACL for the cluster resource. It locks out any administrator or broker\n"
+                "that relies on allow.everyone.if.no.acl.found. Super users are not affected."
+            )
+        await Confirmation(target, dry_run, yes, as_json).carry_out(
+            partial(cluster.call, create_acls(acls)),
+            effect=effect,
+            fields={"acls": acls_json(acls)},
+            done="Created the ACLs.",
+            is_risky=permission == "deny" or closes_cluster,
+        )
+
+    run_connected(target, change)
+
+
+async def _all_acls(cluster: Cluster, needed: Operation) -> list[Acl]:
+    await require_cluster_permission(cluster, needed)
+    return await cluster.call(describe_acls(AclFilter()))
+
+
+def _matching(acls: Sequence[Acl], filters: Sequence[AclFilter]) -> list[Acl]:
+    return [acl for acl in acls if any(wanted.matches(acl) for wanted in filters)]
+
+
+def _check_lockout(cluster: Cluster, revoked: Sequence[Acl], existing: Sequence[Acl]) -> None:
+    if reason := acl_lockout(revoked, existing, cluster.settings):
+        raise click.ClickException(
+            f"{printable(reason)} Nothing is changed.\n"
+            f"If you are sure, use Kafka's tool: {ottla_command('help', 'acls-tool')}"
+        )

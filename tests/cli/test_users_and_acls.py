@@ -1,0 +1,181 @@
+"""`ottla users` and `ottla acls` change only what they name, and don't lock anyone out."""
+
+import io
+import json
+import shlex
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from ottla.cli.main import run
+from ottla.client.admin import AclFilter
+from ottla.client.blocking import Admin
+from tests.cli.completing import candidates
+from tests.support.guarded import guarded_broker
+from tests.support.waiting import wait_until
+
+pytestmark = pytest.mark.integration
+BOTH = ("SCRAM-SHA-256", "SCRAM-SHA-512")
+Broker = tuple[Admin, str]
+
+
+@dataclass
+class Shell:
+    """Runs commands as a SCRAM user."""
+
+    address: str
+    config: Path
+    capsys: pytest.CaptureFixture[str]
+    monkeypatch: pytest.MonkeyPatch
+
+    def log_in(self, user: str, password: str = "secret", mechanism: str = "SCRAM-SHA-512") -> None:
+        self.config.write_text(
+            f"bootstrap.servers={self.address}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\n"
+            "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required "
+            f'username="{user}" password="{password}";\n'
+        )
+
+    def exit_code(self, line: str) -> int:
+        return run([*shlex.split(line), f"--command-config={self.config}"])
+
+    def run(self, line: str, stdin: str = "", code: int = 0) -> str:
+        """Return standard output, or standard error if the command is expected to fail."""
+        self.monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(stdin.encode())))
+        actual = self.exit_code(line)
+        output = self.capsys.readouterr()
+        assert actual == code, output
+        return output.err if code else output.out
+
+    def listed(self, command: str, count: int, filters: str = "") -> Any:
+        """Wait until a list has `count` entries, and return them."""
+        line = f"{command} list --json {filters}"
+        wait_until(lambda: len(json.loads(self.run(line))[command]), equals=count)
+        return json.loads(self.run(line))[command]
+
+
+@pytest.fixture(scope="module")
+def node() -> Iterator[Broker]:
+    with (
+        guarded_broker(sasl_mechanism_controller_protocol="SCRAM-SHA-256") as (kafka, keys),
+        Admin(bootstrap_servers=kafka.bootstrap) as admin,
+    ):
+        yield admin, keys["kafka.bootstrap.servers"]
+
+
+@pytest.fixture
+def shell(
+    node: Broker, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> Shell:
+    admin, address = node
+    shell = Shell(address, tmp_path / "client.properties", capsys, monkeypatch)
+    shell.log_in("root")
+    admin.delete_acls([AclFilter()])
+    for user in json.loads(shell.run("users --json"))["users"]:
+        if user["name"] == "bob":
+            for mechanism in user["mechanisms"]:
+                admin.delete_password("bob", mechanism=mechanism)
+    shell.listed("acls", 0)
+    shell.listed("users", 2)
+    return shell
+
+
+def create_bob(shell: Shell, *, is_application: bool = True) -> None:
+    shell.run(f"users create bob --mechanism {BOTH[0]} --mechanism {BOTH[1]}", "old\n")
+    wait_until(lambda: shell.listed("users", 3)[1]["mechanisms"], equals=list(BOTH))
+    if is_application:
+        shell.run("acls allow bob read --topic orders")
+        shell.listed("acls", 1)
+
+
+def test_a_new_password_works_with_both_mechanisms(shell: Shell) -> None:
+    create_bob(shell)
+    assert "canary" not in shell.run("users set-password bob", " canary \r\n")
+    for mechanism in BOTH:
+        shell.log_in("bob", " canary ", mechanism)
+        wait_until(lambda: shell.exit_code("topics list"), equals=0)
+
+
+def test_deleting_a_user_covers_both_mechanisms_and_reports_remaining_acls(shell: Shell) -> None:
+    create_bob(shell)
+    assert "orders" in shell.run("users delete bob --yes")
+    assert [user["name"] for user in shell.listed("users", 2)] == ["ana", "root"]
+    shell.listed("acls", 1)
+    assert "--yes" in shell.run("users create bob", "new\n", code=1)
+
+
+@pytest.mark.parametrize("action", ["delete", "set-password"])
+def test_a_user_that_may_be_a_broker_is_protected(shell: Shell, action: str) -> None:
+    create_bob(shell, is_application=False)
+    assert "stop replication" in shell.run(f"users {action} bob --yes", "new\n", code=1)
+
+
+@pytest.mark.parametrize(
+    ("line", "stdin", "code", "message"),
+    [
+        ("users create ana --yes", "new", 1, "already exists"),
+        ("users create bob", "\n", 1, "one line"),
+        ("users create bob", "one\ntwo\n", 1, "one line"),
+        ("users set-password bob", "new", 1, "does not exist"),
+        ("users set-password root", "new", 1, "--yes"),
+        ("users delete ana", "", 1, "--yes"),
+        ("users delete root --yes", "", 1, "lock you out"),
+        ("acls deny root all --cluster --yes", "", 1, "lock you out"),
+        ("acls deny ana read --topic t", "", 1, "--yes"),
+        ("acls allow ana describe --cluster", "", 1, "--yes"),
+        ("acls allow ana read", "", 2, "--topic"),
+        ("acls allow '' read --topic t", "", 2, "empty"),
+        ("acls allow ana reed --topic t", "", 2, "none of the operations"),
+        ("acls allow ana write --group g", "", 2, "only the operations"),
+        ("acls allow ana read --topic t --host ward", "", 2, "IPv4"),
+        ("acls delete --yes", "", 2, "Name the ACLs"),
+        ("acls delete ana --yes", "", 1, "No ACL matches"),
+    ],
+)
+def test_a_mistake_changes_nothing(shell: Shell, line: str, stdin: str, code: int, message: str) -> None:
+    assert message in shell.run(line, stdin, code)
+    shell.listed("acls", 0)
+    shell.listed("users", 2)
+
+
+def test_every_field_of_a_rule_has_an_option(shell: Shell) -> None:
+    shell.run(
+        "acls allow ana all --topic 't*' --group g --transactional-id x --delegation-token d --user User:u "
+        "--cluster --literal --host 10.0.0.7 --yes"
+    )
+    acls = shell.listed("acls", 6)
+    assert [acl["resourceName"] for acl in acls] == ["t*", "g", "kafka-cluster", "x", "d", "User:u"]
+    assert {(acl["patternType"], acl["host"]) for acl in acls} == {("literal", "10.0.0.7")}
+
+
+def test_list_includes_matching_prefixes_but_delete_does_not(shell: Shell) -> None:
+    shell.run("acls allow ana read,write --topic 'lab-*' --topic lab-1 --topic other")
+    shell.run("acls deny bob read --topic lab-1 --yes")
+    shell.listed("acls", 5, "--topic lab-1")
+    shell.listed("acls", 1, "--permission deny")
+    assert "--yes" in shell.run("acls delete ana", code=1)
+    shell.run("acls delete ana read --topic lab-1 --yes")
+    shell.listed("acls", 6)
+    assert shell.listed("acls", 1, "ana read --topic lab-1")[0]["patternType"] == "prefixed"
+
+
+def test_your_own_acls_are_not_deleted(shell: Shell) -> None:
+    shell.run("acls allow ana alter --cluster --yes")
+    shell.listed("acls", 1)
+    shell.log_in("ana")
+    assert "lock you out" in shell.run("acls delete --cluster --yes", code=1)
+
+
+def test_the_command_that_status_suggests_grants_the_permission(shell: Shell) -> None:
+    shell.log_in("ana")
+    suggested = shell.run("status group 'night shift'", code=1).partition("ottla acls ")[2].splitlines()[0]
+    shell.log_in("root")
+    shell.run(f"acls {suggested}")
+    assert shell.listed("acls", 1, "ana read")[0]["resourceName"] == "night shift"
+
+
+@pytest.mark.parametrize("command", ["users delete", "acls allow"])
+def test_user_names_are_completed(shell: Shell, command: str) -> None:
+    assert candidates(["ottla", *command.split(), "--command-config", str(shell.config), "a"]) == ["ana"]
