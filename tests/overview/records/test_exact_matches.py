@@ -111,3 +111,35 @@ def test_data_that_needs_the_registry_is_reported(search: Search) -> None:
     matcher = Matcher(search, PLAIN)
     assert not matcher.matching([stored(data, data)])
     assert NO_REGISTRY in matcher.notices[0]
+
+
+@pytest.mark.parametrize(
+    ("value", "condition"),
+    [
+        (b'{"schema": {}, "payload": {"ward": "icu"}}', "ward=icu"),
+        (b'{"schema": {}, "payload": {"ward": "icu"}}', "payload.ward=icu"),
+        (b'{"ward": "icu", "pulse": NaN}', "ward=icu"),
+        (b'\xef\xbb\xbf{"ward": "icu"}', "ward=icu"),
+        (b'{"name": "M\xfcller"}', "name=Müller"),
+        (b'{"icd-10": {"main code": "J18"}}', ".icd-10.main code=J18"),
+    ],
+)
+def test_fields_are_found_in_the_json_that_real_producers_write(value: bytes, condition: str) -> None:
+    assert finds(PLAIN, stored(value), where=(parse_condition(condition),))
+
+
+def test_malformed_json_is_reported() -> None:
+    matcher = Matcher(Search(where=(Condition("ward", "icu"),)), PLAIN)
+    assert not matcher.matching([stored(b'{"ward": "icu", ')])
+    assert "malformed" in matcher.notices[0]
+
+
+@pytest.mark.parametrize(
+    ("value", "path"),
+    [
+        (b"MSH|^~\\&|LAB\rOBX|1||Na||140\rOBX|2||K\rOBX|3||Cl||99\r", "OBX-5"),
+        (b'{"tests": [{"result": {"n": 140}}, {}, {"result": {"n": 99}}]}', "tests.result.n"),
+    ],
+)
+def test_a_missing_result_keeps_its_place_in_a_column(value: bytes, path: str) -> None:
+    assert Fields(PLAIN.show(stored(value))).column(path) == "140, , 99"

@@ -9,7 +9,6 @@ from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.decoding import Content, Shown
 from ottla.overview.records.display import one_line
 from ottla.overview.records.fields import Fields, parse_path
-from ottla.overview.records.json_values import value_text
 from ottla.overview.records.keys import key_text
 from ottla.overview.records.mask_rules import MASK
 from ottla.schemas.hl7.message import Message
@@ -92,10 +91,10 @@ def _hl7_paths(message: Message) -> Iterable[tuple[str, str]]:
 
 
 def _field(fields: Fields, path: str) -> Field:
-    found = fields.at(path)
+    found = fields.texts(path)
     values = [
         FieldValue(one_line(Content("text", text), _TEXT_MAX), f"{path}={text}" if _fits_link(text) else "")
-        for text in map(value_text, found[:_VALUES_MAX])
+        for text in found[:_VALUES_MAX]
     ]
     if len(found) > _VALUES_MAX:
         values.append(FieldValue("…", ""))

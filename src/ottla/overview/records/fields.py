@@ -3,12 +3,13 @@
 The input is a record that is already masked, so no result can depend on a hidden field.
 """
 
+import re
 from collections.abc import Iterator
 from functools import cached_property
 from typing import Any, Final
 
 from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import Shown
+from ottla.overview.records.decoding import Shown, as_text
 from ottla.overview.records.json_values import NOT_JSON, parse_json, value_text
 from ottla.overview.records.keys import key_text
 from ottla.overview.records.mask_rules import HEADER, HL7_RULE, PARTS_MAX
@@ -19,12 +20,17 @@ from ottla.schemas.hl7.json_form import from_json, is_json_form
 from ottla.schemas.hl7.message import Message, Segment, part_of
 
 _UNREADABLE: Final = Text("The value is malformed or too large to split into fields.")
+_LITERAL_PATH: Final = re.compile(r"(\.[^.\[\]]+)+")
+"""A leading dot allows JSON names that contain spaces or look like mistyped HL7, such as `.icd-10`."""
+_ABSENT: Final = object()
 _PATH_MAX: Final = 200
 """Listed paths are cut here. Otherwise one long name would be copied for every field below it."""
 
 
 def parse_path(text: str) -> str:
     """Return a field path in its canonical form. Raises ReadRefused."""
+    if _LITERAL_PATH.fullmatch(text):
+        return text
     try:
         return canonical_rule(text.strip())
     except ValueError:
@@ -51,35 +57,37 @@ class Fields:
 
     def at(self, path: str) -> list[Any]:
         """Return the values at a valid path: one for each array element, HL7 segment and repetition."""
-        if path == "key":
-            return [text] if (text := key_text(self._record.key)) else []
-        if path.startswith(HEADER):
-            headers = (value for name, value in self._record.headers if covers(path, HEADER + name))
-            return list(filter(None, map(key_text, headers)))
-        if (place := HL7_RULE.fullmatch(path)) and (message := self.hl7):
-            return [
-                text
-                for segment in message.all(place[1])
-                for text in _hl7_values(message, segment, int(place[2] or 0), int(place[3] or 0))
-                if text
-            ]
-        values = [] if self._tree is NOT_JSON else _flattened([self._tree])
-        for name in path.removeprefix(".").split("."):
-            if name == "*":
-                return [leaf for _, leaf in _leaves(values)]
-            values = _flattened(
-                [value[name] for value in values if isinstance(value, dict) and name in value]
-            )
-        return values
+        return [value for value in self._slots(path) if value is not _ABSENT]
+
+    def texts(self, path: str) -> list[str]:
+        """Return the values at a path as text, with "" for each element or segment that lacks the field.
+
+        Without these gaps, a column of test results would not line up with a column of test names.
+        """
+        texts = ["" if value is _ABSENT else value_text(value) for value in self._slots(path)]
+        return texts if any(texts) else []
 
     def column(self, path: str) -> str:
-        """Return the values at a path as one string."""
-        return ", ".join(map(value_text, self.at(path)))
+        return ", ".join(self.texts(path))
+
+    def _slots(self, path: str) -> list[Any]:
+        if path == "key":
+            return [key_text(self._record.key) or _ABSENT]
+        if path.startswith(HEADER):
+            headers = (value for name, value in self._record.headers if covers(path, HEADER + name))
+            return [key_text(value) or _ABSENT for value in headers]
+        if (place := HL7_RULE.fullmatch(path)) and (message := self.hl7):
+            return [
+                text or _ABSENT
+                for segment in message.all(place[1])
+                for text in _hl7_values(message, segment, int(place[2] or 0), int(place[3] or 0))
+            ]
+        return [] if self._tree is NOT_JSON else _json_slots(self._tree, path.removeprefix(".").split("."))
 
     def scalars(self) -> Iterator[tuple[str, Any]]:
         """Yield the path and the value of each scalar in a JSON value."""
         if isinstance(self._tree, dict | list):
-            yield from _leaves(self._tree)
+            yield from _leaves(_payload(self._tree))
 
     @cached_property
     def hl7(self) -> Message | None:
@@ -98,12 +106,34 @@ class Fields:
     @cached_property
     def _tree(self) -> Any:
         value = self._record.value
-        if value is None or value.format in ("binary", "masked"):
+        if value is None or value.format == "masked":
             return NOT_JSON
-        tree = parse_json(value.text) if value.is_json else value.text
+        # JSON with NaN, a byte order mark or Latin-1 text is displayed as it is, but still has fields.
+        text = (value.text or as_text(value.data or b"")).removeprefix("\ufeff")
+        if not (value.is_json or text.lstrip().startswith("{")):
+            return NOT_JSON if value.format == "binary" else text
+        tree = parse_json(text)
         if tree is NOT_JSON:
             self.problem = _UNREADABLE
         return tree
+
+
+def _json_slots(tree: Any, names: list[str]) -> list[Any]:
+    is_outer_field = isinstance(tree, dict) and names[0] in tree  # masks spell out `payload.ward`
+    values = _flattened([tree if is_outer_field else _payload(tree)])
+    for name in names:
+        if name == "*":
+            return [leaf for _, leaf in _leaves(values)]
+        values = _flattened(
+            [value.get(name, _ABSENT) if isinstance(value, dict) else _ABSENT for value in values]
+        )
+    return values
+
+
+def _payload(tree: Any) -> Any:
+    """Return a value without Connect's envelope. A mask may already have removed the envelope's schema."""
+    is_envelope = isinstance(tree, dict) and tree.keys() - {"schema"} == {"payload"}
+    return tree["payload"] if is_envelope else tree
 
 
 def _hl7_values(message: Message, segment: Segment, field: int, component: int) -> list[str]:
