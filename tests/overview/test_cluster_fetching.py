@@ -1,11 +1,22 @@
-"""The quorum lists a node twice after its disk was replaced."""
+"""Nodes that are listed twice after a disk was replaced, or not at all by Apache Kafka 3."""
+
+import asyncio
 
 from ottla.client.core.admin.cluster import DescribedCluster
 from ottla.client.core.admin.quorum import DescribedQuorum
+from ottla.client.core.call import Call
 from ottla.client.core.cluster_view import NodeAddress
 from ottla.overview.cluster.fetching import _nodes
 from ottla.overview.cluster.state import NodeState
+from ottla.overview.fenced_brokers import describe_with_fenced
+from ottla.protocol.wire.messages.describe_cluster_request import DescribeClusterRequest
 from ottla.protocol.wire.messages.describe_quorum_response import ReplicaState
+from ottla.protocol.wire.messages.metadata_response import (
+    MetadataResponse,
+    MetadataResponsePartition,
+    MetadataResponseTopic,
+)
+from ottla.protocol.wire.primitives import UnsupportedVersion
 
 NOW_MS = 100_000
 LEADER = ReplicaState(replica_id=1, log_end_offset=50, last_fetch_timestamp=NOW_MS)
@@ -25,3 +36,18 @@ def test_a_broker_has_the_lag_of_its_new_disk() -> None:
 def test_a_controller_is_down_until_its_new_disk_has_the_vote() -> None:
     assert not second_node([LEADER, OLD_DISK], [NEW_DISK]).alive
     assert second_node([LEADER, NEW_DISK], [OLD_DISK]).alive
+
+
+def test_a_broker_with_replicas_is_fenced_if_kafka_3_does_not_list_it() -> None:
+    async def kafka_3(call: Call[DescribedCluster]) -> DescribedCluster:
+        if not isinstance(call.request, DescribeClusterRequest):
+            partitions = [MetadataResponsePartition(replica_nodes=[1, 2])]
+            return call.read(MetadataResponse(topics=[MetadataResponseTopic(partitions=partitions)]))
+        if call.request.include_fenced_brokers:
+            raise UnsupportedVersion("includeFencedBrokers needs version 2")
+        return DescribedCluster("id", 1, [NodeAddress(1, "localhost", 9092, None)], frozenset())
+
+    described = asyncio.run(describe_with_fenced(kafka_3))
+    running, stopped = _nodes(described, DescribedQuorum(1, 1, 50, [LEADER], [], {}))
+    assert running.alive
+    assert stopped == NodeState(2, ("broker",), "?", is_fenced=True)

@@ -2,10 +2,10 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.cluster import describe_cluster
 from ottla.client.core.admin.reassignments import list_reassignments
 from ottla.client.core.call import ANYONE, Call, raise_error
 from ottla.client.core.cluster_view import metadata_request
@@ -13,6 +13,7 @@ from ottla.operations.planner.layout import Broker, Impossible, Layout, Partitio
 from ottla.overview.cluster.fetching import fetch_min_isr
 from ottla.overview.cluster.fresh_reads import call_fresh
 from ottla.overview.disks import Disk, fetch_disks, require_visible_topics
+from ottla.overview.fenced_brokers import describe_with_fenced
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages.metadata_response import MetadataResponse
@@ -51,7 +52,7 @@ async def fetch_assignments(
 
 async def fetch_layout(cluster: Cluster) -> Layout:
     """Return all brokers and partitions. Raises Impossible, ApiError, CallTimedOut."""
-    described = await call_fresh(cluster, describe_cluster(fenced=True))
+    described = await describe_with_fenced(partial(call_fresh, cluster))
     assignments = await fetch_assignments(cluster, None)
     disks = await fetch_disks(
         cluster, [node.id for node in described.nodes if node.id not in described.fenced]

@@ -8,7 +8,7 @@ from dataclasses import replace
 from ottla.client.administering.topic_descriptions import described_topics
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.cluster import DescribedCluster, describe_cluster
+from ottla.client.core.admin.cluster import DescribedCluster
 from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.admin.offsets import LATEST, list_offsets
 from ottla.client.core.admin.quorum import DescribedQuorum, describe_quorum
@@ -20,6 +20,7 @@ from ottla.overview.brokers import may_have_leader
 from ottla.overview.cluster.backup_status import STATUS_PARTITION, fetch_backup_status
 from ottla.overview.cluster.lost_quorum import nodes_without_quorum
 from ottla.overview.cluster.state import SILENT_CONTROLLER_MS, ClusterState, NodeState
+from ottla.overview.fenced_brokers import describe_with_fenced
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import (
     ApiError,
@@ -46,7 +47,7 @@ async def fetch_cluster(cluster: Cluster) -> ClusterState:
     """Get the state of the cluster. Raises ApiError, CallTimedOut."""
     await cluster.refresh([])  # connects, so that the next timeout is not spent on the bootstrap servers
     quorum, moving = await _ask_controller(cluster)
-    described = await cluster.call(describe_cluster(fenced=True))
+    described = await describe_with_fenced(cluster.call)
     nodes = _nodes(described, quorum) if quorum else await nodes_without_quorum(cluster, described)
     partitions = {
         TopicPartition(topic.name, partition.partition): partition
@@ -120,18 +121,19 @@ def _nodes(described: DescribedCluster, quorum: DescribedQuorum) -> list[NodeSta
     observers = sorted(quorum.observers, key=lambda replica: replica.last_fetch_timestamp)
     followers = {replica.replica_id: replica for replica in (*observers, *quorum.voters)}
     leader = followers.get(quorum.leader_id)
-    brokers = {node.id: node for node in described.nodes}
+    listed = {node.id: node for node in described.nodes}
+    brokers = listed.keys() | described.fenced
     controllers = {voter.replica_id for voter in quorum.voters}
     found = []
-    for id_ in sorted(brokers.keys() | controllers):
-        broker = brokers.get(id_)
+    for id_ in sorted(brokers | controllers):
+        broker = listed.get(id_)
         follower = followers.get(id_)
         endpoints = [f"{at.host}:{at.port}" for at in quorum.endpoints.get(id_, ())]
         caught_up_ms = follower.last_caught_up_timestamp if follower is not None else -1
         found.append(
             NodeState(
                 id_,
-                (*(("broker",) if broker else ()), *(("controller",) if id_ in controllers else ())),
+                (*(("broker",) if id_ in brokers else ()), *(("controller",) if id_ in controllers else ())),
                 f"{broker.host}:{broker.port}" if broker else next(iter(endpoints), "?"),
                 broker.rack if broker else None,
                 is_fenced=id_ in described.fenced,

@@ -30,17 +30,20 @@ async def nodes_without_quorum(cluster: Cluster, described: DescribedCluster) ->
     addresses = controllers | {node.id: HostPort(node.host, node.port) for node in brokers}
     racks = {node.id: node.rack for node in brokers}
     running = await asyncio.gather(*(_is_reachable(address) for address in addresses.values()))
-    return [
+    broker_ids = racks.keys() | described.fenced
+    probed = [
         NodeState(
             id_,
-            (*(("broker",) if id_ in racks else ()), *(("controller",) if id_ in controllers else ())),
+            (*(("broker",) if id_ in broker_ids else ()), *(("controller",) if id_ in controllers else ())),
             f"{address.host}:{address.port}",
             racks.get(id_),
             is_fenced=id_ in described.fenced,
             has_failed_probe=not responds,
         )
-        for (id_, address), responds in sorted(zip(addresses.items(), running, strict=True))
+        for (id_, address), responds in zip(addresses.items(), running, strict=True)
     ]
+    unlisted = [NodeState(id_, ("broker",), "?", is_fenced=True) for id_ in broker_ids - addresses.keys()]
+    return sorted([*probed, *unlisted], key=lambda node: node.id)
 
 
 async def _controllers(cluster: Cluster, brokers: Iterable[NodeAddress]) -> dict[int, HostPort]:

@@ -4,17 +4,18 @@ import asyncio
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Final
 
 from ottla.client.administering.topic_descriptions import described_topics
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.cluster import describe_cluster
 from ottla.client.core.admin.log_dirs import describe_log_dirs
 from ottla.client.core.admin.offsets import LATEST, list_offsets
 from ottla.client.core.admin.reassignments import Reassignment, list_reassignments
 from ottla.client.core.call import ANYONE, Call, Node
 from ottla.client.core.cluster_view import ClusterView, PartitionView
-from ottla.overview.brokers import FAILURES, Brokers, broker_with_controller, call_or_none
+from ottla.overview.brokers import FAILURES, Brokers, broker_with_controller, call_once, call_or_none
+from ottla.overview.fenced_brokers import describe_with_fenced
 from ottla.protocol.config_resource import ConfigResourceType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
@@ -114,7 +115,9 @@ async def _ask_broker(cluster: Cluster, facts: ReplicaFacts, broker: int) -> Non
 
 
 async def _ask_any_broker(cluster: Cluster, facts: ReplicaFacts) -> None:
-    described = await call_or_none(cluster, describe_cluster(fenced=True))
+    described = None
+    with suppress(*FAILURES):
+        described = await describe_with_fenced(partial(call_once, cluster))
     nodes = cluster.view.nodes.values() if described is None else described.nodes
     facts.addresses = {node.id: f"{node.host}:{node.port}" for node in nodes}
     facts.fenced = frozenset() if described is None else described.fenced
