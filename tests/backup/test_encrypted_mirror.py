@@ -153,6 +153,11 @@ def test_verify_needs_no_key_pair_and_says_what_it_has_not_read(stores: Stores) 
     assert "segments were not read" in result.output
 
 
+def test_verify_prints_damages_as_a_list(stores: Stores) -> None:
+    result = CliRunner().invoke(backup.command, ["verify", str(stores.backup), "--json"])
+    assert '"damages": []' in result.output
+
+
 def test_verify_without_the_mirror_asks_for_it_and_calls_nothing_intact(stores: Stores) -> None:
     result = CliRunner().invoke(backup.command, ["verify", str(stores.backup)], standalone_mode=False)
     assert result.return_value == 3

@@ -236,3 +236,16 @@ def test_a_reset_can_add_a_topic_to_a_group(ottla: Ottla, kafka: Kafka, aged: st
 
 def test_a_group_is_deleted_only_with_a_confirmation(ottla: Ottla, aged: str) -> None:
     assert [ottla(f"groups delete {aged} {option}")[0] for option in ("", "--yes", "--yes")] == [1, 0, 1]
+
+
+def test_only_a_leading_byte_order_mark_is_stripped(ottla: Ottla, kafka: Kafka) -> None:
+    topic = kafka.topic()
+    ottla(f"produce {topic} --no-schema", "\ufeffa\n\ufeffb\n".encode())
+    assert [record.value for record in kafka.read(topic, 2)] == [b"a", "\ufeffb".encode()]
+
+
+def test_create_and_produce_accept_short_options(ottla: Ottla, kafka: Kafka) -> None:
+    assert ottla("topics create short -p 2 -r 1")[0] == 0
+    assert ottla("produce short --no-schema -k eva -H ward=7", b"a")[0] == 0
+    (record,) = kafka.read("short", 1)
+    assert (record.key, list(record.headers)) == (b"eva", [("ward", b"7")])

@@ -333,7 +333,7 @@ def _series_json(result: VerifiedSeries) -> dict[str, Any]:
         "gaps": result.gaps,
         "needsMirror": result.needs_mirror,
         "mirrorProblem": result.mirror_problem,
-        "damage": result.damage,
+        "damages": [result.damage] if result.damage else [],
     }
 
 

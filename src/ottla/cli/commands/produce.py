@@ -3,6 +3,7 @@
 import json
 import os
 import sys
+from codecs import BOM_UTF8
 from collections.abc import Iterator
 from contextlib import nullcontext
 from dataclasses import dataclass
@@ -36,9 +37,9 @@ _REMEDY: Final = "Name the registry with --registry URL, or a --subject. For pla
 
 @click.command()
 @cluster_options("TOPIC", complete_topics, is_change=True)
-@click.option("--key", help="The key of all records.")
+@click.option("--key", "-k", help="The key of all records.")
 @click.option("--key-separator", help="Each line has a key, this separator, and a value.")
-@pairs_option("--header", "headers", help="A header of all records.")
+@pairs_option("--header", "-H", "headers", help="A header of all records.")
 @REGISTRY.option
 @click.option("--subject", help="The subject of the values' schema, instead of TOPIC-value.")
 @click.option("--no-schema", is_flag=True, help="Write the lines unchanged, and ask no registry.")
@@ -217,9 +218,12 @@ def _producer(target: TargetCluster) -> Producer:
 
 
 def _numbered_lines() -> Iterator[tuple[int, bytes]]:
-    """Yield the non-empty lines of standard input, without their line endings."""
+    """Yield the non-empty lines of standard input, without line endings or a leading byte order mark."""
     for number, line in enumerate(iter(lambda: sys.stdin.buffer.readline(_LINE_BYTES_MAX), b""), start=1):
         if len(line) == _LINE_BYTES_MAX:
             raise click.ClickException(f"Line {number} is too long for a record.")
-        if content := line.removesuffix(b"\n").removesuffix(b"\r"):
+        content = line.removesuffix(b"\n").removesuffix(b"\r")
+        if number == 1:
+            content = content.removeprefix(BOM_UTF8)
+        if content:
             yield number, content

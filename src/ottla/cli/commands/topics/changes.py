@@ -24,10 +24,15 @@ _topic_options = cluster_options("TOPIC", complete_topics, is_change=True)
 @click.command()
 @cluster_options("TOPIC", is_change=True)
 @click.option(
-    "--partitions", type=click.IntRange(1, 2**31 - 1), metavar="COUNT", help="Instead of num.partitions."
+    "--partitions",
+    "-p",
+    type=click.IntRange(1, 2**31 - 1),
+    metavar="COUNT",
+    help="Instead of num.partitions.",
 )
 @click.option(
     "--replication-factor",
+    "-r",
     type=click.IntRange(1, 2**15 - 1),
     metavar="COUNT",
     help="Instead of default.replication.factor.",
