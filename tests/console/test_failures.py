@@ -116,4 +116,6 @@ def test_a_hint_is_not_counted_as_a_problem(
     found = [Finding(severity, "Something happened.") for severity in severities]
     monkeypatch.setattr("ottla.console.watching.snapshot.findings", lambda _: found)
     with broker() as kafka, console(kafka.bootstrap) as visitor:
-        assert f"Overview {badges}" in visitor.get("/").text
+        text = visitor.get("/").text
+    assert f"Overview {badges}" in text
+    assert "Hint Something happened." in text

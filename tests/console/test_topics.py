@@ -107,3 +107,10 @@ def test_a_setting_has_its_description(
     text = visitor.get(f"/topics/{kafka.topic()}/settings", {"Accept-Language": language}).text
     assert description in text
     assert "`" not in text
+
+
+def test_the_list_hides_the_internal_topics_of_applications(visitor: Visitor) -> None:
+    name = "billing-totals-changelog"
+    visitor.post("/topics", name=name)
+    assert name in visitor.get("/topics", q="billing", internal="on").text
+    assert name not in visitor.get("/topics", q="billing").text

@@ -18,6 +18,7 @@ from ottla.overview.groups import GroupProgress
 from ottla.overview.text import Text
 from ottla.overview.tier_findings import tier_findings
 from ottla.overview.tiering.copies import RemoteCopies
+from ottla.overview.topic_names import holds_program_state
 from ottla.overview.topics import PartitionState, by_topic
 
 
@@ -39,8 +40,8 @@ class Snapshot:
 
     @cached_property
     def user_topics(self) -> dict[str, Sequence[PartitionState]]:
-        """The topics other than internal ones, such as `__consumer_offsets` and `_schemas`."""
-        return {name: partitions for name, partitions in self.topics.items() if not name.startswith("_")}
+        """The topics other than internal ones, such as `__consumer_offsets`, `_schemas` and changelogs."""
+        return {name: partitions for name, partitions in self.topics.items() if not holds_program_state(name)}
 
     @property
     def size(self) -> int | None:
