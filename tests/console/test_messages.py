@@ -185,6 +185,10 @@ def test_a_console_with_masks_configures_no_connector(masked: tuple[Visitor, str
     assert "a connector could copy them" in masked[0].post(path, name="a", config="{}", shown="{}").text
 
 
+def test_a_console_with_masks_shows_no_connector_form(masked: tuple[Visitor, str]) -> None:
+    assert "a connector could copy them" in masked[0].get("/connectors/new/form").text
+
+
 def test_the_audit_topic_is_not_changed_and_attempts_are_in_it(kafka: Kafka) -> None:
     kafka.produce(topic := kafka.topic(), b"forged")
     with console(kafka.bootstrap, {"audit.topic": (trail := kafka.topic())}) as visitor:

@@ -167,6 +167,14 @@ class ConsoleRequest:
         return Response(status, headers={"Location": url, **cookie, **(headers or {})})
 
 
+class InvalidFields(HttpError):
+    """A rejected form. The page's script shows each of `field_errors` at the input with that `data-field`."""
+
+    def __init__(self, message: str, field_errors: Mapping[str, str]) -> None:
+        super().__init__(HTTPStatus.BAD_REQUEST, message)
+        self.field_errors = field_errors
+
+
 class _Form(dict[str, str]):
     def __missing__(self, name: str) -> str:
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("The form lacks the field {name}.", name=name))

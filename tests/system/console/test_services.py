@@ -44,7 +44,11 @@ def test_a_connector_is_managed_and_its_dead_letters_are_found(
         console(kafka.bootstrap, {"connect.url": worker.url}) as visitor,
     ):
         page.goto(f"{visitor.url}/connectors")
-        click(page, "Create a connector")
+        page.get_by_role("link", name="Create a connector").click(timeout=60_000)  # imports all plug-ins
+        page.get_by_role("link", name="FileStreamSinkConnector").click()
+        expect(page.get_by_label("topics", exact=True)).to_be_visible()
+        page.get_by_role("link", name="Choose another plug-in").click()
+        click(page, "Edit as JSON")
         page.get_by_label("Name").fill("archive <b>")
         page.get_by_label("Configuration").fill(json.dumps(config))
         click(page, "Create")

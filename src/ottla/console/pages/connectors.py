@@ -7,8 +7,10 @@ from http import HTTPStatus
 from typing import Final
 
 from ottla.client.core.dead_letter import reader_name
+from ottla.console.pages.connector_form import connector_form
 from ottla.console.rendering.listing import listing
-from ottla.console.request import ConsoleRequest, Page
+from ottla.console.request import ConsoleRequest, InvalidFields, Page
+from ottla.console.watching.connector_plugins import fetch_errors, fetch_plugins, validate
 from ottla.console.watching.connectors import Connector, fetch_config, fetch_connectors, fetch_topics
 from ottla.console.watching.services import RestService
 from ottla.overview.readers import NEEDS_DEAD_LETTERS
@@ -83,13 +85,33 @@ async def show_connector(request: ConsoleRequest) -> Response:
     )
 
 
+async def show_connector_form(request: ConsoleRequest) -> Response:
+    """Show the form for the plug-in that the query names, or else the list of installed plug-ins."""
+    _check_no_masks(request)
+    if request.config.is_read_only:
+        raise HttpError(HTTPStatus.FORBIDDEN, Text("This console is read-only."))
+    connect = await _connect(request)
+    if not (plugin := request.query.get("plugin")):
+        return request.render("connector_plugins.html", plugins=await fetch_plugins(connect))
+    settings = await validate(connect, {"connector.class": plugin})
+    return request.render("connector_form.html", plugin=plugin, form=connector_form(settings))
+
+
 async def create_connector(request: ConsoleRequest) -> Response:
     _check_no_masks(request)
     name = request.form["name"].strip()
     config = _config(request.form["config"])
     connect = await _connect(request)
     await request.audit("connector.create", connector=name, settings=sorted(config))
-    await connect.call("POST", "connectors", body={"name": name, "config": config})
+    try:
+        await connect.call("POST", "connectors", body={"name": name, "config": config})
+    except HttpError as error:
+        if error.status != HTTPStatus.BAD_REQUEST:
+            raise
+        field_errors: dict[str, str] = {}
+        with suppress(HttpError):  # the first error says what is wrong; validation only adds where
+            field_errors = await fetch_errors(connect, {**config, "name": name})
+        raise InvalidFields(str(error), field_errors) from None
     return request.redirect(request.url("connectors", name), Text("The connector is created."))
 
 
@@ -181,6 +203,7 @@ def _config(text: str) -> dict[str, object]:
 PAGES: Final = [
     Page("GET", "/connectors", list_connectors),
     Page("POST", "/connectors", create_connector),
+    Page("GET", "/connectors/new/form", show_connector_form),  # "/connectors/new" could be a connector
     Page("GET", "/connectors/{name}", show_connector),
     Page("POST", "/connectors/{name}", control_connector),
     Page("POST", "/connectors/{name}/config", configure_connector),

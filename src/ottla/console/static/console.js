@@ -59,7 +59,7 @@ async function post(form, button) {
   const body = new URLSearchParams(new FormData(form, button));
   form.ariaBusy = "true";
   document.getElementById("refusal")?.remove();
-  const { response, error } = await load(form.getAttribute("action"), { method: "POST", body }).catch(() => ({
+  const { response, page, error } = await load(form.getAttribute("action"), { method: "POST", body }).catch(() => ({
     error: document.body.dataset.offline,
   }));
   if (!error) return location.assign(response.headers.get("Location"));
@@ -67,6 +67,20 @@ async function post(form, button) {
   const refusal = Object.assign(note(error), { id: "refusal" });
   (form.querySelector(".actions") ?? document.getElementById("staleness")).before(refusal);
   refusal.scrollIntoView({ block: "nearest" });
+  showFieldErrors(form, page);
+}
+
+/** Show the errors that an error page lists next to their inputs, and focus the first invalid input. */
+function showFieldErrors(form, page) {
+  for (const previous of form.querySelectorAll(".field > [role=alert]")) previous.remove();
+  for (const input of form.querySelectorAll("[data-field]")) {
+    const error = page?.querySelector(`[data-error-for="${CSS.escape(input.dataset.field)}"]`);
+    input.ariaInvalid = error ? "true" : null;
+    if (!error) continue;
+    input.after(note(error.textContent));
+    input.closest("details")?.setAttribute("open", "");
+  }
+  form.querySelector("[aria-invalid]")?.focus();
 }
 
 function filter(form) {

@@ -62,22 +62,32 @@ class RestService:
         backoffs_s = list(_REBALANCE_BACKOFFS_S)
         while True:
             try:
-                return msgspec.convert(await self.call("GET", *parts, query=query), shape)
-            except msgspec.ValidationError:
-                raise self._unexpected() from None
+                return self.decode(await self.call("GET", *parts, query=query), shape)
             except HttpError as error:
                 if not (backoffs_s and _is_rebalancing(error)):
                     raise
             await asyncio.sleep(backoffs_s.pop(0))
 
-    async def call(self, method: str, *parts: object, query: str = "", body: object = None) -> Any:
-        """Send a request to the path with the segments `parts`, and return its JSON. Raises HttpError."""
+    def decode(self, response: object, shape: type[Result]) -> Result:
+        """Convert a JSON response to the type `shape`. Raises HttpError."""
+        try:
+            return msgspec.convert(response, shape)
+        except msgspec.ValidationError:
+            raise self._unexpected() from None
+
+    async def call(
+        self, method: str, *parts: object, query: str = "", body: object = None, is_slow: bool = False
+    ) -> Any:
+        """Send a request to the path with the segments `parts`, and return its JSON. Raises HttpError.
+
+        With `is_slow`, a GET request may take as long as a change.
+        """
         if any(part in ("", ".", "..") for part in parts):
             raise HttpError(HTTPStatus.NOT_FOUND)
         path = "".join(f"/{quote(str(part), safe='', errors='replace')}" for part in parts) + (
             query and f"?{query}"
         )
-        timeout_s = _TIMEOUT_S if method == "GET" else _CHANGE_TIMEOUT_S
+        timeout_s = _TIMEOUT_S if method == "GET" and not is_slow else _CHANGE_TIMEOUT_S
         try:
             return await self._client.call(method, path, body, timeout_s=timeout_s)
         except HttpError as error:
