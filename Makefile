@@ -21,6 +21,7 @@ NODE_MODULES := tests/system/clients/node/node_modules
 GO_CLIENTS := tests/system/clients/go
 FRAMEWORKS := build/frameworks
 JAVA_PEERS := $(patsubst tools/%/pom.xml,build/%/complete,$(wildcard tools/peers/*/pom.xml))
+MINISEARCH := tools/docs/theme/assets/minisearch
 JOURNAL := build/nightly$(EFFORT).jsonl
 PYTEST := -m pytest --dist worksteal -q
 export PYTHONPATH := src
@@ -130,8 +131,14 @@ diagrams: $(VENV)/integration
 	$(RUN) -m tools.docs.draw build/mermaid/package/dist/mermaid.min.js
 
 # Build the documentation site in site/. `make site ARGS=serve` serves it and updates it on changes.
-site: $(VENV)/site
+site: $(VENV)/site $(MINISEARCH)/index.js
 	PYTHONPATH=. $(VENV)/bin/zensical $(or $(ARGS),build --strict)
+
+# The site serves its own copy of the search library, with the library's licence.
+$(MINISEARCH)/index.js: tools/docs/package-lock.json
+	@command -v npm >/dev/null 2>&1 || { echo "Building the site needs npm. Install Node.js first." >&2; exit 1; }
+	npm ci --silent --prefix $(<D)
+	mkdir -p $(@D) && cp $(addprefix $(<D)/node_modules/minisearch/,LICENSE.txt dist/umd/index.js) $(@D)
 
 # Take the pictures in docs/images/ from the running hospital. Needs Chromium.
 screenshots: $(VENV)/integration compiled
@@ -182,7 +189,7 @@ $(VENV)/bin/uv:
 	@$(INSTALL) run
 
 clean:
-	rm -rf $(VENV) build $(NODE_MODULES)
+	rm -rf $(VENV) build $(NODE_MODULES) $(MINISEARCH) tools/docs/node_modules
 
 python:
 ifdef PYTHON

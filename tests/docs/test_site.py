@@ -98,6 +98,33 @@ ANSWERS = {
     },
 }
 """For the home page of each language: queries, and the section that answers each."""
+QUESTIONS = {
+    "": {
+        "how to test my code with pytest": "clients/testing",
+        "can I send patient data from a PostgreSQL table automatically whenever it changes": "connectors/cdc",
+        "somebody accidentally deleted our topic, how do we restore it": "operations/backup",
+        "best way to deploy on Kubernetes using Helm": "operations/kubernetes",
+        "a patient asked us to erase everything under GDPR": "operations/privacy",
+        "show nice Grafana graphs of my brokers": "operations/monitoring",
+        "switching our app over from aiokafka": "clients/migration",
+        "load records into a pandas dataframe for analysis": "clients/data-frames",
+        "hide sensitive fields from staff in the web console": "operations/console",
+        "one bad message keeps blocking my consumer forever": "operations/poison-pills",
+        "receive ADT feeds over MLLP from our hospital software": "connectors/hl7",
+        "offload older segments cheaply to S3": "operations/tiered-storage",
+        "safely take a broker out of the cluster permanently": "operations/scaling",
+        "publish events from Django views reliably": "clients/recipes",
+        "my windowed counts ignore events that arrive late": "streams/event-time",
+    },
+    "es/": {
+        "quiero dar permisos de lectura a un usuario nuevo": "es/operations/security",
+        "necesito recibir alertas cuando falle algo con Prometheus": "es/operations/monitoring",
+        "mi aplicación en Docker no consigue conectarse al broker": "es/clients/connecting",
+        "quiero agregar un campo al esquema sin romper nada": "es/schemas/tutorial",
+        "qué pasa con mis datos si se va la luz o hay un corte de corriente": "es/server/guarantees",
+    },
+}
+"""Questions in a newcomer's own words, and the page that answers each."""
 RESULTS = "ol a[href*='?h=']"
 
 
@@ -263,6 +290,25 @@ def test_a_search_shows_references_and_the_other_language_last(
     wait_until(kinds_after_scrolling, equals=order, interval_s=0.2, timeout_s=20)
     results = shown_results(page)
     assert len(set(results)) == len(results) > 10, "More results load, and none is repeated."
+
+
+@pytest.mark.slow
+@pytest.mark.needs("chromium", "npm")
+def test_every_question_has_results_and_most_are_answered_in_the_top_three(
+    site: Path, address: str, page: Page
+) -> None:
+    library = Path(PROJECT["theme"]["custom_dir"], "assets/minisearch")
+    subprocess.run(["make", library / "index.js"], cwd=ROOT, check=True)
+    shutil.copytree(ROOT / library, site / "assets/minisearch", dirs_exist_ok=True)
+    missed = {}
+    for home, questions in QUESTIONS.items():
+        search = open_search(page, address + home)
+        for question, answer in questions.items():
+            found = search(question)[:3]
+            if answer not in [result.partition("#")[0] for result in found]:
+                missed[question] = found
+    print(missed)  # noqa: T201  # shown with -rP
+    assert len(missed) <= 4
 
 
 @pytest.mark.slow

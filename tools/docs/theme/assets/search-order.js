@@ -12,9 +12,10 @@ const STOP_WORDS = new Set(
   si son un una y`.split(/\s+/),
 );
 
-importScripts(options.get("worker"));
+importScripts(options.get("worker"), "search-fallback.js");
 const search = self.onmessage;
 const respond = self.postMessage.bind(self);
+let sections = [];
 let ranks = []; // for each section of the site; lower ranks are shown first
 let headings = []; // the words of each section's heading
 let query = null;
@@ -36,7 +37,8 @@ function keywords(input) {
   return (isHeading || !kept.length ? words : kept).join(" ");
 }
 
-function prepareIndex(sections) {
+function prepareIndex(items) {
+  sections = items;
   ranks = sections.map(rank);
   headings = sections.map((section) => wordsOf(section.title));
   for (const section of sections) Object.assign(section, { title: plain(section.title), text: plain(section.text) });
@@ -48,6 +50,13 @@ function rank(section) {
   return 2 * isOtherLanguage + references.some(isBelow);
 }
 
+/** Order the worker's results, or fall back to any word if it found nothing. */
+function ordered(found) {
+  if (found.length || !query.input) return found.toSorted((a, b) => ranks[a.id] - ranks[b.id]);
+  // Almost every section contains some word of a question, so a strict order would bury good answers.
+  return searchAnyWord(sections, query.input, (id) => 1 / (1 + ranks[id]));
+}
+
 self.onmessage = ({ data: message }) => {
   if (message.type === INDEX) prepareIndex(message.data.items);
   if (message.type !== QUERY) return search({ data: message });
@@ -57,17 +66,18 @@ self.onmessage = ({ data: message }) => {
 
 self.postMessage = (message) => {
   if (message.type !== RESULT) return respond(message);
-  const { items, pagination } = message.data;
+  const { pagination } = message.data;
   if (pagination.next) {
     // Only the first page came. Ask for all results, to sort them.
     const page = { id: pagination.next.id, from: 0, size: pagination.total };
     return search({ data: { type: QUERY, data: { ...query, page } } });
   }
+  const items = ordered(message.data.items);
   const from = query.page?.from ?? 0;
   const pageAt = (start) => (start >= 0 && start < items.length ? { from: start, size: PAGE_SIZE } : undefined);
   const data = {
     ...message.data,
-    items: items.toSorted((a, b) => ranks[a.id] - ranks[b.id]).slice(from, from + PAGE_SIZE),
+    items: items.slice(from, from + PAGE_SIZE),
     pagination: { total: items.length, prev: pageAt(from - PAGE_SIZE), next: pageAt(from + PAGE_SIZE) },
   };
   respond({ type: RESULT, data });
