@@ -1,6 +1,6 @@
 apiVersion: v2
 name: ottla
-description: A durable and secure cluster of Ottla, which is Apache Kafka in Python
+description: A durable and secure cluster of Ottla, an independent implementation of Apache Kafka in Python
 type: application
 version: 0.1.0
 appVersion: "0.1.0"

@@ -1,4 +1,4 @@
-"""Ottla: Apache Kafka, the whole system, in Python."""
+"""Ottla: an independent implementation of Apache Kafka in Python."""
 
 from ottla import compiled
 

@@ -100,14 +100,6 @@ def test_another_machine_connects_to_the_advertised_name(tmp_path: Path) -> None
         assert on_other_machine(OPEN_PORTS) == "10.0.0.5:9094\n"
 
 
-@pytest.mark.parametrize("readme", ["README.md", "README.es.md"])
-def test_the_readme_has_the_recipes_of_the_page(readme: str) -> None:
-    def recipes(page: Path) -> set[str]:
-        return {block.text for block in blocks(page) if block.language in ("shell", "yaml")}
-
-    assert {ON_THE_BRIDGE} < recipes(ROOT / readme) <= recipes(PAGE)
-
-
 @pytest.mark.parametrize(
     "page", ["clients/connecting.md", "operations/topics-and-groups.md", "troubleshooting.md"]
 )

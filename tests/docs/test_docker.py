@@ -287,7 +287,8 @@ def test_the_compose_commands_work_when_pasted_although_two_brokers_start_late(c
 @pytest.mark.needs("docker-compose")
 @pytest.mark.usefixtures("image")
 def test_a_service_of_another_compose_file_joins_the_cluster(composed: Path) -> None:
-    [text] = [block.text for block in README if block.language == "yaml"]
+    recipes = blocks(ROOT / "docs/clients/connecting.md")
+    [text] = [block.text for block in recipes if block.language == "yaml" and "ottla_default" in block.text]
     (project := composed / f"own-service-{os.getpid()}").mkdir()
     text = text.replace("ottla_default", f"{composed.name}_default").replace("build: .", "image: ottla")
     (project / "compose.yaml").write_text(text)
