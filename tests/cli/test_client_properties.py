@@ -79,7 +79,7 @@ def test_a_client_can_log_in_with_an_access_token() -> None:
     ("mechanism", "options", "reason"),
     [
         ("CRAM-MD5", "", "sasl.mechanism CRAM-MD5 is not supported. Choose one of: PLAIN"),
-        ("PLAIN", 'username="me"', "sasl.jaas.config has no password"),
+        ("PLAIN", 'username="me"', "sasl.jaas.config is missing password"),
         ("OAUTHBEARER", "", "sasl.oauthbearer.token.endpoint.url is missing"),
     ],
 )

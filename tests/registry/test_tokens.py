@@ -47,7 +47,7 @@ def test_a_token_of_an_identity_provider_is_renewed(tmp_path: Path, monkeypatch:
 
 
 def test_an_identity_provider_that_is_away_is_a_temporary_failure_with_its_reason() -> None:
-    with pytest.raises(RegistryError, match=r"no token.*refused") as raised:
+    with pytest.raises(RegistryError, match=r"did not issue a token.*refused") as raised:
         SchemaRegistry.from_properties(OAUTH).find_blocking(1)
     assert raised.value.is_temporary
 

@@ -211,7 +211,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     @rebalance_listener.setter
     def rebalance_listener(self, listener: RebalanceListener) -> None:
         if self._is_started:
-            raise RuntimeError("Set rebalance_listener before the start, which `with` includes.")
+            raise RuntimeError(
+                "Set rebalance_listener before starting the consumer or entering its `with` block."
+            )
         self._listener = listener
 
     @property
@@ -235,9 +237,11 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     @stored_offsets.setter
     def stored_offsets(self, load: OffsetLoader) -> None:
         if self._is_started:
-            raise RuntimeError("Set stored_offsets before the start, which `with` includes.")
+            raise RuntimeError(
+                "Set stored_offsets before starting the consumer or entering its `with` block."
+            )
         if not callable(load):
-            raise TypeError("stored_offsets must be a function that gets partitions and returns offsets.")
+            raise TypeError("stored_offsets must be a function that takes partitions and returns offsets.")
         self._stored_offsets = load
         self._earlier_letters = EarlierLetters()
         self._fetch_sender.load_positions = partial(
@@ -413,7 +417,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         delays_ms = resolve_retry_delays(retry_delays_ms, can_skip_records=dead_letter_topic is not None)
         policy = FailurePolicy(delays_ms, outage_errors, permanent_errors)
         if not producer.has_transactions:
-            raise ValueError("The producer needs the setting transactional_id.")
+            raise ValueError("The producer requires the transactional_id setting.")
         membership = self._member()
         self._uses_transactions = True
         membership.commits_in_transactions = True
@@ -485,7 +489,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         if self._state.is_active:
             records = HANDLED_RECORDS.get()
             if records and self._uses_transactions:  # neither retries nor dead letters would help
-                raise Exit(RuntimeError("Remove `commit` from the handler: its transaction commits."))
+                raise Exit(
+                    RuntimeError("Remove `commit` from the handler: the transaction commits the offsets.")
+                )
             if (writes := writes_of_handler()) is not None:
                 await writes.wait()
             positions = self._stream.queue.handled(including=records)

@@ -375,7 +375,9 @@ class Producer(TransactionMethods):
     def health(self) -> Health:
         """The producer's status for health checks, such as running, waiting during an outage, or failed."""
         if self.has_transactions and self.transaction_state is TransactionState.FAILED:
-            return Health("failed", "A transaction could not be aborted. Another producer may have its id.")
+            return Health(
+                "failed", "A transaction could not be aborted. Another producer may be using the same id."
+            )
         return self._cluster.health(is_started=self._sender.is_started)
 
     def metrics(self) -> dict[MetricName, float]:

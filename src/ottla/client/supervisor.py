@@ -65,7 +65,7 @@ class Supervisor:
                 running handlers. A loop of your own is cancelled.
         """
         if not isinstance(consumer, Consumer | ShareConsumer) or not callable(work):
-            raise TypeError("Pass a consumer of ottla.client, and `lambda: consumer.process(handler)`.")
+            raise TypeError("Pass a consumer from ottla.client, and `lambda: consumer.process(handler)`.")
         if self._tasks or consumer in self._work:
             raise RuntimeError("Add each consumer once, before the supervisor starts.")
         self._work[consumer] = work
@@ -94,7 +94,9 @@ class Supervisor:
 
     async def __aenter__(self) -> Self:
         if self._tasks or not self._work:
-            raise RuntimeError("A supervisor runs once, and needs a consumer. Create one, and call `add`.")
+            raise RuntimeError(
+                "A supervisor can only run once, and needs a consumer. Create a supervisor and call `add`."
+            )
         try:
             async with self._port.starting():
                 for consumer in self._work:

@@ -173,7 +173,9 @@ class App:
         if processes > 1 and IS_WINDOWS:
             raise UnusableSetting("Windows can't fork processes, so start the program several times instead.")
         if has_running_loop():
-            raise RuntimeError("An event loop runs in this thread, as in Jupyter. Use `async with app`.")
+            raise RuntimeError(
+                "An event loop is already running in this thread, as in Jupyter. Use `async with app`."
+            )
         raise_open_files_limit()
         with self._started() as directory:
             if processes == 1:
@@ -187,7 +189,7 @@ class App:
         topology = self.topology
         if topology.is_running:
             raise RuntimeError(
-                f"{topology.application_id} runs already. Create another App for a second member."
+                f"{topology.application_id} is already running. Create another App for a second member."
             )
         topology.is_running = True
         try:
@@ -272,7 +274,9 @@ class App:
         if self._runner is None:
             return
         if self._runner.thread_id != get_ident():
-            raise RuntimeError("The application runs in another thread. Use `loop.call_soon_threadsafe`.")
+            raise RuntimeError(
+                "The application is running in another thread. Use `loop.call_soon_threadsafe`."
+            )
         self._runner.stop(leave_group=leave_group)
 
     def pause(self) -> None:
@@ -356,8 +360,8 @@ class App:
             for awaited in records:
                 if not any(replica.has_processed(awaited) for replica in replicas):
                     raise Unavailable(
-                        f"This process has not processed {awaited}. If another one has the partition, use "
-                        "`app.get(table, key, after=record)`."
+                        f"This process has not processed {awaited}. If another process owns the partition, "
+                        "use `app.get(table, key, after=record)`."
                     )
 
         await retry(check, self.settings.default_api_timeout_ms)
@@ -443,15 +447,17 @@ class App:
         """
         if self._runner is None:
             raise QueryFailed(
-                "The application does not run here. Use `async with app`, or `await app.get(…)`."
+                "The application is not running here. Use `async with app`, or `await app.get(…)`."
             )
         if self._runner.failure is not None:
             raise self._runner.failure
         if self._runner.has_ended:
-            raise QueryFailed("The application has stopped. To keep its state, copy it before: dict(view).")
+            raise QueryFailed(
+                "The application has stopped. To keep its state, copy it before it stops: dict(view)."
+            )
         if self._runner.thread_id != get_ident():
             raise QueryFailed(
-                "Only the thread of the application can read its state. Use an `async def` handler, or "
+                "Only the application's thread can read its state. Use an `async def` handler, or "
                 "`asyncio.run_coroutine_threadsafe(app.get(table, key), loop).result()`."
             )
         return self._runner

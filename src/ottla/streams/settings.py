@@ -189,12 +189,11 @@ class StreamsSettings(ClientSettings):
             if iscoroutinefunction(getattr(self, name)):
                 raise TypeError(f"{name} is an `async def`, which is never awaited. Pass a plain function.")
         if self.state_dir is not None and self.state_store == "memory":
-            raise ValueError("State in memory needs no directory. Leave out state_dir or state_store.")
+            raise ValueError("In-memory state does not use a directory. Remove state_dir or state_store.")
         topic = self.dead_letter_topic
         if topic is not None and not VALID_NAME.fullmatch(topic):
             raise ValueError(
-                "dead_letter_topic must be the name of a topic: a string of letters, "
-                "digits, '.', '_' and '-'."
+                "dead_letter_topic must be a topic name: a string of letters, digits, '.', '_' and '-'."
             )
         self._check_numbers()
         _ = self.addresses, self.endpoint, self.failure_policy  # these raise errors for invalid values
@@ -214,7 +213,7 @@ class StreamsSettings(ClientSettings):
         if self.statestore_cache_max_bytes < 0:
             raise ValueError("statestore_cache_max_bytes must be a number of bytes, or 0 for no cache.")
         if self.replication_factor < 1 and self.replication_factor != -1:
-            raise ValueError("replication_factor must be at least 1, or -1 for the default of the cluster.")
+            raise ValueError("replication_factor must be at least 1, or -1 for the cluster default.")
 
     @property
     def is_exactly_once(self) -> bool:

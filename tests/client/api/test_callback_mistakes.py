@@ -28,7 +28,7 @@ def test_a_blocking_listener_can_not_have_a_coroutine_function(event: str) -> No
 def test_a_listener_is_refused_after_the_start(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with Consumer(topic, bootstrap_servers=ottla_servers) as consumer:
-            with pytest.raises(RuntimeError, match="before the start"):
+            with pytest.raises(RuntimeError, match="before starting the consumer"):
                 consumer.rebalance_listener = RebalanceListener()
 
     run(work)

@@ -24,7 +24,7 @@ def test_a_setting_of_a_wrong_type_is_refused(settings: dict[str, Any], message:
 
 
 def test_idempotence_that_other_settings_prevent_is_refused() -> None:
-    with pytest.raises(ValueError, match="needs acks='all' and retries above 0"):
+    with pytest.raises(ValueError, match="requires acks='all' and retries above 0"):
         Producer(acks=1, enable_idempotence=True)
     Producer(acks=1)
 
@@ -40,7 +40,7 @@ def test_headers_of_wrong_types_are_refused(ottla_servers: str, topic: str, head
     async def work() -> None:
         async with Producer(bootstrap_servers=ottla_servers) as producer:
             await producer.send(topic, "72", headers=[("source", b"ward"), ("empty", None)])
-            with pytest.raises(TypeError, match="headers is a list of names and values"):
+            with pytest.raises(TypeError, match=r"headers must be a list of \(name, value\) pairs"):
                 await producer.send(topic, "72", headers=headers)
 
     run(work)

@@ -214,7 +214,7 @@ def test_a_forked_process_needs_its_own_clients(ottla_servers: str, topic: str) 
         errors
         == [
             "This client belongs to the process that started it, and can't be used after a fork. "
-            "Create another one in this process."
+            "Create a new client in this process."
         ]
         * 8
     ), done.stderr

@@ -71,7 +71,7 @@ def test_an_address_without_a_port_is_refused_at_once() -> None:
 
 
 def test_a_misspelt_setting_is_corrected() -> None:
-    with pytest.raises(TypeError, match=r"There is no setting 'linger\.ms'\. Did you mean linger_ms"):
+    with pytest.raises(TypeError, match=r"Unknown setting 'linger\.ms'\. Did you mean linger_ms"):
         Producer(**{"linger.ms": 5})  # type: ignore[arg-type]
 
 

@@ -52,7 +52,7 @@ def test_offsets_and_lag_are_known(bootstrap: str, topic: str) -> None:
 
 
 def test_a_partition_of_another_consumer_cannot_be_paused(ottla_servers: str) -> None:
-    with pytest.raises(ValueError, match="This consumer does not read"):
+    with pytest.raises(ValueError, match="This consumer is not assigned"):
         Consumer("t", bootstrap_servers=ottla_servers).pause([TopicPartition("t", 0)])
 
 

@@ -71,7 +71,8 @@ def test_a_new_share_group_gets_a_record_that_is_written_as_soon_as_it_is_ready(
             ShareConsumer("orders", group_id="a", **SETTINGS) as consumer,
         ):
             assert (
-                await health_of(consumer) == "waiting: The consumer waits for a fetch from node 1 to succeed."
+                await health_of(consumer)
+                == "waiting: The consumer is waiting for a fetch from node 1 to succeed."
             )
             polling = asyncio.create_task(consumer.poll(timeout_ms=1000 * _SETTLE_S))
             await wait_until_async(lambda: consumer.health.is_ready)
@@ -144,13 +145,15 @@ def test_a_member_waits_for_offsets_in_an_open_transaction() -> None:
             async with Consumer((), group_id="a", **SETTINGS) as old:
                 await producer.send_offsets(old.group_metadata, {TopicPartition("orders", 0): 1})
             async with Consumer("orders", group_id="a", **SETTINGS) as consumer:
-                assert "waiting: The offsets of new partitions are not loaded" in await health_of(consumer)
+                assert "waiting: The offsets for newly assigned partitions are not loaded" in await health_of(
+                    consumer
+                )
 
     simulate(test)
 
 
 def test_the_health_names_the_transaction_that_holds_a_consumer_up() -> None:
-    reason = "orders-0 waits at offset 1 for the open transaction of 'billing'."
+    reason = "orders-0 is waiting at offset 1 for the open transaction of 'billing'."
 
     async def test(admin: Admin) -> None:
         async with (

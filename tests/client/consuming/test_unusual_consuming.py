@@ -63,7 +63,7 @@ def test_a_waiting_task_learns_that_the_consumer_is_closed(ottla_servers: str, t
 def test_two_tasks_cannot_read_from_one_consumer(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with reader(ottla_servers, topic) as consumer:
-            with pytest.raises(RuntimeError, match="Another task reads from this consumer"):
+            with pytest.raises(RuntimeError, match="Another task is already reading from this consumer"):
                 await asyncio.gather(consumer.poll(), consumer.poll())
 
     run(work)

@@ -43,5 +43,5 @@ def test_a_serde_may_return_any_buffer_of_bytes(value: object) -> None:
 
 @pytest.mark.parametrize("value", ["72", 72, c_uint8(72), array("d", [72])])
 def test_text_and_numbers_are_not_taken_for_bytes(value: object) -> None:
-    with pytest.raises(TypeError, match="A serde returns bytes or None"):
+    with pytest.raises(TypeError, match="A serde must return bytes or None"):
         encoded(value)

@@ -26,7 +26,7 @@ def test_a_stall_names_the_offset_the_first_attempt_and_the_class_of_the_error()
     watch = a_watch()
     watch.begin(VITALS, 7, now_ms=900)
     assert str(health_at(watch, 1_000)) == (
-        "stalled: vitals-0 waits at offset 7 since 1970-01-02 00:00:00 UTC, after ConnectionError."
+        "stalled: vitals-0 has been blocked at offset 7 since 1970-01-02 00:00:00 UTC, after ConnectionError."
     )
 
 

@@ -97,7 +97,7 @@ def test_a_producer_without_transactions_is_refused_at_once(ottla_servers: str, 
             Producer(bootstrap_servers=ottla_servers) as producer,
             Consumer(topic, bootstrap_servers=ottla_servers, group_id=topic) as consumer,
         ):
-            with pytest.raises(ValueError, match="The producer needs the setting transactional_id"):
+            with pytest.raises(ValueError, match="The producer requires the transactional_id setting"):
                 await consumer.process_in_transactions(handle, producer)
 
     run(work)

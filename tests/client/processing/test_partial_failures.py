@@ -116,7 +116,7 @@ def test_a_loop_that_takes_no_more_records_is_stalled() -> None:
         async with Consumer(PULSES, stall_timeout_ms=5_000, **MEMBER) as consumer:
             await consumer.poll(max_records=1)
             await asyncio.sleep(6)
-            assert str(consumer.health).startswith("stalled: pulses-0 waits at offset 0")
+            assert str(consumer.health).startswith("stalled: pulses-0 has been blocked at offset 0")
             await consumer.poll(max_records=1)
             await consumer.poll(timeout_ms=7_000)
             assert consumer.health.is_ready

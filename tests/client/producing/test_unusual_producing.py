@@ -63,11 +63,11 @@ def test_a_producer_belongs_to_one_event_loop(ottla_servers: str, topic: str) ->
 @pytest.mark.parametrize(
     ("arguments", "reason"),
     [
-        ({"topic": b"t"}, "A topic is a string or a Topic, not bytes"),
-        ({"value": 5}, "A key or value is bytes, a string or None, not int"),
-        ({"partition": "0"}, "partition is the number of a partition, not '0'"),
-        ({"timestamp_ms": 0.5}, "timestamp_ms is a number of milliseconds without fraction, not 0.5"),
-        ({"timestamp_ms": 2**63}, "timestamp_ms is a number of milliseconds since 1970"),
+        ({"topic": b"t"}, "topic must be a string or a Topic, not bytes"),
+        ({"value": 5}, "A key or value must be bytes, a string or None, not int"),
+        ({"partition": "0"}, "partition must be a partition number, not '0'"),
+        ({"timestamp_ms": 0.5}, "timestamp_ms must be a whole number of milliseconds, not 0.5"),
+        ({"timestamp_ms": 2**63}, "timestamp_ms must be in milliseconds since 1970"),
     ],
 )
 def test_an_argument_of_the_wrong_type_is_refused_and_other_records_are_written(

@@ -19,5 +19,5 @@ def test_a_reference_is_found_relative_to_the_id_of_its_schema() -> None:
     text = json.dumps({"$id": "https://ward.example/stay.json", "items": {"$ref": "bed.json"}})
     stay = ResolvedSchema("JSON", text, (("bed.json", ResolvedSchema("JSON", '{"type": "integer"}')),))
     check_json(stay, [7])
-    with pytest.raises(ValueError, match="breaks the rule"):
+    with pytest.raises(ValueError, match="violates the rule"):
         check_json(stay, ["7"])

@@ -53,5 +53,5 @@ def test_indexes_that_count_the_entries_of_maps_are_understood() -> None:
 
 
 def test_messages_that_clients_number_differently_can_not_share_a_topic() -> None:
-    with pytest.raises(ValueError, match="before the fields with a map"):
+    with pytest.raises(ValueError, match="before any map fields"):
         OneOf(serde_of("ward.Stay.Moved"), serde_of("ward.Stay.Left"))

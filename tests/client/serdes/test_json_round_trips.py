@@ -127,7 +127,7 @@ def test_a_union_of_dataclasses_has_the_json_of_tagged_structs() -> None:
 
 
 def test_a_union_of_dataclasses_is_refused_if_a_field_would_hide_the_tag() -> None:
-    with pytest.raises(TypeError, match="no field `type`"):
+    with pytest.raises(TypeError, match="can't have a field named `type`"):
         serde_for(_EVENT | make_dataclass("Typed", [("type", str)]))
 
 
@@ -151,7 +151,7 @@ def test_a_class_needs_no_equality() -> None:
         (_EVENT, SECRET, "got `str`"),
         (dict, [SECRET], "Expected `object`"),
         (Reading, SECRET, "got `str`"),
-        (int, SECRET, "not an integer"),
+        (int, SECRET, "not a 64-bit integer"),
         (bytes, SECRET, "got `str`"),
         (None, [SECRET], "not list"),
         (Custom(), SECRET, r"ValueError \(test_json_round_trips.py, line"),

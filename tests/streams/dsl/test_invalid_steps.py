@@ -109,10 +109,10 @@ def test_a_table_with_windows_says_how_its_keys_are_written() -> None:
     driver.send(WORDS, "a", key="k")
     found: Any = driver.query(counts)
     assert found[Windowed("k", 0, 60_000)] == 1
-    with pytest.raises(TypeError, match=r"use Windowed\('k', start_ms, end_ms\) as key"):
+    with pytest.raises(TypeError, match=r"use Windowed\('k', start_ms, end_ms\) as the key"):
         found["k"]
     wrong: Any = "k"
-    with pytest.raises(TypeError, match=r"use Windowed\('k', start_ms, end_ms\) as key"):
+    with pytest.raises(TypeError, match=r"use Windowed\('k', start_ms, end_ms\) as the key"):
         asyncio.run(app.get(counts, wrong))
 
 

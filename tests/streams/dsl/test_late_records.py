@@ -160,5 +160,5 @@ def test_a_misspelt_action_is_refused() -> None:
     ],
 )
 def test_a_step_that_has_no_late_records_refuses_the_argument(add_step: Callable[[Any], object]) -> None:
-    with pytest.raises(TopologyError, match="No record is late for this step"):
+    with pytest.raises(TopologyError, match="Records are never late for this step"):
         add_step(App("app"))

@@ -96,7 +96,7 @@ def test_a_null_that_a_topic_does_not_allow_is_named() -> None:
     app = App("lengths")
     app.stream(LINES).map_values(len, value=int).to(Topic("lengths", value=int))
     with pytest.raises(
-        UndecodableRecord, match="lines-0 at offset 0: Its key or value does not have the type of the Topic"
+        UndecodableRecord, match="lines-0 at offset 0: Its key or value does not match the Topic's type"
     ):
         TopologyTestDriver(app).send(Topic("lines"), None)
 
@@ -117,7 +117,7 @@ def test_new_keys_need_a_name_for_their_topic_before_a_join() -> None:
 
 
 def test_an_application_needs_a_topic() -> None:
-    with pytest.raises(TopologyError, match="idle reads no topic"):
+    with pytest.raises(TopologyError, match="idle does not read any topics"):
         App("idle").run()
 
 

@@ -104,7 +104,7 @@ def test_a_held_task_is_waiting_and_names_the_record_that_only_its_writer_lists(
         health = {task.id: process.runner.health for process in processes for task in process.runner.tasks}
         assert [record[:2] for record in health["0_0"].waiting_records] == [(("doses", 0), 1)]
         assert (health["1_0"].status, health["1_0"].waiting_records) == ("waiting", ())
-        assert "wait until offset 1 of doses-0 is processed" in health["1_0"].reason
+        assert "waiting until offset 1 of doses-0 is processed" in health["1_0"].reason
 
     with_a_node(check, KEPT)
 
@@ -168,7 +168,7 @@ def test_only_the_steps_behind_a_held_back_result_wait_and_they_name_its_task() 
     async def check(node: SimulatedNode) -> None:
         process = await start_with_a_quiet_task(node, totalling(idle=MINUTE))
         assert (await seen(node), await counted(node)) == ([1, 2, 3], 0)
-        assert "the task of doses-0 holds back" in process.runner.health.reason
+        assert "The task for doses-0 is holding it back" in process.runner.health.reason
 
     with_a_node(check, KEPT)
 

@@ -53,4 +53,6 @@ def test_without_a_remedy_the_log_names_the_cause(
         assert (("ana", 1) in await node.read(OUT)) == bool(remedy)
 
     with_a_node(check)
-    assert ("ahead of the wall clock. It was moved by pulses-0, offset 0." in caplog.text) == (remedy is None)
+    assert ("ahead of the wall clock. It was advanced by pulses-0, offset 0." in caplog.text) == (
+        remedy is None
+    )

@@ -60,9 +60,9 @@ def test_windows_are_fetched_by_their_start_and_sessions_by_any_of_their_times()
 
 def test_a_window_that_does_not_fit_its_store_is_refused() -> None:
     context = MockContext[str, int](WINDOWS, SESSIONS)
-    with pytest.raises(ValueError, match="does not have the size"):
+    with pytest.raises(ValueError, match="does not match this store's window size"):
         context.store(WINDOWS)[Windowed("a", 0, 5)] = 1
-    with pytest.raises(ValueError, match="ends before its start"):
+    with pytest.raises(ValueError, match="ends before it starts"):
         context.store(SESSIONS)[Windowed("a", 5, 0)] = 1
 
 

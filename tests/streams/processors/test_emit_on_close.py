@@ -293,7 +293,7 @@ def test_the_grace_period_cannot_become_shorter(ottla_servers: str) -> None:
         await monitor.send("ana", 0)
         await monitor.send("luis", 600_000)
         await monitor.run_until_closed(monitor.app(MINUTE), "ana")
-        with pytest.raises(TopologyError, match="have closed 60000 ms after their end"):
+        with pytest.raises(TopologyError, match="previously closed 60000 ms after their end"):
             await monitor.run_until_closed(monitor.app(SECOND), "luis")
 
     run(work)

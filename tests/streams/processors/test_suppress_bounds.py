@@ -25,7 +25,7 @@ def test_a_full_buffer_ends_the_application_and_skipped_records_do_not_fill_it()
     driver = TopologyTestDriver(app)
     for key, number in (("skipped", 0), ("a", 1), ("b", 1), ("a", 2)):
         driver.send(NUMBERS, number, key=key)
-    with pytest.raises(BufferFull, match="slow-store holds back more than 2 records"):
+    with pytest.raises(BufferFull, match="slow-store has buffered more than 2 records"):
         driver.send(NUMBERS, 1, key="c")
 
 

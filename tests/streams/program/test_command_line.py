@@ -52,7 +52,7 @@ def test_describe_prints_the_topology() -> None:
 def test_a_wrong_application_ends_with_a_message_without_traceback(bootstrap: str) -> None:
     done = Program(bootstrap).run("run")
     assert done.returncode == 1
-    assert "are missing. Create them first, such as with " in done.stderr
+    assert "are missing. Create them first, for example with " in done.stderr
     assert "bin/kafka-topics.sh --create." in done.stderr
     assert "Traceback" not in done.stderr
 
@@ -68,7 +68,7 @@ def first_number(line: str) -> int:
             b"hello",
             r"Traceback .*\n  File .*, in first_number\n(.*\n)*ValueError: (.*\n)*Task 0_0 failed at .*-0",
         ),
-        (b"\xff", "Its key or value does not have the type of the Topic"),
+        (b"\xff", "Its key or value does not match the Topic's type"),
     ],
 )
 def test_a_record_that_fails_ends_the_application_with_what_the_user_can_change(
@@ -115,7 +115,7 @@ def test_a_query_of_an_unknown_table_names_the_tables() -> None:
 
 def test_a_query_of_an_application_that_does_not_run_fails_immediately(ottla_servers: str) -> None:
     program = Program(ottla_servers)
-    assert "does not run" in program.run("query", "word-counts", "hello").stderr
+    assert "is not running" in program.run("query", "word-counts", "hello").stderr
 
 
 @pytest.mark.parametrize(
@@ -208,7 +208,7 @@ def test_a_running_application_answers_queries_and_is_reset_when_it_has_ended(bo
     try:
         wait_until(lambda: program.run("query", "word-counts", "hello").stdout, equals="2\n")
         refused = program.run("query", "word-counts", "hello", "--allow-stale", "--partition", "2")
-        assert "word-counts has no partition 2. It has 0 to 1." in refused.stderr
+        assert "word-counts has no partition 2. Its partitions are 0 to 1." in refused.stderr
         assert "is running. Stop all its processes first." in program.run("reset", "--execute").stderr
     finally:
         process.terminate()

@@ -114,7 +114,7 @@ def test_a_query_waits_for_the_given_record_here_and_over_http(ottla_servers: st
                 assert found == count
                 assert await asked.get_windows(minutes, "ana") == [(Windowed("ana", 60_000, 120_000), count)]
                 assert await asked.get_windows(minutes, "ana", from_ms=60_001) == []
-            with pytest.raises(ValueError, match="can't wait for a record of other"):
+            with pytest.raises(ValueError, match="can't wait for a record from other"):
                 await app.get(totals, "ana", after=sent._replace(topic="other"))
             with pytest.raises(HTTPError, match="Service Unavailable"):
                 await asyncio.to_thread(get, port, f"totals/ana?after={sent.topic}:{sent.partition}:99")
@@ -140,7 +140,7 @@ def test_a_view_follows_the_current_stores_and_never_reads_closed_ones(ottla_ser
                 await app.query_after(totals, await monitor.beat(patient))
             assert view["ana"] == 3
             assert [key for key, _ in view.range()] == sorted(BEATS)
-            with pytest.raises(QueryFailed, match="has moved or restarted"):
+            with pytest.raises(QueryFailed, match="task moved or restarted"):
                 next(begun)
 
     run(work)
@@ -154,7 +154,7 @@ def test_a_view_and_its_iterators_refuse_other_threads(ottla_servers: str) -> No
         async with app:
             view = await app.query_after(totals, await monitor.beat())
             for entries in (view.items(), view.range()):
-                with pytest.raises(QueryFailed, match="Only the thread of the application"):
+                with pytest.raises(QueryFailed, match="Only the application's thread"):
                     await asyncio.to_thread(list, entries)
 
     run(work)

@@ -28,7 +28,7 @@ def test_a_range_includes_both_of_its_limits(kind: dict[str, Any]) -> None:
     assert list(view.range("bb")) == [("bb", 10), ("c", 0)]
     assert list(view.range("b", "bb", descending=True)) == [("bb", 10), ("b", 30)]
     assert list(view.range(descending=True)) == list(view.range())[::-1]
-    with pytest.raises(ValueError, match="'b' is after 'a'"):
+    with pytest.raises(ValueError, match="'b' comes after 'a'"):
         view.range("b", "a")
 
 

@@ -129,7 +129,7 @@ def test_a_full_disk_is_an_error_that_names_the_directory(
     database: Database, file_bytes_max: int, tmp_path: Path
 ) -> None:
     with (
-        pytest.raises(SystemExit, match=f"error: The state in {tmp_path}/0_0 can't be used: .* MB are free"),
+        pytest.raises(SystemExit, match=f"error: The state in {tmp_path}/0_0 can't be used: .* MB free"),
         errors_as_messages(),
         full_disk(file_bytes_max),
         closing(database(tmp_path / "0_0", _STORES)) as state,

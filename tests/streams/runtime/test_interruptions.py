@@ -49,7 +49,7 @@ def test_a_step_that_raises_cancelled_error_ends_the_application_with_an_error()
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         await node.send(PULSES, ana=72)
-        with pytest.raises(RuntimeError, match="has raised CancelledError"):
+        with pytest.raises(RuntimeError, match="function raised CancelledError"):
             await node.start(app)
 
     with_a_node(check)
@@ -133,7 +133,7 @@ def test_a_running_application_can_neither_start_again_nor_change(ottla_servers:
         await words.create_input(partitions=1)
         app, _ = words.app()
         async with app:
-            with pytest.raises(RuntimeError, match="runs already"):
+            with pytest.raises(RuntimeError, match="is already running"):
                 await app.__aenter__()
             with pytest.raises(TopologyError, match="Add all steps before"):
                 app.stream(PULSES)
@@ -155,7 +155,7 @@ def test_a_query_waits_for_the_first_start_of_its_application(ottla_servers: str
     async def work() -> None:
         words = WordCount(ottla_servers)
         app = App(words.id, bootstrap_servers=ottla_servers, default_api_timeout_ms=1_000)
-        with pytest.raises(QueryFailed, match="no result after 1 s"):
+        with pytest.raises(QueryFailed, match="no result within 1 s"):
             await app.get(app.table(PULSES, name="pulses"), "ana")
 
     run(work)

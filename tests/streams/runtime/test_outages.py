@@ -221,7 +221,7 @@ def test_an_application_waits_for_the_schema_registry_at_its_start() -> None:
         await node.send(PULSES, ana=72)
         serde.is_registry_down = True
         runner = (await node.start(app)).runner
-        assert str(runner.health) == "starting: The application waits for the schema registry."
+        assert str(runner.health) == "starting: The application is waiting for the schema registry."
         serde.is_registry_down = False
         assert await node.read(texts) == [("ana", "72")]
 
@@ -260,7 +260,7 @@ def test_a_table_whose_stored_values_need_the_schema_registry_waits_for_it(is_gl
         await process.inject(ProcessFault.RESTART, 1)
         await node.send(PULSES, ana=72)
         await node.settle()
-        assert "waits for the schema registry" in process.runner.health.reason
+        assert "is waiting for the schema registry" in process.runner.health.reason
         serde.is_registry_down = False
         assert await node.read(OUT) == [("ana", 72)]
 

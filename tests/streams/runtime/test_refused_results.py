@@ -16,7 +16,11 @@ from tests.support.waiting import wait_until_async
 pytestmark = pytest.mark.integration
 
 YEAR_2200_MS = 7_258_118_400_000
-REFUSED = {b"large": "more than 2000 bytes", b"future": "message.timestamp.after.max.ms", b"no key": "no key"}
+REFUSED = {
+    b"large": "larger than 2000 bytes",
+    b"future": "message.timestamp.after.max.ms",
+    b"no key": "no key",
+}
 
 
 async def prepared_app(bootstrap: str, *lines: bytes, **settings: Any) -> App:

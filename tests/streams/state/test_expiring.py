@@ -92,7 +92,7 @@ def test_the_changelog_restores_the_same_state() -> None:
 
 def test_windows_have_no_time_to_live() -> None:
     minutes = App("ward").stream(PULSES).group_by_key().windowed_by(TimeWindows(HOUR))
-    with pytest.raises(TopologyError, match="Leave out ttl"):
+    with pytest.raises(TopologyError, match="Remove ttl"):
         minutes.count("beats", ttl=HOUR)
 
 

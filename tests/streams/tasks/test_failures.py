@@ -173,7 +173,7 @@ def test_the_dead_letter_topic_must_be_a_valid_name(name: Any) -> None:
 def test_an_application_cannot_read_its_dead_letters() -> None:
     app = app_with_dead_letters()
     app.stream(FAILED)
-    with pytest.raises(TopologyError, match="reads its dead-letter topic"):
+    with pytest.raises(TopologyError, match="reads its own dead-letter topic"):
         TopologyTestDriver(app)
 
 

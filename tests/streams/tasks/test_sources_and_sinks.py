@@ -93,5 +93,5 @@ def test_partitioners_choose_the_tasks_and_the_partitions_of_results(ottla_serve
 def test_a_partitioner_must_return_a_number() -> None:
     app = App("app")
     app.stream(TIMES).to(lambda *_: OUT, partitioner=print)  # type: ignore[arg-type]
-    with pytest.raises(TypeError, match="has returned NoneType instead of an int"):
+    with pytest.raises(TypeError, match="returned NoneType instead of an int"):
         TopologyTestDriver(app).send(TIMES, 1, key="a")

@@ -179,7 +179,7 @@ def test_a_sum_does_not_continue_if_its_table_has_lost_the_values_to_subtract(*,
             await process.stop()
         await node.recreate(BEDS.name)
         await node.send(BEDS, ana=5)
-        with pytest.raises(TopologyError, match="The topic beds was deleted and created again"):
+        with pytest.raises(TopologyError, match="The topic beds was deleted and recreated"):
             await (node.settle() if is_running else node.start(app))
 
     with_a_node(check)

@@ -62,10 +62,14 @@ async def run_version(node: SimulatedNode, steps: Steps) -> None:
     ("old", "new", "reason"),
     [
         (table(DAY), table(MINUTE), "beats has a history of 86400000 ms"),
-        (windows(), windows(advance=MINUTE), "beats does not fit its stored state"),
-        (windows("close"), windows("update"), "beats has held back the results"),
+        (windows(), windows(advance=MINUTE), "beats is incompatible with its stored state"),
+        (windows("close"), windows("update"), "beats is holding back the results"),
         (table(), grouped("wards"), "wards would subtract values of beats"),
-        (count, lambda app: app.table(PULSES, name="latest"), "latest would lack the records of pulses"),
+        (
+            count,
+            lambda app: app.table(PULSES, name="latest"),
+            "latest would be missing the records from pulses",
+        ),
         (grouped("rooms"), grouped("wards"), "wards would subtract values of beats"),
     ],
     ids=[
@@ -119,7 +123,7 @@ def test_the_records_of_a_removed_repartition_cause_a_warning_and_wait_for_their
         await run_version(node, spread_and_count)
         await node.send(Topic("ward-spread-repartition", key=str, value=int), ana=72)
         await (await node.start(create(count))).stop()
-        assert "ward-spread-repartition has records that were not" in caplog.text
+        assert "ward-spread-repartition has unprocessed records" in caplog.text
         await run_version(node, spread_and_count)
         await run_version(node, count)
         assert (await node.read(OUT))[-1] == ("ana", 4)

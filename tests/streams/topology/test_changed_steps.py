@@ -94,7 +94,7 @@ def test_a_step_that_does_not_fit_its_state_is_refused_by_name(bootstrap: str) -
             await words.results(1)
         changed = App(words.id, bootstrap_servers=bootstrap)
         changed.stream(words.lines).group_by(len, key=int).count("word-counts")
-        with pytest.raises(TopologyError, match="The step word-counts does not fit its stored state"):
+        with pytest.raises(TopologyError, match="The step word-counts is incompatible with its stored state"):
             await changed.__aenter__()
 
     run(work)
@@ -140,7 +140,9 @@ def test_a_step_that_does_not_fit_is_refused_at_once_although_the_old_version_ha
         async with words.app()[0], Admin(bootstrap_servers=bootstrap) as admin:
             while not await cluster_of(admin).call(fetch_offsets(words.id)):
                 await asyncio.sleep(0.01)
-            with pytest.raises(TopologyError, match="The step word-counts does not fit its stored state"):
+            with pytest.raises(
+                TopologyError, match="The step word-counts is incompatible with its stored state"
+            ):
                 await changed.__aenter__()
             await words.send("hello")
             assert await words.results(1) == [("hello", 1)]
@@ -162,7 +164,7 @@ def test_the_state_of_a_removed_step_keeps_its_format(bootstrap: str) -> None:
         changed.stream(words.lines).group_by_key().windowed_by(TimeWindows(timedelta(minutes=1))).count(
             "lines"
         )
-        with pytest.raises(TopologyError, match="The step lines does not fit its stored state"):
+        with pytest.raises(TopologyError, match="The step lines is incompatible with its stored state"):
             await changed.__aenter__()
 
     run(work)

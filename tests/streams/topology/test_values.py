@@ -409,7 +409,7 @@ def test_a_function_that_only_promises_its_work_fails_the_record(step: str, func
         app.stream(PULSES).process(partial(Calling, function))
     else:
         STEPS[step](app, lambda *_: function())
-    with pytest.raises(TypeError, match="A function has returned"):
+    with pytest.raises(TypeError, match="A function returned"):
         TopologyTestDriver(app).send(PULSES, 72, key="ana")
 
 
@@ -551,7 +551,7 @@ def test_keys_cannot_get_a_new_field_even_with_a_default() -> None:
     storage = MemoryStorage()
     open_checked(store(Seen), storage, log_nothing).put(Seen(72), 1, 0)
     assert open_checked(store(Seen), storage, log_nothing).get(Seen(72)).value == 1
-    with pytest.raises(TopologyError, match="The keys of the step counts have other fields"):
+    with pytest.raises(TopologyError, match="The keys of the step counts have different fields"):
         open_checked(store(SeenWithNotes), storage, log_nothing)
 
 

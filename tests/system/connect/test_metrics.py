@@ -65,7 +65,9 @@ def test_a_stalled_sink_says_where_it_waits(tmp_path: Path, kafka: Kafka) -> Non
     ):
         settings = {"topics": topic, "http_api_url": server.url, "retry_backoff_ms": 1}
         worker.put("out", "HttpSinkConnector", value_converter="StringConverter", **settings)
-        stall = re.compile(f"The task is stalled: {topic}-0 waits at offset 0 since .* UTC, after Retry.")
+        stall = re.compile(
+            f"The task is stalled: {topic}-0 has been blocked at offset 0 since .* UTC, after Retry."
+        )
         worker.expect(lambda: any(stall.match(task.get("trace", "")) for task in worker.tasks("out")))
         assert f"{server.url} returned 502." in worker.tasks("out")[0]["trace"]
         scrape = Scrape(worker.url)

@@ -99,7 +99,7 @@ async def alter_offsets(
     }
     codes = await cluster.call(committed_offsets.commit_offsets(group, wanted))
     if ErrorCode.UNKNOWN_MEMBER_ID in codes.values():
-        raise ApiError(ErrorCode.NON_EMPTY_GROUP, f"The group {group} has members. Stop them first.")
+        raise ApiError(ErrorCode.NON_EMPTY_GROUP, f"The group {group} still has members. Stop them first.")
     _raise_first_error(codes)
 
 

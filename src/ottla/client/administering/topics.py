@@ -46,7 +46,7 @@ async def create_topic(
         ```
     """
     if assignment and (partitions, replication_factor) != (CLUSTER_DEFAULT, CLUSTER_DEFAULT):
-        raise ValueError("With an assignment, leave out partitions and replication_factor.")
+        raise ValueError("Omit partitions and replication_factor when you pass an assignment.")
     texts = config_strings(configs or {})
     try:
         await cluster.call(

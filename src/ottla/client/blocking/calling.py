@@ -55,8 +55,8 @@ class Caller:
         """Raise RuntimeError if this process has inherited an already used client through a fork."""
         if self.loop is not background_loop():
             raise RuntimeError(
-                "This client belongs to the process that started it, and can't be used after a fork. "
-                "Create another one in this process."
+                "This client belongs to the process that started it, and can't be used after a fork. Create "
+                "a new client in this process."
             )
 
     def check_may_wait(self) -> None:

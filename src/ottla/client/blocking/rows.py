@@ -114,7 +114,7 @@ def _read(
             now = {partition: consumer.position(partition) or 0 for partition in positions}
             waited_ms = waited_ms + _POLL_MS if now == positions else 0
             if waited_ms > timeout_ms:
-                raise CallTimedOut(f"No records of {min(positions)} have arrived for {timeout_ms} ms.")
+                raise CallTimedOut(f"No records arrived from {min(positions)} within {timeout_ms} ms.")
             positions = {
                 partition: position for partition, position in now.items() if position < ends[partition]
             }
@@ -155,7 +155,7 @@ def _decoded(record: RawRecord, data: bytes | None, header: str, registry: "Sche
     id_, start = schema_id_of(data, record.headers, header)
     if id_ is not None:
         if registry is None:
-            raise InvalidData("it seems to have a schema. Pass `registry`, or a `Topic` with the types")
+            raise InvalidData("it appears to use a schema. Pass `registry`, or a typed `Topic`")
         from ottla.client.schemas.as_objects import to_objects  # its packages are an extra
 
         return to_objects(registry.find_blocking(id_), data[start:])

@@ -98,4 +98,4 @@ def _unknown(name: str, known: list[str]) -> str:
 
     close = get_close_matches(name.replace(".", "_").replace("-", "_").lower(), known, 1)
     hint = f"Did you mean {close[0]}?" if close else f"The settings are: {', '.join(sorted(known))}"
-    return f"There is no setting {name!r}. {hint}"
+    return f"Unknown setting {name!r}. {hint}"

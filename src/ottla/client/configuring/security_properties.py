@@ -79,7 +79,7 @@ def _sasl(given: Mapping[str, str]) -> dict[str, Any]:
         }
     missing = [name for name in ("username", "password") if name not in options]
     if missing:
-        raise ConfigException(f"sasl.jaas.config has no {missing[0]}")
+        raise ConfigException(f"sasl.jaas.config is missing {missing[0]}")
     return {
         "sasl_mechanism": mechanism,
         "sasl_username": options["username"],

@@ -110,7 +110,7 @@ class Cluster:
         if not is_started:
             return Health("starting")
         if not (self._responsiveness.check() and self.is_connected):
-            return Health("waiting", f"No broker at {self.address} responds.")
+            return Health("waiting", f"No broker at {self.address} is responding.")
         return Health("running")
 
     async def call(
@@ -303,8 +303,8 @@ class Cluster:
                 channel.abort()
             raise ClusterRestored(
                 ErrorCode.INCONSISTENT_CLUSTER_ID,
-                f"The cluster at {self.address} was restored from a backup, so it may lack records that this "
-                "program has read or written. Restart the program.",
+                f"The cluster at {self.address} was restored from a backup, so it may be missing records "
+                "that this program has read or written. Restart the program.",
             )
 
     async def _check_after_outage(self, channel: Channel) -> None:

@@ -47,7 +47,9 @@ class AssignedPartitions:
             ```
         """
         if self._subscription:
-            raise ValueError("This consumer has topics, so its partitions are assigned automatically.")
+            raise ValueError(
+                "This consumer subscribes to topics, so its partitions are assigned automatically."
+            )
         wanted = set(partitions)
         self._fetch_sender.remove(set(self._fetcher.partitions) - wanted)
         self._fetch_sender.add_at_committed(wanted - set(self._fetcher.partitions))
@@ -84,7 +86,7 @@ class AssignedPartitions:
 
     def _check_assigned(self, partition: TopicPartition) -> None:
         if partition not in self._fetcher.partitions:
-            raise ValueError(f"This consumer does not read {partition}.")
+            raise ValueError(f"This consumer is not assigned {partition}.")
 
     @checked
     def seek_to_beginning(self, partition: TopicPartition) -> None:

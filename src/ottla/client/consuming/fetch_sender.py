@@ -230,8 +230,8 @@ class FetchSender:
             return
         if self.load_positions is not None and offset < replaced:  # new records would pass for duplicates
             raise OffsetOutOfRange(
-                f"The stored offset of {partition} counts records that the partition does not have. Was the "
-                "topic created again? Delete its stored offsets, and restart the consumer."
+                f"The stored offset for {partition} is past the end of the partition. Was the topic "
+                "recreated? Delete its stored offsets and restart the consumer."
             )
         self._cluster.metrics.count("fetch.manager.offset.reset")
         text = f"Offset {replaced} is out of range for partition {partition}, resetting it to {offset}."

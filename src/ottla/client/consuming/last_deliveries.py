@@ -60,7 +60,7 @@ class LastDeliveries:
             self._deliveries.intercepted_count -= 1
 
     async def _save(self, record: RawRecord) -> None:
-        reason = LastDelivery("Restarts have used up its deliveries. It returns as a replay.")
+        reason = LastDelivery("It reached its delivery limit because of restarts, and will be replayed.")
         while True:
             try:
                 if self._replays.requests.is_skipped(record):

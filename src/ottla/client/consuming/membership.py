@@ -114,13 +114,14 @@ class Membership:
         if not self._has_coordinator:
             return "The group coordinator is unavailable."
         if self.has_left:
-            return (
-                f"The consumer has left the group {group_id}, because it has exceeded max_poll_interval_ms."
-            )
+            return f"The consumer left the group {group_id} because it exceeded max_poll_interval_ms."
         if self._joins and not self._member.is_stable:
             return f"The group {group_id} is rebalancing."
         if self._awaits_offsets:
-            return "The offsets of new partitions are not loaded yet. An open transaction may hold them."
+            return (
+                "The offsets for newly assigned partitions are not loaded yet. An open transaction may be "
+                "blocking them."
+            )
         return ""
 
     @property

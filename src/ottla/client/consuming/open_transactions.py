@@ -39,7 +39,7 @@ class OpenTransactions:
             since_s = {place: since_s.get(place, now_s) for place in self._fetcher.held_up()}
             place = min(since_s, key=since_s.__getitem__, default=None)
             if place is not None and since_s[place] < now_s:
-                reason = f"{place[0]} waits at offset {place[1]} for {await self._describe(*place)}."
+                reason = f"{place[0]} is waiting at offset {place[1]} for {await self._describe(*place)}."
                 is_overdue = now_s >= since_s[place] + self._timeout_s
                 self._finding = place, Health("waiting" if is_overdue else "running", reason)
 

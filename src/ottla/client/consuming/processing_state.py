@@ -79,7 +79,7 @@ class ProcessingState:
     def active(self, concurrency: int, handler_timeout_ms: int) -> Iterator[None]:
         """Enclose a call of `process`. Raises a handler's SystemExit."""
         if self.is_active:
-            raise RuntimeError("This consumer is processing records already. Use `concurrency`.")
+            raise RuntimeError("This consumer is already processing records. Use `concurrency`.")
         self.is_active = True
         self._failure = None
         self._timeouts = Timeouts(handler_timeout_ms)
@@ -165,10 +165,12 @@ class ProcessingState:
         )
 
     def _overdue(self, writes: EnqueuedWrites) -> Exception:
-        text = f"The handler has not returned within handler_timeout_ms={self._timeouts.timeout_ms}."
+        text = f"The handler did not return within handler_timeout_ms={self._timeouts.timeout_ms}."
         if writes.longest_wait_s * 1000 > self._timeouts.timeout_ms / 2:
-            return CallTimedOut(f"{text} Most of that time, it has waited for the brokers to take a record.")
-        return CallOverdue(text) if self.has_brokers else CallTimedOut(f"{text} No broker responds.")
+            return CallTimedOut(
+                f"{text} It spent most of that time waiting for the brokers to accept a record."
+            )
+        return CallOverdue(text) if self.has_brokers else CallTimedOut(f"{text} No broker is responding.")
 
     @contextmanager
     def committing(self) -> Iterator[None]:
@@ -276,7 +278,9 @@ class ProcessingState:
         waiting = self.waiting_records()
         for call, (record, *_) in self._calls.copy().items():  # other threads read the health
             if call.is_hung:
-                return Health("hung", f"{described(record)} has a handler that can't be cancelled.", waiting)
+                return Health(
+                    "hung", f"{described(record)} is stuck in a handler that can't be cancelled.", waiting
+                )
         connections = self._cluster.health(is_started=True)
         if problem := connections.reason or self.start_problem or self._overdue_call():
             return Health("waiting", problem, waiting)
@@ -285,7 +289,7 @@ class ProcessingState:
     def _overdue_call(self) -> str:
         for began_ms, name in self._other_calls.copy():
             if self._now_ms() >= began_ms + self._stall_timeout_ms:
-                return f"{name} has not returned within stall_timeout_ms={self._stall_timeout_ms}."
+                return f"{name} did not return within stall_timeout_ms={self._stall_timeout_ms}."
         return ""
 
     def _count_stalls(self) -> int:

@@ -239,7 +239,7 @@ class RecordProcessor(Generic[Key, Value]):
         if task.cancelled() and self._is_ending:
             return
         now_s = self._loop.time()
-        error = RuntimeError("The task of a handler was cancelled.") if task.cancelled() else task.exception()
+        error = RuntimeError("A handler's task was cancelled.") if task.cancelled() else task.exception()
         if error is not None:
             if not self._failure.done():
                 self._failure.set_exception(error)

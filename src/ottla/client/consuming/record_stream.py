@@ -85,7 +85,9 @@ class RecordStream:
         if count < 1:
             raise ValueError(f"max_records must be at least 1, not {count}.")
         if self._is_waiting:
-            raise RuntimeError("Another task reads from this consumer. Use `process` with `concurrency`.")
+            raise RuntimeError(
+                "Another task is already reading from this consumer. Use `process` with `concurrency`."
+            )
         self.release()
         self._is_waiting = True
         try:

@@ -101,7 +101,7 @@ class ShareDeliveries:
         if obstacle := self._membership.obstacle:
             return obstacle
         nodes = self._membership.by_leader().keys() - self._working_nodes.copy()
-        return f"The consumer waits for a fetch from node {min(nodes)} to succeed." if nodes else ""
+        return f"The consumer is waiting for a fetch from node {min(nodes)} to succeed." if nodes else ""
 
     def start(self, watch: Coroutine[Any, Any, None]) -> None:
         """Join the group, and run `watch` until `close`."""
@@ -290,7 +290,7 @@ class ShareDeliveries:
         waiting = self._delivered.get(TopicPartition(record.topic, record.partition), {})
         delivery = waiting.pop(record.offset, None)
         if delivery is None:
-            raise ValueError("This record was acknowledged already, or is not from the last poll.")
+            raise ValueError("This record was already acknowledged, or is not from the last poll.")
         if kind is Acknowledgement.RENEW and delivery.has_handler:
             waiting[record.offset] = delivery
         elif kind is Acknowledgement.RENEW and delivery.record.is_replay:

@@ -24,8 +24,8 @@ from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _log = logging.getLogger("ottla.client")
 _UNSUPPORTED = (
-    "The cluster has no share groups. They need Ottla or Apache Kafka 4.2 or newer, and this feature: "
-    "{} upgrade --feature share.version=1"
+    "The cluster does not support share groups. They require Ottla or Apache Kafka 4.2 or newer, and this "
+    "feature: {} upgrade --feature share.version=1"
 )
 
 
@@ -74,7 +74,7 @@ class ShareMembership:
         if not self._has_coordinator:
             return "The group coordinator is unavailable."
         if not (partitions := self.assignment):
-            return f"The share group {self._settings.group_id} has assigned no partition yet."
+            return f"The share group {self._settings.group_id} has not assigned any partitions yet."
         leaderless = [each for each in partitions if self._cluster.view.leader(each) == NO_LEADER]
         return f"{leaderless[0]} has no leader." if leaderless else ""
 

@@ -19,7 +19,7 @@ from ottla.client.core.stored_offset import Offsets, check_cluster, stored_offse
 from ottla.protocol.ids import TopicPartition
 
 OffsetLoader = Callable[[Sequence[TopicPartition]], Offsets | Awaitable[Offsets]]
-_ADVICE: Final = "The function stored_offsets must return pairs of (offset, cluster id)."
+_ADVICE: Final = "The stored_offsets function must return (offset, cluster id) pairs."
 
 
 async def load_positions(
@@ -51,7 +51,7 @@ async def _load(load: OffsetLoader, state: ProcessingState, partitions: Sequence
     decision = NOT_FAILED
     while True:
         try:
-            with state.calling("The function stored_offsets"):
+            with state.calling("The stored_offsets function"):
                 offsets: Offsets = await call_handler(as_async(load, threads=None), partitions)
             break
         except Exception as error:

@@ -70,7 +70,7 @@ class Subscription:
     def obstacle(self) -> str:
         """Why the consumer can't read now, or "". It needs its topics, its group, and each partition."""
         if self and not self._has_refreshed:
-            return "The consumer looks for its topics."
+            return "The consumer is looking up its topics."
         of_group = "" if self.membership is None else self.membership.obstacle
         return self._missing or of_group or self._fetcher.obstacle
 

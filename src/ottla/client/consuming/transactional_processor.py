@@ -93,7 +93,7 @@ If a newer producer has fenced this producer instead, the abort fails too, which
 _ABORT_POLICY = FailurePolicy()
 """Retries errors that no record caused. Under the user's policy, one broker error could stop the service."""
 _CHECK_INTERVAL_S = 0.1
-_TOO_SLOW = "The handler takes longer than the transaction_timeout_ms of the producer."
+_TOO_SLOW = "The handler took longer than the producer's transaction_timeout_ms."
 _UNUSABLE = (TransactionState.UNINITIALIZED, TransactionState.OPEN, TransactionState.FAILED)
 """States after a failure in which the producer can't begin a transaction, however long it waits."""
 _OUTCOME_UNKNOWN = (TransactionState.COMMITTING, TransactionState.FAILED)

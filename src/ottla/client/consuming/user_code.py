@@ -67,7 +67,7 @@ async def call_in_loop(function: Callable[..., Awaitable[Result]], *arguments: A
         task = asyncio.current_task()
         if task is not None and task.cancelling():
             raise
-        raise RuntimeError("A function of the application raised CancelledError.") from error
+        raise RuntimeError("Application code raised CancelledError.") from error
 
 
 def as_async(handler: Callable[[Any], Any], threads: Executor | None) -> AsyncHandler:
@@ -90,7 +90,7 @@ def call_plain(function: Callable[[Any], Any], argument: Any) -> Any:
     except (SystemExit, KeyboardInterrupt) as error:
         raise Exit(error) from None
     except StopIteration as error:  # a future can't hold StopIteration, and would never complete
-        raise RuntimeError("A function of the application raised StopIteration.") from error
+        raise RuntimeError("Application code raised StopIteration.") from error
 
 
 async def _call_in_thread(threads: Executor | None, handler: Callable[[Any], Any], argument: Any) -> Any:

@@ -22,7 +22,7 @@ class CallOverdue(KafkaError):
 class SkippedByOperator(KafkaError):
     """The error in the dead letter of a record that an operator has skipped."""
 
-    def __init__(self, message: str = "An operator has skipped the record.") -> None:
+    def __init__(self, message: str = "An operator skipped the record.") -> None:
         super().__init__(message)
 
 
@@ -82,7 +82,7 @@ class FailurePolicy:
         else:
             self._classes = tuple(outage_errors)
         if not _are_error_classes(self._classes):
-            raise TypeError("outage_errors must be exception classes, or a function that gets an error.")
+            raise TypeError("outage_errors must be exception classes, or a function that takes an error.")
 
     def is_outage(self, error: Exception) -> bool:
         """Return whether `error` says that another system is unavailable, and nothing about the record."""
@@ -93,7 +93,9 @@ class FailurePolicy:
         try:
             return any(isinstance(cause, self._classes) for cause in causes(error)) or self._is_outage(error)
         except Exception as mistake:  # noqa: BLE001  # one unexpected error must not end the reader
-            error.add_note(f"The function outage_errors has raised {type(mistake).__name__} for this error.")
+            error.add_note(
+                f"The outage_errors function raised {type(mistake).__name__} while checking this error."
+            )
             return False
 
     def decide(

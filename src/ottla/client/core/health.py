@@ -36,9 +36,9 @@ class WaitingRecord(NamedTuple):
 
     def __str__(self) -> str:
         since = datetime.fromtimestamp(self.since_ms // 1000, UTC)
-        cause = f"after {self.error_class}" if self.error_class else "for a call that has not ended"
+        cause = f"after {self.error_class}" if self.error_class else "in a call that has not returned"
         place = "a timer or a held-back result" if self.offset == NO_OFFSET else f"offset {self.offset}"
-        return f"{self.partition} waits at {place} since {since:%Y-%m-%d %H:%M:%S} UTC, {cause}."
+        return f"{self.partition} has been blocked at {place} since {since:%Y-%m-%d %H:%M:%S} UTC, {cause}."
 
 
 @dataclass(frozen=True, slots=True)

@@ -135,7 +135,7 @@ class ClientSettings:
         check_choice("sasl_mechanism", self.sasl_mechanism, get_args(SaslMechanism))
         for name in _REQUIRED_SETTINGS.get(self.sasl_mechanism or "", _PASSWORD_SETTINGS):
             if getattr(self, name) is None:
-                raise ValueError(f"{name} is missing. {self.sasl_mechanism} needs it.")
+                raise ValueError(f"{name} is missing. {self.sasl_mechanism} requires it.")
 
     @property
     def addresses(self) -> list[Address]:
@@ -144,9 +144,7 @@ class ClientSettings:
         texts = given.split(",") if isinstance(given, str) else given
         found = [read_address("bootstrap_servers", text.strip(), "localhost:9092") for text in texts]
         if not found:
-            raise ValueError(
-                "bootstrap_servers is empty. Give the address of a node, such as 'localhost:9092'."
-            )
+            raise ValueError("bootstrap_servers is empty. Pass a node's address, such as 'localhost:9092'.")
         return found
 
 

@@ -48,11 +48,12 @@ def check_cluster(offsets: Mapping[TopicPartition, StoredOffset], cluster_id: st
         if stored.offset and is_foreign(stored.cluster_id, cluster_id)
     ]:
         remedy = (
-            "It was restored from a backup, and new records get the offsets of the lost records. To confirm "
-            "an offset, lower it to the restored end of its partition if it is higher, and store this "
-            "cluster's id with it. The restore has printed these ends. Any other partition has the end 0."
+            "It was restored from a backup, so new records reuse the offsets of the lost records. To "
+            "confirm an offset, lower it to the partition's restored end offset if it is higher, and store "
+            "this cluster's id with it. The restore command printed these end offsets; partitions that it "
+            "didn't list end at 0."
             if is_restored(cluster_id)
-            else "Check the bootstrap servers. To read this cluster from its start, delete the offsets."
+            else "Check the bootstrap servers. To read this cluster from the beginning, delete the offsets."
         )
         raise ClusterRestored(
             ErrorCode.INCONSISTENT_CLUSTER_ID,

@@ -116,7 +116,7 @@ def _decode(partition: TopicPartition, data: PartitionData, offset: int) -> Fetc
             records += more
             size += sum(map(size_of, more))
     except (CorruptBatch, InvalidRecord, UnsupportedCompression) as error:
-        text = f"The records of {partition} at offset {batches.position} can't be read."
+        text = f"The records in {partition} at offset {batches.position} can't be read."
         raise ApiError(ErrorCode.CORRUPT_MESSAGE, text) from error
     return Fetched(
         records=records,

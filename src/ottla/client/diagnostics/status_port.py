@@ -56,7 +56,7 @@ class StatusPort:
                 connections.accept, bind_hosts(host), port, limit=HEAD_BYTES_MAX
             )
         except OSError as error:
-            text = f"Can't listen at {host}:{port}: {error.strerror}. Choose another application_server."
+            text = f"Can't listen on {host}:{port}: {error.strerror}. Choose another application_server."
             raise OSError(error.errno, text) from None
 
     async def close(self) -> None:

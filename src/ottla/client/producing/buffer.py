@@ -281,9 +281,9 @@ def check_record(
 ) -> Sequence[Header]:
     """Raise TypeError or ValueError if an argument for a record is invalid. Returns a copy of the headers."""
     if not isinstance(topic, str):
-        raise TypeError(f"A topic is a string or a Topic, not {type(topic).__name__}.")
+        raise TypeError(f"topic must be a string or a Topic, not {type(topic).__name__}.")
     if partition is not None and not isinstance(partition, int):
-        raise TypeError(f"partition is the number of a partition, not {partition!r}.")
+        raise TypeError(f"partition must be a partition number, not {partition!r}.")
     if timestamp_ms is not None:
         _check_timestamp(timestamp_ms)
     return as_headers(headers)
@@ -291,6 +291,6 @@ def check_record(
 
 def _check_timestamp(timestamp_ms: int) -> None:
     if not isinstance(timestamp_ms, int):
-        raise TypeError(f"timestamp_ms is a number of milliseconds without fraction, not {timestamp_ms!r}.")
+        raise TypeError(f"timestamp_ms must be a whole number of milliseconds, not {timestamp_ms!r}.")
     if not 0 <= timestamp_ms <= _TIMESTAMP_MAX:
-        raise ValueError(f"timestamp_ms is a number of milliseconds since 1970, not {timestamp_ms}.")
+        raise ValueError(f"timestamp_ms must be in milliseconds since 1970, not {timestamp_ms}.")

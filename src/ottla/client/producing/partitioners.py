@@ -57,7 +57,7 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
         `max_block_ms` from now.
         """
         if not isinstance(topic, str):
-            raise TypeError(f"A topic is a string or a Topic, not {type(topic).__name__}.")
+            raise TypeError(f"topic must be a string or a Topic, not {type(topic).__name__}.")
         within_ms = self._settings.max_block_ms
         if deadline_s is None:
             deadline_s = asyncio.get_running_loop().time() + within_ms / 1000

@@ -70,7 +70,9 @@ class Sender:
         if self._runner is None:
             raise RuntimeError("The producer is not started. Use `async with Producer(...) as producer:`")
         if self._runner.get_loop() is not asyncio.get_running_loop():
-            raise RuntimeError("The producer was started in another event loop. Create one in each.")
+            raise RuntimeError(
+                "The producer was started in another event loop. Create one producer per loop."
+            )
         if self._runner.done():
             raise RuntimeError("The producer is closed. Create another one.")
 

@@ -147,5 +147,5 @@ class TransactionMethods(ABC):
 
     def _transactional(self) -> tuple[Transactions, TransactionCalls]:
         if self._transactions is None or self._calls is None:
-            raise ValueError("Transactions need the setting transactional_id.")
+            raise ValueError("Transactions require the transactional_id setting.")
         return self._transactions, self._calls

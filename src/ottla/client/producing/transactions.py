@@ -111,7 +111,7 @@ class TransactionCalls:
         transactions = self._transactions
         async with self._calling:
             if number != transactions.number:
-                raise ApiError(ErrorCode.INVALID_TXN_STATE, "Another call has ended the transaction.")
+                raise ApiError(ErrorCode.INVALID_TXN_STATE, "Another call already ended the transaction.")
             call = transactions.end(commit=commit)
             assert self._core.is_idle, "a transaction ends after each of its records is written or has failed"
             before = transactions.producer

@@ -64,7 +64,7 @@ class TimedCall(Generic[Result]):
         if error is None:
             return self._returned
         if is_panic(error):
-            raise RuntimeError("A function of the application raised PanicException.") from error
+            raise RuntimeError("Application code raised PanicException.") from error
         raise error
 
     def give_up(self, error: Exception) -> None:
@@ -92,7 +92,7 @@ class TimedCall(Generic[Result]):
         try:
             self._returned = await work()
         except asyncio.CancelledError:
-            self._settle(RuntimeError("A function of the application was cancelled."))
+            self._settle(RuntimeError("A call to application code was cancelled."))
         except BaseException as error:  # noqa: BLE001  # raised by `result`
             self._settle(error)
         else:

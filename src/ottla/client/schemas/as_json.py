@@ -93,7 +93,7 @@ def read_message(schema: ResolvedSchema, content: bytes) -> Any:
     if len(messages) > 1:
         names = " or ".join(message.DESCRIPTOR.full_name for message in messages)
         raise InvalidData(
-            f"it can be {names}, because clients count the messages beside a map differently. "
+            f"it could be {names}, because clients number the messages next to a map field differently. "
             "Declare these messages at the top level of their file"
         )
     if not messages:
@@ -108,15 +108,15 @@ def check_json(schema: ResolvedSchema, tree: Any) -> None:
     try:
         error = next(_validator(schema).iter_errors(tree), None)
     except Unresolvable:
-        raise InvalidData("a $ref of its schema is not among the references") from None
+        raise InvalidData("a $ref in its schema is not among the references") from None
     if error is not None:
         raise InvalidData(
-            f"it breaks the rule #/{'/'.join(map(str, error.absolute_schema_path))} of its schema"
+            f"it violates the rule #/{'/'.join(map(str, error.absolute_schema_path))} in its schema"
         )
 
 
 def _refuse_constant(name: str) -> None:
-    raise InvalidData(f"JSON has no {name}")
+    raise InvalidData(f"JSON does not support {name}")
 
 
 @lru_cache(100)

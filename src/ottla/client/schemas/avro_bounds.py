@@ -50,7 +50,7 @@ def check_bounds(root: Type, content: bytes) -> None:
             continue
         stack.append(_parts(type_, stream))
         if len(stack) > _DEPTH_MAX:
-            raise InvalidData(f"it has more than {_DEPTH_MAX} levels")
+            raise InvalidData(f"it is nested more than {_DEPTH_MAX} levels deep")
         if (allowance := allowance - 1) < 0:
             raise InvalidData("it has too many values for its size")
 

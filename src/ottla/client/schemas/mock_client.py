@@ -49,7 +49,9 @@ class MockClient:
             with self._lock:
                 found = work()
         except Refusal as refusal:
-            raise RegistryError(f"The schema registry refused: {refusal}", error_code=refusal.code) from None
+            raise RegistryError(
+                f"The schema registry rejected the request: {refusal}", error_code=refusal.code
+            ) from None
         return Found(
             found.text, found.kind, found.references, found.id, found.guid, found.version, found.rule_set
         )

@@ -43,7 +43,7 @@ class OneOf(Generic[T]):
             if one.is_mistaken_for(other):
                 raise ValueError(
                     f"Clients number {one.name} and {other.name} differently, and would confuse them. "
-                    "Declare nested messages before the fields with a map."
+                    "Declare nested messages before any map fields."
                 )
         self.serdes = serdes
         self._first = serdes[0]
@@ -85,7 +85,7 @@ class OneOf(Generic[T]):
         for serde in self.serdes:
             if serde.schema.kind == schema.kind and serde.is_for_content(content, schema):
                 return serde
-        raise InvalidData(f"its schema is none of `{self._names()}`")
+        raise InvalidData(f"its schema is not one of `{self._names()}`")
 
     def _names(self) -> str:
         return " | ".join(str(serde.name) for serde in self.serdes)

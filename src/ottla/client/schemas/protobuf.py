@@ -92,7 +92,7 @@ class Protobuf(RegisteredSerde[M]):
             try:
                 self._message.FromString(content)
             except DecodeError:
-                raise InvalidData("it is nested too deeply to be read again") from None
+                raise InvalidData("it is nested too deeply to be read back") from None
         return content
 
     def _decode(self, data: bytes, schema: ResolvedSchema) -> M:

@@ -22,7 +22,9 @@ def with_references(root: Found, find_version: Callable[[str, int], Found]) -> R
                 loaded[reference] = None
                 loaded[reference] = complete(find_version(reference.subject, reference.version))
             if (schema := loaded.get(reference)) is None:
-                raise RegistryError(f"The references of {reference.subject} form a cycle, or are too many.")
+                raise RegistryError(
+                    f"The references of {reference.subject} form a cycle, or there are too many of them."
+                )
             references.append((reference.name, schema))
         return ResolvedSchema(found.kind or "AVRO", found.text, tuple(references))
 

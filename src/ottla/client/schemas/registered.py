@@ -21,7 +21,7 @@ def subject_for(strategy: SubjectStrategy, topic_subject: str, name: str | None)
     if strategy not in get_args(SubjectStrategy):
         raise ValueError(f"subject_strategy must be one of {', '.join(get_args(SubjectStrategy))}.")
     if strategy != "topic" and name is None:
-        raise ValueError(f"The subject strategy {strategy} needs a schema with a name, such as a record.")
+        raise ValueError(f"The subject strategy {strategy} requires a named schema, such as a record.")
     topic = topic_subject.rpartition("-")[0]
     return {"topic": topic_subject, "record": str(name), "topic_record": f"{topic}-{name}"}[strategy]
 
@@ -112,7 +112,7 @@ class RegisteredSerde(ABC, Generic[T]):
         """
         if self._id is None:
             if self.id_in_header and id_.guid is None:
-                raise RegistryError("`id_in_header` needs a registry that gives its schemas GUIDs.")
+                raise RegistryError("`id_in_header` requires a registry that assigns GUIDs to schemas.")
             self._prefix = (
                 id_prefix(id_.guid if self.id_in_header and id_.guid else id_.number) + self._place()
             )

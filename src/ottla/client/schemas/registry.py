@@ -169,7 +169,10 @@ class SchemaRegistry:
         except RegistryError as error:
             if error.error_code not in (Code.SUBJECT_NOT_FOUND, Code.SCHEMA_NOT_FOUND):
                 raise
-            text = f"The subject {subject} does not have this schema, and automatic registration is off."
+            text = (
+                f"This schema is not registered under the subject {subject}, and automatic registration is "
+                "off."
+            )
             raise RegistryError(f"{text} Register the schema first.", error_code=error.error_code) from None
 
     def _request_for(self, schema: ResolvedSchema, versions: dict[str, int]) -> SchemaDefinition:

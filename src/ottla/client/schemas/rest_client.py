@@ -53,18 +53,19 @@ class Login(NamedTuple):
         try:
             token = self.token() if callable(self.token) else self.token
         except URLError as error:
-            text = f"The identity provider gave no token for the schema registry: {error}"
+            text = f"The identity provider did not issue a token for the schema registry: {error}"
             is_temporary = not isinstance(error, HTTPError) or _is_temporary(error.code)
             raise RegistryError(text, is_temporary=is_temporary) from error
         except Exception as error:  # its message could contain a secret
-            text = f"The function for the token has raised {type(error).__name__}."
+            text = f"The token function raised {type(error).__name__}."
             raise RegistryError(
                 text, is_temporary=isinstance(error, ConnectionError | TimeoutError)
             ) from error
         if self.token is not None:
             if not isinstance(token, str):
                 raise RegistryError(
-                    f"A token must be a string, not {type(token).__name__}. Its function can't be `async`."
+                    f"A token must be a string, not {type(token).__name__}. The token function can't be "
+                    "`async`."
                 )
             return {"Authorization": f"Bearer {''.join(token.split())}"}
         pair = b64encode(f"{self.username}:{self.password or ''}".encode()).decode()
@@ -146,9 +147,9 @@ class RegistryClient:
             if status == HTTPStatus.OK:
                 return json.decode(response, type=type_)
             refusal = json.decode(response, type=_Error)
-            text = f"The schema registry refused {method} {path}: {refusal.message[:_TEXT_MAX]}"
+            text = f"The schema registry rejected {method} {path}: {refusal.message[:_TEXT_MAX]}"
             raise RegistryError(text, error_code=refusal.error_code, is_temporary=is_temporary)
-        text = f"The schema registry refused {method} {path}: HTTP {status} from {url}. Is it a registry?"
+        text = f"The schema registry rejected {method} {path}: HTTP {status} from {url}. Is it a registry?"
         raise RegistryError(text, is_temporary=is_temporary)
 
     def _send(self, request: Request) -> tuple[int, bytes]:
@@ -186,4 +187,4 @@ def _parse_url(text: str) -> SplitResult:
         url = urlsplit(text.strip().rstrip("/"))
         if url.scheme in ("http", "https") and url.hostname and url.port != 0:
             return url
-    raise ValueError("The URL of a registry has the form http://HOST:PORT, https://HOST or mock://NAME.")
+    raise ValueError("A registry URL must have the form http://HOST:PORT, https://HOST or mock://NAME.")

@@ -10,7 +10,7 @@ def without_rules(found: Found) -> Found:
     for rule in (rule for group in groups if isinstance(group, list) for rule in group):
         if isinstance(rule, dict) and not rule.get("disabled") and rule.get("mode") != "READ":
             raise RegistryError(
-                f"The schema has the rule {rule.get('name')} of the type {rule.get('type')}, which Ottla "
-                "can't apply. Write with one of Confluent's serializers, or disable the rule."
+                f"The schema has the rule {rule.get('name')} of type {rule.get('type')}, which Ottla can't "
+                "apply. Write with one of Confluent's serializers, or disable the rule."
             )
     return found

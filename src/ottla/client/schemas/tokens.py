@@ -32,5 +32,5 @@ def configured_token(keys: Mapping[str, str]) -> str | Callable[[], str] | None:
 
 def _required(keys: Mapping[str, str], key: str) -> str:
     if not keys.get(key):
-        raise ValueError(f"{key} is missing, which {keys[_SOURCE]} needs.")
+        raise ValueError(f"{key} is missing. {keys[_SOURCE]} requires it.")
     return keys[key]

@@ -56,7 +56,9 @@ class Json(Generic[T]):
             raise InvalidData(str(error)) from None
         except ValueError as error:
             if "float" in str(error) and "got `null`" in str(error):
-                raise InvalidData(f"{from_msgspec(error)}. JSON also has null for NaN and infinity") from None
+                raise InvalidData(
+                    f"{from_msgspec(error)}. NaN and infinity are also encoded as null in JSON"
+                ) from None
             raise from_msgspec(error) from None
         check_class(data, read)
         if is_exact:
@@ -85,7 +87,9 @@ class DataclassUnionJson:
         if len(names) < len(classes) or any(
             field.name == "type" for class_ in classes for field in fields(class_)
         ):
-            raise TypeError("The dataclasses of a union need different names, and no field `type`.")
+            raise TypeError(
+                "Dataclasses in a union need different names, and can't have a field named `type`."
+            )
         self.types = classes
         self._serdes: dict[str, Json[Any]] = {class_.__name__: Json(class_) for class_ in classes}
         self._tagged = Json(_Tagged)

@@ -75,7 +75,7 @@ def _compare(written: Any, read: Any, path: str, tolerates: Tolerance | None) ->
             _compare(item, read_item, f"{path}[{index}]", tolerates)
     elif isinstance(written, Mapping) and isinstance(read, Mapping):
         if not written.keys() <= read.keys():
-            raise InvalidData(f"A key would not be read back equal - at `{path}`")
+            raise InvalidData(f"A key would be different when read back - at `{path}`")
         for key, item in written.items():  # `read` can have more keys: the defaults of a schema
             _compare(item, read[key], f"{path}[...]", tolerates)
     elif tolerates is None or not tolerates(written, read):

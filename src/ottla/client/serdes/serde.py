@@ -97,8 +97,8 @@ class RawBytes:
         if isinstance(data, str):
             return data.encode()
         raise InvalidData(
-            f"A key or value is bytes, a string or None, not {type(data).__name__}. "
-            "Use a Topic for other types."
+            f"A key or value must be bytes, a string or None, not {type(data).__name__}. Use a Topic for "
+            "other types."
         )
 
     def deserialize(self, data: bytes | None) -> bytes | None:
@@ -149,14 +149,14 @@ class Long:
         try:
             return _INT64.pack(data)
         except error:
-            raise InvalidData(f"this {type(_not_null(data)).__name__} is not an integer of 64 bits") from None
+            raise InvalidData(f"this {type(_not_null(data)).__name__} is not a 64-bit integer") from None
 
     def deserialize(self, data: bytes | None) -> int:
         try:
             number: int = _INT64.unpack(data)[0]  # type: ignore[arg-type]  # None raises TypeError
         except (error, TypeError):
             size = len(_not_null(data))
-            raise InvalidData(f"{size} bytes instead of the {_INT64.size} of an integer") from None
+            raise InvalidData(f"got {size} bytes, but an integer takes {_INT64.size}") from None
         return number
 
 
@@ -176,7 +176,7 @@ class Integer:
         try:
             return _INT32.pack(data)
         except error:
-            raise InvalidData(f"this {type(_not_null(data)).__name__} is not an integer of 32 bits") from None
+            raise InvalidData(f"this {type(_not_null(data)).__name__} is not a 32-bit integer") from None
 
     def deserialize(self, data: bytes | None) -> int:
         """Return the number."""
@@ -210,7 +210,7 @@ class Double:
 def _unpacked(format_: Struct, data: bytes | None, name: str) -> float:
     data = _not_null(data)
     if len(data) != format_.size:
-        raise InvalidData(f"{len(data)} bytes instead of the {format_.size} of {name}")
+        raise InvalidData(f"got {len(data)} bytes, but {name} takes {format_.size}")
     number: float = format_.unpack(data)[0]
     return number
 

@@ -109,7 +109,9 @@ def _results(
     if windows is None:
         return latest_values_store(name, key, value, ttl), key, partial(aggregating.aggregate, values)
     if ttl is not None:
-        raise TopologyError(f"{name} has windows, which are deleted after their grace period. Leave out ttl.")
+        raise TopologyError(
+            f"{name} is windowed, and windows are deleted after their grace period. Remove ttl."
+        )
     store, window = _window_store(name, require_serde(key, name), require_serde(value, name), windows, emit)
 
     if isinstance(windows, TimeWindows) and windows.advance and windows.advance != windows.size:

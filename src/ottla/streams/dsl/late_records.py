@@ -49,4 +49,4 @@ def add_late_step(late: Late[Any, Any], records: Step, step: str, name: str) -> 
 def check_can_be_late(late: Late[Any, Any], *, can_be_late: bool, needs: str) -> None:
     """Raise TopologyError if `late` is set for a step that never has late records."""
     if late not in (None, "drop") and not can_be_late:
-        raise TopologyError(f"No record is late for this step ({call_site()}). `late` needs {needs}.")
+        raise TopologyError(f"Records are never late for this step ({call_site()}). `late` requires {needs}.")

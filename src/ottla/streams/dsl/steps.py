@@ -93,8 +93,8 @@ class Step:
         """
         if name is None:
             raise TopologyError(
-                f"The records of {self.name} have new keys, so the next step ({call_site()}) needs a "
-                "topic to repartition them. Pass its name to that step, for example name='by-patient'."
+                f"The records of {self.name} were re-keyed, so the next step ({call_site()}) needs a topic "
+                "to repartition them. Pass a name to that step, for example name='by-patient'."
             )
         topology = self.topology
         topic = f"{name}-repartition"
@@ -133,13 +133,15 @@ def read_stream(
 ) -> Step:
     """Read topics as a stream. The topics must have the same types."""
     if not topics:
-        raise TypeError("A stream reads at least one topic.")
+        raise TypeError("A stream must read at least one topic.")
     check_is_function_or_none(timestamp)
     for topic in topics:
         check_is_topic(topic)
     if len({(format_name(topic.key), format_name(topic.value)) for topic in topics}) > 1:
         names = ", ".join(topic.name for topic in topics)
-        raise TypeError(f"The topics {names} have different types. Read each as a stream, and merge these.")
+        raise TypeError(
+            f"The topics {names} have different types. Read each as a stream and merge the streams."
+        )
     first = topics[0]
     name = topology.new_name("KSTREAM-SOURCE-")
     source = topology.add_source(

@@ -198,7 +198,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
     def _require_partitions_of(self, table: Step) -> None:
         if self.step.has_new_key:
             raise TopologyError(
-                f"The records of {self.step.name} have new keys, so a processor ({call_site()}) would look "
+                f"The records of {self.step.name} were re-keyed, so a processor ({call_site()}) would look "
                 "for them in the wrong partitions of a table. Call `repartition(name)` before it."
             )
         self.step.topology.copartitioned.append((self.step.name, table.name))

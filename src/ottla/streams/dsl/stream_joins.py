@@ -188,9 +188,14 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         if not isinstance(other, dsl.Stream | dsl.Table | dsl.GlobalTable):
             raise TypeError(f"{other!r} is not a stream or table. Create one with app.stream or app.table.")
         if isinstance(other, dsl.GlobalTable) != (options.on is not None):
-            raise TypeError("Joins with a global table need the argument `on`. Other joins do not have it.")
+            raise TypeError(
+                "The `on` argument is required for joins with a global table, and not allowed for other "
+                "joins."
+            )
         if isinstance(other, dsl.Stream) != (options.within is not None):
-            raise TypeError("Joins of two streams need the argument `within`. Other joins do not have it.")
+            raise TypeError(
+                "The `within` argument is required for stream-stream joins, and not allowed for other joins."
+            )
         self.step.check_same_app(other.step)
         can_be_late = isinstance(other, dsl.Stream) or other.values.is_versioned
         check_can_be_late(options.late, can_be_late=can_be_late, needs="a stream, or a table with a history")
@@ -224,7 +229,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         name = options.name
         assert within is not None, "checked by `_join`"
         if name is None:
-            raise TypeError("Joins of two streams need a `name` for their stores.")
+            raise TypeError("Stream-stream joins need a `name` for their stores.")
         merged = joins.join_streams(
             self.step,
             other,

@@ -226,4 +226,4 @@ class GlobalTable(Generic[K, V]):
 def check_is_table(table: object) -> None:
     """Raise TypeError if `table` is not a table, but for example a stream or a table name."""
     if not isinstance(table, Table | GlobalTable):
-        raise TypeError(f"{table!r} is not a table. Pass what a step such as `count` or `to_table` returns.")
+        raise TypeError(f"{table!r} is not a table. Pass the result of a step such as `count` or `to_table`.")

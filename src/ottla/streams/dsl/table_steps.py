@@ -45,7 +45,7 @@ def read_table(
     check_is_function_or_none(timestamp)
     if name is None and (ttl or history):
         raise TopologyError(
-            f"The table of {topic.name} has a ttl or a history, so it needs a name. Pass one to this step."
+            f"The table for {topic.name} has a ttl or a history, so it needs a name. Pass one to this step."
         )
     source_topic = topic.name if is_global or topology.reuses_source_topics else None
     # The number in a generated name changes when steps are added. The table would then lose its changelog.
@@ -132,7 +132,7 @@ def suppress(
         wait_ms = key.grace_ms
     else:
         raise TopologyError(
-            f"suppress({name!r}) needs a time_limit, because {table.name} is not a table of windows."
+            f"suppress({name!r}) needs a time_limit, because {table.name} is not a windowed table."
         )
     store = f"{name}-store"
     is_final = time_limit is None
@@ -178,7 +178,7 @@ def table_store(
     if history is None:
         return replace(latest_values_store(name, key, value, ttl), source_topic=None if ttl else source_topic)
     if ttl is not None:
-        raise TopologyError(f"{name} has a ttl and a history. Leave out one of them.")
+        raise TopologyError(f"{name} has both a ttl and a history. Remove one of them.")
     check_positive(history, "history")
     history_ms = milliseconds(history)
     serdes = require_serde(key, name), require_serde(value, name)

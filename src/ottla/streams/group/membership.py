@@ -22,8 +22,8 @@ from ottla.streams.topology.graph import TopologyError
 
 _LEAVE_TIMEOUT_S = 5
 _UNSUPPORTED = (
-    "The cluster has no groups for streams applications. They need Ottla or Apache Kafka 4.2 or newer, and "
-    "this feature: {} upgrade --feature streams.version=1"
+    "The cluster does not support streams groups. They require Ottla or Apache Kafka 4.2 or newer, and this "
+    "feature: {} upgrade --feature streams.version=1"
 )
 _OTHER_TOPOLOGY = (
     "Other processes of %s run another version of its steps. This process starts when they have stopped. A "
@@ -112,7 +112,7 @@ class Membership:
             if problem.status is not ProblemCode.STALE_TOPOLOGY:
                 return problem.detail
         if self.assigned is None or self.identity.generation <= 0:
-            return f"The process joins the group {self._coordinator.key}."
+            return f"The process is joining the group {self._coordinator.key}."
         return ""
 
     @property

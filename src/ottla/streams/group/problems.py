@@ -38,12 +38,12 @@ class Problem(NamedTuple):
 
 
 _ADVICE: Final = {
-    ProblemCode.STALE_TOPOLOGY: "Other members run a newer version of the application.",
-    ProblemCode.MISSING_SOURCE_TOPICS: "Create them first, such as with {topics_command} --create.",
+    ProblemCode.STALE_TOPOLOGY: "Other members are running a newer version of the application.",
+    ProblemCode.MISSING_SOURCE_TOPICS: "Create them first, for example with {topics_command} --create.",
     ProblemCode.INCORRECTLY_PARTITIONED_TOPICS: (
-        "Topics that are joined need the same number of partitions: call `repartition` on one of the streams."
-        " The number of an internal topic can't be changed: give its step another name, or stop all processes"
-        " and run the command `reset`."
+        "Topics that are joined need the same number of partitions: call `repartition` on one of the "
+        "streams. An internal topic's partition count can't be changed: give its step another name, or stop "
+        "all processes and run the `reset` command."
     ),
 }
 PROBLEM_TIMEOUT_MS: Final = {

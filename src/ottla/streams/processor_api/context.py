@@ -267,8 +267,8 @@ class ValuesContext(BaseContext, Generic[OutValue]):
         """
         if self._is_in_timer:
             raise ValueError(
-                "A timer has no record whose key `forward` could use. Use `process` instead of "
-                "`process_values`: its context has `forward(key, value)`."
+                "A timer has no current record, so `forward` has no key to use. Use `process` instead of "
+                "`process_values`: its context provides `forward(key, value)`."
             )
         if not self._task.only_writes:
             value = self._before_forward(value)

@@ -209,7 +209,7 @@ class WindowMapping(_StoreMapping[Windowed[K], V]):
     def _check(self, window: Windowed[K]) -> None:
         check_has_window(window)
         if window.end_ms < window.start_ms:
-            raise ValueError(f"{window} ends before its start.")
+            raise ValueError(f"{window} ends before it starts.")
 
 
 class _FixedWindows(WindowMapping[K, V]):
@@ -240,7 +240,9 @@ class DuplicateWindows(Generic[K, V]):
         """Add a value to a window."""
         _check_size(window, self._size_ms)
         if value is None:
-            raise ValueError("A store with duplicates can't delete values. They stay until `retention` ends.")
+            raise ValueError(
+                "A store with duplicates can't delete values. They are kept until `retention` expires."
+            )
         self._store.put(window.key, value, window.start_ms, self._context.timestamp)
 
     def fetch(self, key: K, from_ms: int, to_ms: int) -> list[tuple[Windowed[K], V]]:
@@ -370,7 +372,7 @@ def _window_store(
     size_ms = milliseconds(size)
     retention_ms = milliseconds(retention)
     if retention_ms < size_ms:
-        raise ValueError("retention is shorter than size, so windows would be deleted before their end.")
+        raise ValueError("retention is shorter than size, so windows would be deleted before they end.")
     create = partial(
         WindowStore, *serdes, size_ms=size_ms, retention_ms=retention_ms, keeps_duplicates=keeps_duplicates
     )
@@ -381,7 +383,7 @@ def _window_store(
 def _check_size(window: Windowed[Any], size_ms: int) -> None:
     check_has_window(window)
     if window.end_ms - window.start_ms != size_ms:
-        raise ValueError(f"{window} does not have the size of this store's windows, {size_ms} ms.")
+        raise ValueError(f"{window} does not match this store's window size of {size_ms} ms.")
 
 
 def _serdes(key: Type[K], value: Type[V]) -> tuple[Serde[K], Serde[V]]:

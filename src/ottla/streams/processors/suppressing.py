@@ -93,7 +93,7 @@ class _Suppression:
             if self._buffer.when_full == "fail":
                 limit = self._buffer.max_records if unit == "records" else self._buffer.max_bytes
                 raise BufferFull(
-                    f"{self._store_name} holds back more than {limit} {unit}. Increase max_{unit} of its "
+                    f"{self._store_name} has buffered more than {limit} {unit}. Increase max_{unit} on its "
                     "suppress step."
                 )
             yield self._pending.oldest()

@@ -53,7 +53,7 @@ class QueryClient:
                 return await self._ask(endpoint, path)
             except Unavailable as error:
                 reasons.append(str(error))
-        raise Unavailable(" ".join(dict.fromkeys(reasons)) or "No process runs the application.")
+        raise Unavailable(" ".join(dict.fromkeys(reasons)) or "No process is running the application.")
 
     async def aclose(self) -> None:
         await self._peers.aclose()
@@ -110,10 +110,10 @@ async def fetch(
             members = []
         endpoints = [HostInfo(*member.endpoint) for member in members if member.endpoint is not None]
         if not members and not waits_for_start:
-            raise QueryFailed(f"{application_id} does not run. Start it, and try again.")
+            raise QueryFailed(f"{application_id} is not running. Start it and try again.")
         if members and not endpoints:
             raise QueryFailed(
-                f"{application_id} answers no queries. Set application_server, for example to "
+                f"{application_id} does not serve queries. Set application_server, for example to "
                 "'localhost:8080'."
             )
         return await client.ask_any(endpoints, path)

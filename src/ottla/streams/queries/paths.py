@@ -58,7 +58,7 @@ def read_query(topology: Topology, store: str, key: Any, parameters: Mapping[str
     has_windows = topology.stores[store].retention_ms is not None
     known = (*_COMMON, "start", "end") if has_windows else (*_COMMON, "as_of_ms")
     if unknown := sorted(set(parameters).difference(known)):
-        raise ValueError(f"{store} has no parameter {unknown[0]}. It has: {', '.join(known)}")
+        raise ValueError(f"{store} has no parameter {unknown[0]}. Valid parameters: {', '.join(known)}")
     numbers = {name: _read_number(name, parameters[name]) for name in _NUMBERS if name in parameters}
     query = KeyQuery(
         store,
@@ -73,7 +73,7 @@ def read_query(topology: Topology, store: str, key: Any, parameters: Mapping[str
         return query._replace(as_of_ms=numbers.get("as_of_ms"))
     if not numbers.keys() <= {"from_ms", "to_ms"}:
         single = "start and end of one window" if has_windows else "as_of_ms"
-        raise ValueError(f"Pass either {single}, or a period with from_ms and to_ms.")
+        raise ValueError(f"Pass either {single}, or a time range with from_ms and to_ms.")
     from_ms = numbers.get("from_ms", 0)
     to_ms = numbers.get("to_ms", TIME_MAX)
     return query._replace(kind="windows" if has_windows else "versions", from_ms=from_ms, to_ms=to_ms)
@@ -83,7 +83,7 @@ def read_flag(parameters: Mapping[str, str], name: str) -> bool:
     """Return whether a parameter is `true`. Raises ValueError."""
     text = parameters.get(name, "false")
     if text not in ("true", "false"):
-        raise ValueError(f"{name}={text} is neither true nor false.")
+        raise ValueError(f"{name}={text} must be true or false.")
     return text == "true"
 
 

@@ -39,7 +39,7 @@ def _checked(record: object, store: str, topics: set[str]) -> RecordMetadata:
         raise ValueError(f"{record} has no position to wait for.")
     if record.topic not in topics:
         raise ValueError(
-            f"{store} reads {', '.join(sorted(topics))}. A query can't wait for a record of {record.topic}."
+            f"{store} reads {', '.join(sorted(topics))}. A query can't wait for a record from {record.topic}."
         )
     return record
 

@@ -19,7 +19,7 @@ async def retry(attempt: Callable[[], Awaitable[T]], timeout_ms: int, retry_ms: 
     tasks need not notify them.
     """
     now_s = asyncio.get_running_loop().time
-    reason = "No process has responded."
+    reason = "No process responded."
     began_s = now_s()
     failures = 0
     try:
@@ -34,4 +34,4 @@ async def retry(attempt: Callable[[], Awaitable[T]], timeout_ms: int, retry_ms: 
                 failures += 1
                 await asyncio.sleep(_BACKOFF.delay_s(failures, current_ports().entropy))
     except TimeoutError:
-        raise QueryFailed(f"The query has no result after {timeout_ms / 1000:g} s. {reason}") from None
+        raise QueryFailed(f"The query returned no result within {timeout_ms / 1000:g} s. {reason}") from None

@@ -92,5 +92,7 @@ class Router:
             first = partition_for_key(bytes(key), count)  # a serde may return a bytearray
             return [*range(first, count), *range(first)]
         if query.partition >= count:
-            raise ValueError(f"{query.store} has no partition {query.partition}. It has 0 to {count - 1}.")
+            raise ValueError(
+                f"{query.store} has no partition {query.partition}. Its partitions are 0 to {count - 1}."
+            )
         return [query.partition]

@@ -47,7 +47,7 @@ def query_service(settings: StreamsSettings, endpoint: HostInfo) -> Service:
         tls = tls._replace(client_auth="required")
         authenticator = CertificateAuthenticator(_subjects(settings))
     return Service(
-        name="The service for queries",
+        name="The query service",
         listeners=[listener],
         tls=tls,
         authenticator=authenticator,

@@ -108,7 +108,7 @@ class QueryServer:
         try:
             key = read_key(key_format, request.raw_path.split("/")[2])
         except (TypeError, ValueError) as error:
-            raise HttpError(HTTPStatus.BAD_REQUEST, f"This is not a key of {name}: {error}") from None
+            raise HttpError(HTTPStatus.BAD_REQUEST, f"This is not a valid key for {name}: {error}") from None
         try:
             query = read_query(self._topology, name, key, parameters)
             with_position = read_flag(parameters, "with_position")

@@ -108,12 +108,12 @@ class StoreView(Mapping[K, V]):
         if not parts:
             return iter(())
         if not isinstance(parts[0], KeyValueStore | VersionedStore):
-            raise ValueError("This table has windows. Use `windows` instead of `range`.")
+            raise ValueError("This table is windowed. Use `windows` instead of `range`.")
         serialize = parts[0].formats[0].serialize
         start = b"" if first is None else serialize(first) or b""
         end = None if last is None else key_after(serialize(last) or b"")
         if end is not None and end <= start:
-            raise ValueError(f"{first!r} is after {last!r} in the order of their bytes.")
+            raise ValueError(f"{first!r} comes after {last!r} in byte order.")
         scans = [self._scan(part, start, end, descending) for part in parts]
         return iter(merge(*scans, key=lambda entry: serialize(entry[0]) or b"", reverse=descending))
 
@@ -133,7 +133,7 @@ class StoreView(Mapping[K, V]):
         found: list[tuple[Windowed[Inner], V]] = []
         for part in self._find_parts():
             if not isinstance(part, WindowStore | SessionStore):
-                raise ValueError("This table has no windows. Query an aggregation after `windowed_by`.")
+                raise ValueError("This table is not windowed. Query an aggregation after `windowed_by`.")
             found += part.items(from_ms, to_ms) if key is None else part.find(key, from_ms, to_ms)
         return sorted(found, key=lambda entry: entry[0].start_ms)
 
@@ -153,7 +153,7 @@ class StoreView(Mapping[K, V]):
         if isinstance(part, WindowStore | SessionStore):
             check_has_window(key)
         if isinstance(part, WindowStore) and part.keeps_duplicates:
-            raise ValueError("A window of this store can have several values. Use `windows` to read them.")
+            raise ValueError("A window in this store can hold several values. Use `windows` to read them.")
         return part.get(key) if self._as_of_ms is None else _with_history(part).get(key, self._as_of_ms)
 
     def _entries(
@@ -183,18 +183,22 @@ class StoreView(Mapping[K, V]):
             if entry is None:
                 return
             yield entry
-        raise QueryFailed("A task has moved or restarted during this loop over its table. Try again.")
+        raise QueryFailed("A task moved or restarted while you were iterating over its table. Try again.")
 
 
 def _check_period(from_ms: int, to_ms: int) -> None:
     if isinstance(from_ms, float) or isinstance(to_ms, float):
         raise TypeError(f"from_ms={from_ms} and to_ms={to_ms} must be ints: milliseconds since 1970.")
     if not 0 <= from_ms <= to_ms <= TIME_MAX:
-        raise ValueError(f"from_ms={from_ms} and to_ms={to_ms} are not a period in milliseconds since 1970.")
+        raise ValueError(
+            f"from_ms={from_ms} and to_ms={to_ms} are not a valid time range in milliseconds since 1970."
+        )
 
 
 def _with_history(store: object) -> VersionedStore[Any, Any]:
     """Return a store as a versioned one. Raises ValueError if it has only the latest values."""
     if not isinstance(store, VersionedStore):
-        raise ValueError("This table has no earlier values. Pass a history to the step that creates it.")
+        raise ValueError(
+            "This table does not keep earlier values. Pass a history to the step that creates it."
+        )
     return store

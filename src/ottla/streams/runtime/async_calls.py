@@ -121,7 +121,7 @@ class _StageCalls:
                 self._longest_s = max(self._longest_s, self._now_s() - began_s)
 
     def _overdue(self) -> CallOverdue:
-        return CallOverdue(f"A call has not ended within handler_timeout_ms={self._timeouts.timeout_ms}.")
+        return CallOverdue(f"A call did not finish within handler_timeout_ms={self._timeouts.timeout_ms}.")
 
     def _fail(self, at: int, error: Exception) -> None:
         call = self._calls[at]
@@ -141,7 +141,7 @@ class _StageCalls:
         _, progress, keep_membership, stopped = self._supervision
         self._checks_since_stop += stopped.is_set()
         if self._checks_since_stop * _CHECK_INTERVAL_MS > _STOPPING_MS:
-            raise CallsAbandoned(f"Calls of task {self._task.id} have not ended within {_STOPPING_MS} ms.")
+            raise CallsAbandoned(f"Calls in task {self._task.id} did not finish within {_STOPPING_MS} ms.")
         keep_membership()
         for at, (began_s, timed) in reversed(self._running.items()):
             work = self._calls[at].work
@@ -164,8 +164,8 @@ class _StageCalls:
 def _awaitable(result: object) -> Awaitable[Any]:
     if not isawaitable(result):
         raise TypeError(
-            f"The function of map_values_async has returned a `{type(result).__name__}`, which can't be "
-            "awaited. Write it with `async def`, or use `map_values` for a plain function."
+            f"The map_values_async function returned a `{type(result).__name__}`, which can't be awaited. "
+            "Write it with `async def`, or use `map_values` for a plain function."
         )
     return result
 

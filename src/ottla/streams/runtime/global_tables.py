@@ -110,7 +110,7 @@ class GlobalTables:
             skipper=self._skipper,
         )
         try:  # the task decodes the first stored values
-            task = await self.registry.outlast(create_task, f"The global table of {subtopology.topics[0]}")
+            task = await self.registry.outlast(create_task, f"The global table for {subtopology.topics[0]}")
         except BaseException:
             state.close()
             raise
@@ -160,7 +160,7 @@ class GlobalTables:
         for record in records:
             task = self._by_topic[record.topic]
             process = partial(task.process, (record,), now_ms=0)  # it has no timers and writes no records
-            await self.registry.outlast(process, f"The global table of {record.topic}")
+            await self.registry.outlast(process, f"The global table for {record.topic}")
             task.offsets[TopicPartition(record.topic, record.partition)] = record.offset + 1
         for task in self.tasks:
             if task.offsets != task.state.offsets:

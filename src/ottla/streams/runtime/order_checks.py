@@ -30,12 +30,12 @@ from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.ordering import ordered_topics, ordered_writers, topics_before
 
 _UNPROCESSED: Final = (
-    "The steps after a repartition wait until offset {offset} of {partition} is processed, because it may be "
-    "older than their records."
+    "The steps after a repartition are waiting until offset {offset} of {partition} is processed, because "
+    "it may be older than their records."
 )
 _HELD_BACK: Final = (
-    "The steps after a repartition wait for an older result, which the task of {partition} holds back until "
-    "its next records or `idle` have moved its time on."
+    "The steps after a repartition are waiting for an older result. The task for {partition} is holding it "
+    "back until new records or `idle` advance its stream time."
 )
 
 

@@ -78,9 +78,11 @@ class Progress:
         waiting = self.waiting_records()
         step = self._step
         if step is not None and self._now_ms() - step.responded_ms > self._hung_after_ms:
-            return Health("hung", f"A step blocks the event loop at {describe_work(step.work)}.", waiting)
+            return Health(
+                "hung", f"A step is blocking the event loop at {describe_work(step.work)}.", waiting
+            )
         if task_ids := list(self.hung_calls.values()):
-            return Health("hung", f"A call of task {task_ids[0]} can't be cancelled.", waiting)
+            return Health("hung", f"A call in task {task_ids[0]} can't be cancelled.", waiting)
         return Health.of_reader(waiting)
 
     def waiting_records(self) -> tuple[WaitingRecord, ...]:

@@ -230,7 +230,7 @@ class RegistryWait:
             except RegistryError as error:
                 if not error.is_temporary:
                     raise
-                self.reason = f"{waiter} waits for the schema registry."
+                self.reason = f"{waiter} is waiting for the schema registry."
                 _log.warning("%s %s", self.reason, error)
             else:
                 self.reason = ""

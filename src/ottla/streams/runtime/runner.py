@@ -125,9 +125,9 @@ _NOT_WAITING: Final = (
     "drop records as late, and joins miss matches."
 )
 _OLD_VERSION: Final = (
-    "Processes of another version have the tasks. This one takes over when they have stopped."
+    "Processes running another version own the tasks. This process will take over once they stop."
 )
-_CHECKING: Final = "The process checks that it can take over from another version."
+_CHECKING: Final = "The process is checking whether it can take over from another version."
 _log = logging.getLogger("ottla.streams")
 
 RawConsumer = Consumer[bytes | None, bytes | None]
@@ -249,7 +249,7 @@ class Runner:
         return replace(self._consumer.health, waiting_records=health.waiting_records)
 
     def _obstacle(self, membership: Membership, manager: TaskManager) -> str:
-        restoring = "A task restores its state." if manager.is_restoring else ""
+        restoring = "A task is restoring its state." if manager.is_restoring else ""
         held = self._executor.order_checks.obstacle(self._settings.stall_timeout_ms) if self._executor else ""
         return membership.obstacle or self._outputs.obstacle or restoring or held
 
@@ -257,7 +257,7 @@ class Runner:
         if not membership.is_connected:
             return "The group coordinator is unavailable."
         if manager.waits_for_registry:
-            return "A task waits for the schema registry."
+            return "A task is waiting for the schema registry."
         return self.global_tables.registry.reason
 
     def replicas(self, store: str, allow_stale: bool = False) -> list[Replica]:
@@ -277,7 +277,7 @@ class Runner:
         """Process records until `stopped` is set. Raises TopologyError if the topology can't run."""
         if not self._topology.nodes:
             raise TopologyError(
-                f"{self._topology.application_id} reads no topic. Begin with `app.stream(topic)`."
+                f"{self._topology.application_id} does not read any topics. Start with `app.stream(topic)`."
             )
         if not self._topology.waits_for_inputs:
             _log.warning(_NOT_WAITING)
@@ -472,7 +472,7 @@ class Runner:
         except asyncio.CancelledError as error:
             if _is_cancelled():
                 raise
-            raise RuntimeError("A function of a step has raised CancelledError.") from error
+            raise RuntimeError("A step function raised CancelledError.") from error
         except MustAbort:
             self._manager.restart()
         except CallsAbandoned as error:

@@ -47,8 +47,8 @@ class Skipper:
         self._reader = reader_name("streams", topology.application_id)
         if any(self.topic in subtopology.sources for subtopology in topology.subtopologies()):
             raise TopologyError(
-                f"The application reads its dead-letter topic {self.topic}, so a record could fail again "
-                "and again. Choose another dead_letter_topic."
+                f"The application reads its own dead-letter topic {self.topic}, so a record could fail in "
+                "an endless loop. Choose another dead_letter_topic."
             )
         self.max_request_size = settings.max_request_size
         self._default_limits = Limits(settings.max_request_size)
@@ -86,9 +86,7 @@ class Skipper:
         try:
             response = self._handler(failure)
             if response not in ("continue", "fail"):
-                raise TypeError(
-                    f"error_handler has returned {response!r}, but must return 'continue' or 'fail'."
-                )
+                raise TypeError(f"error_handler returned {response!r}, but must return 'continue' or 'fail'.")
         except Exception as error:
             self._fatal_error = error
             raise

@@ -46,7 +46,7 @@ def locked_state_directory(settings: StreamsSettings, application_id: str) -> It
                 yield StateDirectory(path, _own_id(file, path, new_id))
                 return
         if settings.state_dir:
-            raise UnusableSetting(f"Another program uses {path}. Choose another state_dir.")
+            raise UnusableSetting(f"Another program is using {path}. Choose another state_dir.")
 
 
 def existing_state_directories(settings: StreamsSettings, application_id: str) -> list[Path]:
@@ -105,8 +105,8 @@ def _temporary_root() -> Path:
         root.mkdir(mode=0o700, exist_ok=True)
     except OSError:
         raise UnusableSetting(
-            "The state can't be stored, because neither the home directory nor a temporary directory "
-            "can be written. Set state_dir to a writable directory, or state_store to 'memory'."
+            "The state can't be stored, because neither the home directory nor a temporary directory is "
+            "writable. Set state_dir to a writable directory, or state_store to 'memory'."
         ) from None
     if not is_private(root.lstat()):
         raise UnusableSetting(f"Other users can access {root}. Delete it, or set state_dir.")

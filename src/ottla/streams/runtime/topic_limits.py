@@ -32,12 +32,15 @@ class Limits(NamedTuple):
     ) -> str | None:
         """Return why the topic would refuse a record, or None."""
         if self.is_missing:
-            return "can't be written, because the topic does not exist or the application may not use it"
+            return (
+                "can't be written, because the topic does not exist or the application is not authorized to "
+                "use it"
+            )
         may_be_large = (
             headers or len(key or b"") + len(value or b"") + _OVERHEAD_BYTES_MAX > self.batch_bytes_max
         )
         if may_be_large and HEADER_SIZE + record_size(key, value, headers) > self.batch_bytes_max:
-            return f"has more than {self.batch_bytes_max} bytes"
+            return f"is larger than {self.batch_bytes_max} bytes"
         if timestamp - now_ms > self.after_ms_max:
             return f"has the timestamp {timestamp}, later than message.timestamp.after.max.ms allows"
         if now_ms - timestamp > self.before_ms_max:

@@ -8,7 +8,7 @@ from ottla.host.system_calls import open_files_limit
 from ottla.streams.state.task_state import StateFailed
 
 TOO_MANY_FILES: Final = (
-    "The state of the tasks needs more files than this process may open. Raise the limit with `ulimit -n`, "
+    "The tasks' state stores need more files than this process may open. Raise the limit with `ulimit -n`, "
     "or run more processes."
 )
 _RESERVE: Final = 32

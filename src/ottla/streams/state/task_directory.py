@@ -74,7 +74,7 @@ class TaskDirectory:
         try:
             crashes = len(self._read("crashes"))
             if crashes >= _CRASHES_MAX:
-                return f"{crashes} processes have crashed without changing it"
+                return f"{crashes} processes crashed without changing it"
             for name, size in json.loads(self._read("sizes") or "{}").items():
                 if (self.path / name).stat().st_size < size:
                     return f"{name} is truncated"
@@ -141,10 +141,11 @@ class TaskDirectory:
             return TOO_MANY_FILES
         disk = next(directory for directory in self.path.absolute().parents if os.access(directory, os.F_OK))
         usage = shutil.disk_usage(disk)
-        free = f" On its disk, {usage.free // 10**6} MB are free." if usage.total else ""
+        free = f" Its disk has {usage.free // 10**6} MB free." if usage.total else ""
         return (
             f"The state in {self.path} can't be used: {error}.{free} If the disk is full or broken, free "
-            "some space or choose another state_dir. The next start restores the state from its changelogs."
+            "some space or choose another state_dir. The state will be restored from its changelogs at the "
+            "next startup."
         )
 
     def _read(self, name: str) -> str:

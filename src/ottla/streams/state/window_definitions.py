@@ -34,7 +34,9 @@ class TimeWindows:
         if self.advance is not None:
             check_positive(self.advance, "advance")
             if self.advance > self.size:
-                raise ValueError("advance is longer than size, so some records would be in no window.")
+                raise ValueError(
+                    "advance is longer than size, so some records would not fall into any window."
+                )
 
     @property
     def closing_delay_ms(self) -> int:
@@ -182,6 +184,6 @@ def check_are_windows(windows: object) -> None:
     """Raise TypeError if `windows` is not a window definition, but for example a duration."""
     if not isinstance(windows, Windows):
         raise TypeError(
-            f"{windows!r} is no kind of windows. Pass TimeWindows, SlidingWindows or SessionWindows, such as "
-            "TimeWindows(timedelta(minutes=5))."
+            f"{windows!r} is not a window definition. Pass TimeWindows, SlidingWindows or SessionWindows, "
+            "such as TimeWindows(timedelta(minutes=5))."
         )

@@ -31,7 +31,7 @@ class Windowed(NamedTuple, Generic[K]):
 def check_has_window(key: object) -> None:
     """Raise TypeError if `key` is the key of a table without windows."""
     if not isinstance(key, Windowed):
-        raise TypeError(f"This table has windows: use Windowed({key!r}, start_ms, end_ms) as key.")
+        raise TypeError(f"This table is windowed: use Windowed({key!r}, start_ms, end_ms) as the key.")
 
 
 class WindowSerde(Generic[K]):
@@ -78,5 +78,5 @@ def windowed(key: type[K] | Serde[K], size: timedelta | None = None) -> Serde[Wi
 
 def _split(data: bytes | None, times: Struct) -> tuple[bytes, tuple[Any, ...]]:
     if data is None or len(data) < times.size:
-        raise ValueError("the key of a window is too short")
+        raise ValueError("the window key is too short")
     return data[: -times.size], times.unpack(data[-times.size :])

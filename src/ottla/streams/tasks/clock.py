@@ -44,7 +44,7 @@ class TaskClock:
         if not timestamp_ms <= self.now_ms + _CLOCK_SKEW_MS < self.stream_time.ms:
             return ""
         ahead_s = round((self.stream_time.ms - self.now_ms) / 1000)
-        origin = "" if self.moved_by is None else f" It was moved by {describe_work(self.moved_by)}."
+        origin = "" if self.moved_by is None else f" It was advanced by {describe_work(self.moved_by)}."
         return f"The stream time is {ahead_s} s ahead of the wall clock.{origin} {_REMEDY}"
 
     def saved_ms(self) -> dict[str, int]:

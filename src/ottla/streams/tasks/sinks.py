@@ -99,6 +99,6 @@ def _checked_partition(topic: str, partitioner: Callable[[Any, Any], object], ke
     number = partitioner(key, value)
     if not isinstance(number, int):
         raise InvalidResult(
-            f"The partitioner for the topic {topic} has returned {type(number).__name__} instead of an int"
+            f"The partitioner for the topic {topic} returned {type(number).__name__} instead of an int"
         )
     return number

@@ -34,7 +34,7 @@ def _as_timestamp(time: object) -> int:
         time = milliseconds(time - _EPOCH)
     if not isinstance(time, int) or not 0 <= time <= TIME_MAX:
         raise InvalidData(
-            f"this {type(time).__name__} is neither milliseconds since 1970 nor a datetime with a zone"
+            f"this {type(time).__name__} is neither milliseconds since 1970 nor a timezone-aware datetime"
         )
     return time
 

@@ -231,7 +231,7 @@ class StreamTask:
             raise
         except Exception as error:
             raise UndecodableRecord(
-                record, f"Its key or value does not have the type of the Topic: {describe_error(error)}"
+                record, f"Its key or value does not match the Topic's type: {describe_error(error)}"
             ) from error
         timestamp = record.timestamp
         if extract is not None:

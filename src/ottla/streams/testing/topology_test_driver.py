@@ -91,7 +91,9 @@ class Driver(ABC):
         """Like `read`, with timestamps and headers."""
         check_is_topic(topic)
         if self._topics is not None and topic.name not in self._topics:
-            raise ValueError(f"The application has no topic {topic.name}. It has: {', '.join(self._topics)}")
+            raise ValueError(
+                f"The application has no topic {topic.name}. Its topics are: {', '.join(self._topics)}"
+            )
         written = self._records(topic.name)
         start = self._read[topic.name]
         self._read[topic.name] = len(written)

@@ -29,13 +29,13 @@ _RECREATED: Final = (
     "`reset`."
 )
 _CANT_SUBTRACT: Final = (
-    "The topic {} was deleted and created again. With a topology_optimization, its table has no changelog, "
-    "so `group_by` can't subtract the old values. Stop all processes and run `reset`."
+    "The topic {} was deleted and recreated. With a topology_optimization, its table has no changelog, so "
+    "`group_by` can't subtract the old values. Stop all processes and run `reset`."
 )
 _KEYS_MOVED: Final = (
-    "The topic {} has {} partitions, but had {} when the table {} began. Keys have moved to other "
-    "partitions, so the table would have them twice. Write the current values to a new topic, and read it as "
-    "a new table. Or delete the old records, stop all processes and run `reset`."
+    "The topic {} has {} partitions, but had {} when the table {} was created. Keys have moved to other "
+    "partitions, so the table would contain them twice. Write the current values to a new topic, and read "
+    "it as a new table. Alternatively, delete the old records, stop all processes and run `reset`."
 )
 _TOO_MANY_WRITERS: Final = (
     "The topic {} is written by {} tasks. Consumers can merge at most {} by timestamp, because they commit "

@@ -24,8 +24,8 @@ _POLL_MS: Final = 100
 _FOREIGN_KEY_SUFFIXES: Final = ("-subscription-registration-topic", "-subscription-response-topic")
 _UNLIMITED: Final = "-1"
 _UNPROCESSED: Final = (
-    "The topic {} has records that were not processed, and this version no longer reads it. Run the previous "
-    "version without new input until it has processed them. To give up these records, delete the topic."
+    "The topic {} has unprocessed records, and this version no longer reads it. Run the previous version "
+    "without new input until it has processed them. To discard these records, delete the topic."
 )
 _NOT_EXTENDED: Final = (
     "The step %s keeps its state longer now, but its changelog could not be changed: %s Set %s=%s for the "
@@ -91,9 +91,9 @@ def check_tables_are_complete(
                 "streams-groups", "--bootstrap-server", bootstrap, *options.split(), "--execute"
             )
             raise TopologyError(
-                f"The new table {store.name} would lack the records of {topic} that an earlier version has "
-                f"read. To load them, and pass them to the table's later steps, stop all processes and "
-                f"run: {command}"
+                f"The new table {store.name} would be missing the records from {topic} that an earlier "
+                "version already read. To load them, and pass them to the table's later steps, stop all "
+                f"processes and run: {command}"
             )
 
 

@@ -31,7 +31,7 @@ class ChangeSerde:
 
     def deserialize(self, data: bytes | None) -> tuple[Any, Any]:
         if not data:
-            raise ValueError("a change of a table is empty")
+            raise ValueError("a table change is empty")
         content = data[:-1]
         kind = data[-1]
         if kind == _NEW:
@@ -39,7 +39,7 @@ class ChangeSerde:
         if kind == _OLD:
             return None, self._value.deserialize(content)
         if kind != _BOTH:
-            raise ValueError(f"a change of a table has the unknown kind {kind}")
+            raise ValueError(f"a table change has the unknown kind {kind}")
         length, at = read_varint(content, 0)
         return self._value.deserialize(content[at : at + length]), self._value.deserialize(
             content[at + length :]

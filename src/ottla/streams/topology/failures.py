@@ -123,7 +123,7 @@ def run_steps(work: Callable[[], object]) -> None:
         name = type(error).__name__
         if isinstance(error, Exception) or not (name == "CancelledError" or is_panic(error)):
             raise
-        raise RuntimeError(f"A function of a step has raised {name}.") from error
+        raise RuntimeError(f"A step function raised {name}.") from error
 
 
 def loggable_traceback(error: BaseException) -> str:

@@ -297,13 +297,15 @@ class Topology:
         The counter advances in both cases.
         """
         if self.is_running:
-            raise TopologyError(f"{self.application_id} runs. Add all steps before you start it.")
+            raise TopologyError(
+                f"{self.application_id} is already running. Add all steps before you start it."
+            )
         self._index += 1
         return given or f"{prefix}{self._index - 1:010}"
 
     def add(self, node: Node) -> None:
         if node.name in self.nodes:
-            raise TopologyError(f"There are two steps with the name {node.name}. Give one another name.")
+            raise TopologyError(f"There are two steps with the name {node.name}. Rename one of them.")
         self.nodes[node.name] = node
 
     def add_source(self, source: Source) -> Source:
@@ -322,11 +324,11 @@ class Topology:
 
     def add_store(self, store: Store) -> None:
         if store.name in self.stores:
-            raise TopologyError(f"There are two stores with the name {store.name}. Give one another name.")
+            raise TopologyError(f"There are two stores with the name {store.name}. Rename one of them.")
         if not VALID_NAME.fullmatch(name := f"{self.application_id}-{store.name}"):
             raise TopologyError(
                 f"{name!r} can't be part of a topic's name. Use only letters, digits, '.', '_' and '-' in "
-                "the names of applications and steps."
+                "application and step names."
             )
         _check_keys(store)
         self.stores[store.name] = store
@@ -335,7 +337,7 @@ class Topology:
         """Add a store that several steps can use."""
         _check_keys(store)
         if self.stores.setdefault(store.name, store) is not store:
-            raise TopologyError(f"There are two stores with the name {store.name}. Give one another name.")
+            raise TopologyError(f"There are two stores with the name {store.name}. Rename one of them.")
 
     def topic(self, name: str) -> str:
         """Return the full name of a topic that a source or sink uses."""
@@ -478,6 +480,7 @@ def _check_keys(store: Store) -> None:
     """Raise TopologyError if equal keys can have different bytes. A store looks up keys by their bytes."""
     if isinstance(store.create, partial) and writes_sets(store.create.args[0]):
         raise TopologyError(
-            f"The keys of {store.name} have a set, whose order differs in each process, so equal keys would "
-            "not be found. Use a sorted tuple, as in `tuple(sorted(names))` with `key=tuple[str, ...]`."
+            f"The keys of {store.name} contain a set, whose order differs between processes, so equal keys "
+            "would not be found. Use a sorted tuple, as in `tuple(sorted(names))` with `key=tuple[str, "
+            "...]`."
         )

@@ -13,7 +13,7 @@ from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.topology.graph import Store, Subtopology, Topology, TopologyError
 from ottla.streams.topology.offset_metadata import OffsetMetadata
 
-_ADVICE: Final = "Give the step another name, so that it begins without state, or undo the change."
+_ADVICE: Final = "Rename the step so that it starts with empty state, or undo the change."
 _SAME_CHANGELOGS: Final = {"ExpiringStore": "KeyValueStore"}
 """Kinds of stores that share the changelog format of another kind, but differ on disk."""
 
@@ -58,7 +58,7 @@ def check_formats(topology: Topology, metadata: OffsetMetadata) -> None:
         store = topology.stores.get(name)
         if store is not None and (needed := _format(store)) != stored:
             raise TopologyError(
-                f"The step {name} does not fit its stored state: this is {stored!r}, but must be "
+                f"The step {name} is incompatible with its stored state: found {stored!r}, but expected "
                 f"{needed!r}. {_ADVICE}"
             )
     for store in topology.stores.values():
@@ -67,7 +67,7 @@ def check_formats(topology: Topology, metadata: OffsetMetadata) -> None:
         for table in stores:
             if table in metadata.formats and f"{table}/{name}" not in metadata.formats:
                 raise TopologyError(
-                    f"The new step {name} would subtract values of {table} that it has never added. Stop all "
+                    f"The new step {name} would subtract values of {table} that it never added. Stop all "
                     "processes and run `reset`, or undo the change."
                 )
 
@@ -77,21 +77,21 @@ def _check_times(store: Store, metadata: OffsetMetadata) -> None:
     history_ms = metadata.times.get(f"{store.name}/kept", 0)
     if store.history_ms is not None and store.history_ms < history_ms:
         raise TopologyError(
-            f"The step {name} has a history of {history_ms} ms. With a shorter one, it would lose the values "
-            f"that have arrived late. {_ADVICE}"
+            f"The step {name} has a history of {history_ms} ms. With a shorter one, it would lose values "
+            f"that arrived late. {_ADVICE}"
         )
     delay_ms = metadata.times.get(closing_delay_name(name))
     if delay_ms is None:
         return
     if store.closing_delay_ms is None:
         raise TopologyError(
-            f"The step {name} has held back the results of its open windows. Without emit='close', they "
+            f"The step {name} is holding back the results of its open windows. Without emit='close', they "
             f"would be lost. {_ADVICE}"
         )
     if store.closing_delay_ms < delay_ms:
         raise TopologyError(
-            f"The windows of {name} have closed {delay_ms} ms after their end. With a shorter time, open "
-            f"windows would expire without their final results. {_ADVICE}"
+            f"The windows of {name} previously closed {delay_ms} ms after their end. With a shorter delay, "
+            f"open windows would expire without their final results. {_ADVICE}"
         )
 
 

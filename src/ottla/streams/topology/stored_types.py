@@ -24,7 +24,7 @@ class UnreadableState(TopologyError):
     def __init__(self, store: str, error: Exception) -> None:
         super().__init__(
             f"The step {store} can't read its stored state: {describe_error(error)}. Give new fields a "
-            "default, give the step another name so that it begins without state, or undo the change."
+            "default, rename the step so that it starts with empty state, or undo the change."
         )
 
 
@@ -87,8 +87,9 @@ class _SameFields:
         key = self._deserialize(data)
         if _fields(data) != _fields(self.serialize(key)):
             raise TopologyError(
-                f"The keys of the step {self._store} have other fields than its stored keys, so it would not "
-                "find them. Give the step another name so that it begins without state, or undo the change."
+                f"The keys of the step {self._store} have different fields from its stored keys, so it "
+                "would not find them. Rename the step so that it starts with empty state, or undo the "
+                "change."
             )
         return key
 

@@ -65,8 +65,8 @@ def require_serde(format_: Format, needed_by: str) -> Serde[Any]:
     if isinstance(format_, Unknown):
         step, part = format_
         raise TopologyError(
-            f"{needed_by} ({call_site()}) writes the {part}s of {step}, but their type is not known. "
-            f"Pass it to that step, for example {part}=str, or annotate what its function returns."
+            f"{needed_by} ({call_site()}) writes the {part}s of {step}, but their type is not known. Pass "
+            f"it to that step, for example {part}=str, or annotate its function's return type."
         )
     return format_
 
@@ -90,8 +90,9 @@ def check_takes(function: Callable[..., Any], *arguments: str, may_be_async: boo
         except TypeError:
             hint = " To get the key too, call `with_key()` before the step."
             raise TypeError(
-                f"{function.__name__} ({call_site()}) has other parameters than this step passes. Write it "
-                f"as `lambda {', '.join(arguments)}: …`.{hint if arguments[0] in ('value', 'total') else ''}"
+                f"{function.__name__} ({call_site()}) does not accept the arguments that this step passes. "
+                f"Write it as `lambda {', '.join(arguments)}: "
+                f"…`.{hint if arguments[0] in ('value', 'total') else ''}"
             ) from None
 
 

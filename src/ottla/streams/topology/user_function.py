@@ -5,7 +5,7 @@ from inspect import isasyncgen, isawaitable, iscoroutine, isgenerator
 from types import CoroutineType
 from typing import Any, Final, NamedTuple
 
-ONLY_AWAITED_BY: Final = "Only map_values_async awaits its function: let it fetch what later steps need."
+ONLY_AWAITED_BY: Final = "Only map_values_async awaits its function: use it to fetch what later steps need."
 
 
 class UserFunction(NamedTuple):
@@ -46,8 +46,8 @@ def discard(_key: Any, value: Any, _timestamp: int) -> None:
 def check_has_run(result: object) -> None:
     """Raise TypeError if a function has returned a generator or an awaitable instead of a result."""
     if isgenerator(result):
-        raise TypeError("A function has returned a generator, which this step does not run. Remove `yield`.")
+        raise TypeError("A function returned a generator, which this step does not run. Remove `yield`.")
     if isawaitable(result) or isasyncgen(result):
         if iscoroutine(result):
             result.close()  # prevents Python's own warning
-        raise TypeError(f"A function has returned something that must be awaited. {ONLY_AWAITED_BY}")
+        raise TypeError(f"A function returned something that must be awaited. {ONLY_AWAITED_BY}")

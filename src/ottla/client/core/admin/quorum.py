@@ -74,7 +74,7 @@ def add_voter(voter_id: int, directory_id: bytes, endpoints: Sequence[VoterEndpo
     """Make an observer of the quorum a voter. Java: `Admin.addRaftVoter`."""
     # Such a request crashes Apache Kafka's controller.
     if not all(endpoint.listener.strip() for endpoint in endpoints):
-        raise ValueError("Each endpoint needs the name of its listener.")
+        raise ValueError("Each endpoint needs a listener name.")
     request = add_messages.AddRaftVoterRequest(
         cluster_id=None,
         timeout_ms=30_000,

@@ -121,8 +121,8 @@ class Fetcher:
             if self._view.leader(partition) == NO_LEADER:
                 return f"{partition} has no leader."
             if position.offset is None:
-                return f"{partition} has no offset to start at yet."
-            return f"Node {self._view.leader(partition)} does not serve {partition} yet."
+                return f"{partition} has no starting offset yet."
+            return f"Node {self._view.leader(partition)} is not serving {partition} yet."
         return ""
 
     def held_up(self) -> list[tuple[TopicPartition, int]]:

@@ -12,7 +12,9 @@ _USUAL_TIMESTAMPS_END: Final = 2**61
 """Compiled code compares numbers up to this size without creating objects."""
 _RECORD_OVERHEAD: Final = 34
 """An upper bound for a record's encoding overhead, including the lengths of key, value and headers."""
-_HEADERS_EXPECTED: Final = "headers is a list of names and values, or a dict, as in {'source': 'ward'}."
+_HEADERS_EXPECTED: Final = (
+    "headers must be a list of (name, value) pairs or a dict, such as {'source': 'ward'}."
+)
 Headers = Sequence[tuple[str, bytes | str | None]] | Mapping[str, bytes | str | None]
 """Headers as the application passes them."""
 
@@ -98,7 +100,7 @@ def as_bytes(data: Any) -> bytes | None:
         return data
     if isinstance(data, bytearray | memoryview) or _is_array_of_bytes(data):
         return bytes(data)
-    raise TypeError(f"A serde returns bytes or None, not {type(data).__name__}.")
+    raise TypeError(f"A serde must return bytes or None, not {type(data).__name__}.")
 
 
 def _is_array_of_bytes(data: Any) -> bool:

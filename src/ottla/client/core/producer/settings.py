@@ -70,9 +70,9 @@ class ProducerSettings(ClientSettings):
         check_choice("enable_idempotence", self.enable_idempotence, (True, False, None))
         check_choice("compression_type", self.compression_type, [codec.name.lower() for codec in Codec])
         if self.transactional_id is not None and not self.is_idempotent:
-            raise ValueError("transactional_id needs enable_idempotence=True and acks='all'.")
+            raise ValueError("transactional_id requires enable_idempotence=True and acks='all'.")
         if self.enable_idempotence and not self.is_idempotent:
-            raise ValueError("enable_idempotence=True needs acks='all' and retries above 0.")
+            raise ValueError("enable_idempotence=True requires acks='all' and retries above 0.")
 
     @property
     def required_acks(self) -> int:

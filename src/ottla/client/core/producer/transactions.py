@@ -182,7 +182,9 @@ class Transactions:
         A call that waits checks again afterwards, so that its record never joins a later transaction.
         """
         if number is not None and number != self.number:
-            raise ApiError(ErrorCode.INVALID_TXN_STATE, "The transaction of this call has ended.")
+            raise ApiError(
+                ErrorCode.INVALID_TXN_STATE, "The transaction that this call belongs to has ended."
+            )
         check_open(self.state)
         return self.number
 
