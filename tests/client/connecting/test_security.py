@@ -93,7 +93,7 @@ def test_a_client_without_encryption_learns_that_the_node_wants_it(node: Secured
 
 
 def test_a_missing_password_is_named() -> None:
-    with pytest.raises(ValueError, match=r"sasl_password is missing\. PLAIN needs it\."):
+    with pytest.raises(ValueError, match=r"sasl_password is missing\. PLAIN requires it\."):
         Producer(security_protocol="SASL_SSL", sasl_mechanism="PLAIN", sasl_username="ana")
 
 

@@ -97,7 +97,7 @@ def test_a_result_that_does_not_fit_its_topic_names_the_topic() -> None:
     wrong: Any = NUMBERS
     app.stream(WORDS).to(wrong)
     with pytest.raises(
-        TypeError, match="A result for the topic numbers can't be encoded: this str is not an"
+        TypeError, match="A result for the topic numbers can't be encoded: this str is not a 64-bit"
     ):
         TopologyTestDriver(app).send(WORDS, "a", key="k")
 

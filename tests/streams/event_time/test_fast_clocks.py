@@ -30,7 +30,7 @@ def test_the_dead_letter_names_the_record_from_the_future_and_the_remedy() -> No
         driver.send(PULSES, timestamp_ms, key="ana", timestamp_ms=timestamp_ms)
     [letter] = driver.read_records(Topic("failed"))
     message = dict(letter.headers)["__streams.errors.message"] or b""
-    assert b"3000 s ahead of the wall clock. It was moved by pulses-0, offset 1." in message
+    assert b"3000 s ahead of the wall clock. It was advanced by pulses-0, offset 1." in message
     assert b"LogAppendTime" in message
 
 
