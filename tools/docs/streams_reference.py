@@ -17,18 +17,18 @@ _HEAD: Final = """\
 # Streams API reference
 
 Import the names on this page from `ottla.streams`. [Kafka Streams for Python](applications.md) shows how to
-use them. [`Topic`](../clients/reference.md#topic) is the class of the client. Grouped and windowed streams
-are steps on the way to a table, so programs need no import for them.
+use them. [`Topic`](../clients/reference.md#topic) comes from the client. Grouped and windowed streams
+are intermediate steps in building a table, so you don't need to import them.
 
 - `K` and `V` are the types of keys and values. `Type[V]` is a type such as `str`, or a serde for it.
-- After `with_key()`, each function that gets values also gets the key, as its first argument.
-- `Late[K, V]` is `"drop"`, `"dead_letter"`, or a function that gets a `Stream[K, V]`. See
+- After `with_key()`, each function that takes values also receives the key as its first argument.
+- `Late[K, V]` is `"drop"`, `"dead_letter"`, or a function that takes a `Stream[K, V]`. See
   [Late records](event-time.md#late-records).
 """
 _SETTINGS: Final = """\
 ## Settings
 
-Pass settings to `App` as keyword arguments. It also has the
+Pass settings to `App` as keyword arguments. It also accepts the
 [settings of every client](../clients/reference.md#settings-of-every-client).
 """
 _SECTIONS: Final = {

@@ -132,7 +132,7 @@ __all__ = [
 class Admin:
     """Manages a cluster. Use it with `async with`.
 
-    All methods raise ApiError if the cluster refuses the call, and CallTimedOut if there is no response
+    All methods raise ApiError if the cluster rejects the call, and CallTimedOut if there is no response
     within `default_api_timeout_ms`.
 
     Java: `Admin`.
@@ -150,7 +150,7 @@ class Admin:
         self._telemetry = Telemetry(self._cluster, "admin.client")
 
     async def start(self) -> None:
-        """Connect. Raises ConnectionFailed with the reason if that is impossible."""
+        """Connect to the cluster. Raises ConnectionFailed, with the reason, on failure."""
         await connect(self._cluster)
         self._telemetry.start()
 
@@ -162,12 +162,12 @@ class Admin:
         await self.close()
 
     async def close(self) -> None:
-        """Disconnect. Running and later calls raise RuntimeError."""
+        """Disconnect. Calls in progress, and any later calls, raise RuntimeError."""
         async with closing(self._cluster.close):
             await self._telemetry.close()
 
     def metrics(self) -> dict[MetricName, float]:
-        """Return the current metrics, with the names and groups of Java's client."""
+        """Return the current metrics, using the same names and groups as the Java client."""
         return self._cluster.metrics.values("admin-client")
 
     list_topics = from_call(topic_calls.list_topics)

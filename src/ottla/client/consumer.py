@@ -69,14 +69,14 @@ _PENDING_RECORDS_MAX = 50_000
 class Consumer(AssignedPartitions, Generic[Key, Value]):
     """Reads records from topics. Use it with `async with` and `async for`.
 
-    With a `group_id`, the consumers of the group share the partitions. Without a group, this consumer reads
+    With a `group_id`, the consumers in the group share the partitions. Without a group, this consumer reads
     all partitions. A record counts as handled when you ask for the next record, or call `commit`. Only
     handled records are committed.
 
     Java: `KafkaConsumer`.
 
     Args:
-        topics: A topic, several topics, or a pattern of names.
+        topics: A topic, several topics, or a pattern that matches topic names.
 
     Example:
         ```python
@@ -124,10 +124,10 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         """Connect, and start reading.
 
         Args:
-            wait: With False, return immediately and connect in the background, for as long as it takes.
+            wait: If False, return immediately and connect in the background, for as long as it takes.
 
         Raises:
-            ConnectionFailed: There is no connection within `socket_connection_setup_timeout_ms`.
+            ConnectionFailed: The client couldn't connect within `socket_connection_setup_timeout_ms`.
         """
         async with self._starting:
             self._cluster.check_open()
@@ -168,7 +168,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         failed. Call `commit` first if processing succeeded. Leaving an `async with` block calls this method.
 
         Args:
-            leave: With False, just disconnect. The group waits for the consumer until its session times out.
+            leave: If False, just disconnect. The group waits for the consumer until its session times out.
         """
         self._stream.check_not_in_listener()
         async with self._starting:  # a second call waits for the first one
@@ -218,19 +218,19 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
     @property
     def cluster_id(self) -> str:
-        """The id of the cluster, or "" before the first connection. A restored cluster has a new id."""
+        """The cluster id, or "" before the first connection. Restoring a cluster gives it a new id."""
         return self._cluster.view.cluster_id or ""
 
     @property
     def stored_offsets(self) -> OffsetLoader | None:
-        """Your function that reads offsets from your own database, or None. Set it before `start`.
+        """A function that reads offsets from your own database, or None. Set it before `start`.
 
         The function takes newly assigned partitions, and returns the offset of the next record to read for
         each partition that it knows. The other partitions start at `auto_offset_reset`. A plain function runs
         in a thread. `process` then handles the records of each partition strictly in order.
 
-        Store `cluster_id` with each offset, and return the pair `(offset, cluster_id)`. An offset with
-        another id raises `ClusterRestored`. After a restore from a backup, so does an offset without an id.
+        Store `cluster_id` with each offset, and return the pair `(offset, cluster_id)`. An offset with a
+        different id raises `ClusterRestored`. After a restore from a backup, so does an offset without an id.
         """
         return self._stored_offsets
 
@@ -250,7 +250,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
     @property
     def health(self) -> Health:
-        """The consumer's status for health checks, with the reason if the consumer makes no progress."""
+        """The consumer's status for health checks, including the reason if it isn't making progress."""
         health = self._state.health(self._stream.failure, is_started=self._is_started)
         if not health:
             return health
@@ -259,18 +259,18 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         return replace(self._open_transactions.health, waiting_records=health.waiting_records)
 
     def metrics(self) -> dict[MetricName, float]:
-        """Return the current metrics, with the names and groups of Java's client."""
+        """Return the current metrics, using the same names and groups as the Java client."""
         return self._cluster.metrics.values("consumer")
 
     async def poll(
         self, *, max_records: int | None = None, timeout_ms: int | None = None
     ) -> list[ConsumerRecord[Key, Value]]:
-        """Return the next records. The records of the previous call then count as handled.
+        """Return the next records, and mark those from the previous call as handled.
 
         Java: `KafkaConsumer.poll`.
 
         Args:
-            max_records: The most records to return. Default: the setting `max_poll_records`.
+            max_records: The maximum number of records to return. Default: the `max_poll_records` setting.
             timeout_ms: How long to wait for the first record. Default: no limit.
 
         Returns:
@@ -315,24 +315,25 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         Args:
             handler: A coroutine function, or a plain function, which runs in a thread.
             concurrency: How many calls run at once. Records with the same key keep their order.
-            batch_size: Pass `handler` lists of up to this many records. After an error, retry each
-                record of that list in a list of its own. Only single-record calls count as attempts.
-            batch_wait_ms: How long the first record of a batch waits for a full batch.
-            retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
-            outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
-                that replaces this test. Retries during an outage are unlimited, and do not count as attempts.
-            permanent_errors: Error classes that fail a record without a retry, unless the exception
+            batch_size: Pass `handler` lists of up to this many records. If a call fails, each of its records
+                is retried in a single-record list. Only single-record calls count as attempts.
+            batch_wait_ms: How long to wait for a batch to fill, counting from its first record.
+            retry_delays_ms: The delay before each retry when the handler raises an exception.
+            outage_errors: Exception classes to treat as outages in addition to connection errors, or a
+                function that replaces the default check. Retries during an outage are unlimited, and do not
+                count as attempts.
+            permanent_errors: Exception classes that fail a record without a retry, unless the exception
                 carries HTTP status 429, 502 or 503.
             handler_timeout_ms: A call that times out is cancelled, and counts as a failed attempt. Default:
                 `max_poll_interval_ms`.
-            dead_letter_topic: Receives the records that fail after all retries. If an operator replays
-                such a record, `handler` receives it again, with `is_replay`.
+            dead_letter_topic: Receives the records that fail after all retries. If an operator replays such a
+                record, `handler` receives it again, with `is_replay` set.
             accepts_replays: Only needed with `stored_offsets`. Confirms that `handler` does not store the
                 offset of a record with `is_replay`, which would move the stored offset back.
 
         Raises:
-            Exception: The last error of a record, if there is no `dead_letter_topic`. The group reads the
-                record again.
+            Exception: A failed record's last error, if there is no `dead_letter_topic`. The group will read
+                the record again.
 
         Example:
             ```python
@@ -381,29 +382,33 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         """Call `handler` for each record, with exactly-once semantics, until `stop` is called.
 
         One transaction commits the consumed offsets and the records that `handler` writes with `producer`.
-        From this call on, the consumer reads only committed records, whatever its `isolation_level` is.
+        Once you call this method, the consumer reads only committed records, regardless of its
+        `isolation_level`.
 
         Args:
             handler: A coroutine function, or a plain function, which runs in a thread.
             producer: A started producer with a `transactional_id`.
             max_records: The maximum number of records per transaction. A transaction also stops taking
                 records after 100 ms.
-            retry_delays_ms: The delay before each retry of a failed record. Its partition waits meanwhile.
-                Required with `dead_letter_topic`: use `[]` for pure computation, or `[100, 1000, 10000]` if
-                the handler calls other systems. Without that topic, the latter is the default.
-            outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
-                that replaces this test. Retries during an outage are unlimited, and do not count as attempts.
-            permanent_errors: Error classes that fail a record without a retry, unless the exception
+            retry_delays_ms: The delay before each retry of a failed record. Its partition is blocked in the
+                meantime. Required with `dead_letter_topic`: use `[]` for pure computation, or
+                `[100, 1000, 10000]` if the handler calls other systems. Without a dead-letter topic, the
+                latter is the default.
+            outage_errors: Exception classes to treat as outages in addition to connection errors, or a
+                function that replaces the default check. Retries during an outage are unlimited, and do not
+                count as attempts.
+            permanent_errors: Exception classes that fail a record without a retry, unless the exception
                 carries HTTP status 429, 502 or 503.
             handler_timeout_ms: A call that times out is cancelled, and counts as a failed attempt. Default:
                 `max_poll_interval_ms`.
-            dead_letter_topic: Receives, in a transaction, the records that fail after all retries.
+            dead_letter_topic: Receives the records that fail after all retries. They are written in a
+                transaction.
 
         Raises:
             ValueError: The producer has no `transactional_id`, the consumer has no `group_id`, or
                 `dead_letter_topic` is set without `retry_delays_ms`.
-            Exception: The last error of a record, if there is no `dead_letter_topic`. The group reads the
-                record again.
+            Exception: A failed record's last error, if there is no `dead_letter_topic`. The group will read
+                the record again.
 
         Example:
             ```python
@@ -446,17 +451,17 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         return self._settings.group_id and reader_name("group", self._settings.group_id)
 
     def stop(self) -> None:
-        """End `process` or `process_in_transactions` gracefully, after the running handlers finish.
+        """Stop `process` or `process_in_transactions` gracefully, after the running handlers finish.
 
-        Records that wait for a retry, or for the end of an outage, are read again later.
+        Records that are waiting for a retry, or for an outage to end, will be read again later.
         """
         self._state.stopped.set()
 
     def stop_on_signals(self) -> AbstractContextManager[None]:
         """Return a context manager in which SIGINT and SIGTERM call `stop`. A second signal ends the process.
 
-        Use it if the consumer is the main work of the process. Do not use it inside a web server, which
-        handles these signals itself. It has no effect outside of the main thread.
+        Use it if the consumer is the process's main job. Do not use it inside a web server, which handles
+        these signals itself. It has no effect outside the main thread.
         """
         return stopped_by_signals(self.stop, asyncio.get_running_loop())
 
@@ -466,18 +471,18 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     async def commit(self, offsets: Mapping[TopicPartition, int] | None = None) -> None:
         """Commit offsets for the group.
 
-        In a handler of `process`, a failure because of an outage or a rebalance is logged, and not raised.
+        Inside a `process` handler, failures caused by an outage or a rebalance are logged instead of raised.
 
         Java: `KafkaConsumer.commitSync`.
 
         Args:
             offsets: The offset of the next record to read, by partition. Default: the current positions, so
-                that all returned records count as handled. In a handler of `process`, the default covers the
-                records that are already handled, and the records of the current handler call.
+                that all returned records count as handled. Inside a `process` handler, the default covers the
+                records that are already handled, and the records passed to the current handler call.
 
         Raises:
-            ApiError: The group has refused the offsets, for example after a rebalance.
-            CallTimedOut: The coordinator has not responded within `default_api_timeout_ms`.
+            ApiError: The group rejected the offsets, for example after a rebalance.
+            CallTimedOut: The coordinator did not respond within `default_api_timeout_ms`.
 
         Example:
             ```python
@@ -507,7 +512,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
     @checked
     async def committed(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
-        """Return the group's committed offsets. Partitions without a committed offset are left out.
+        """Return the group's committed offsets. Partitions without a committed offset are omitted.
 
         Java: `KafkaConsumer.committed`.
         """
@@ -521,7 +526,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     def group_metadata(self) -> ConsumerGroupMetadata:
         """This consumer's identity in its group. Pass it to `Producer.send_offsets`.
 
-        From its first use on, your transactions must keep the offsets of quiet partitions from expiring.
+        Once you use this property, your transactions are responsible for keeping the offsets of idle
+        partitions from expiring.
 
         Java: `KafkaConsumer.groupMetadata`.
         """

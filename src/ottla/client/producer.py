@@ -46,8 +46,8 @@ _RAW = RawBytes()
 class Producer(TransactionMethods):
     """Writes records to topics. Use it with `async with`, or call `start` and `close`.
 
-    `send` waits until a record is written. `enqueue` is for many records: it returns as soon as the record is
-    in the buffer, and an error is raised by the next call.
+    `send` waits until a record is written. Use `enqueue` to write many records: it returns as soon as the
+    record is in the buffer, and any error is raised by the next call.
 
     Java: `KafkaProducer`.
 
@@ -109,8 +109,9 @@ class Producer(TransactionMethods):
     async def close(self, *, timeout_ms: int | None = None) -> None:
         """Write the enqueued records, and disconnect. Raises ApiError if a record could not be written.
 
-        An open transaction is aborted, and an interrupted commit is completed. While the caller handles a
-        cancellation, as in a `finally` block, lost records are logged, because an error would replace it.
+        An open transaction is aborted, and an interrupted commit is completed. If the caller is handling a
+        cancellation, as in a `finally` block, lost records are logged instead, because raising an error would
+        replace the cancellation.
 
         Args:
             timeout_ms: How long to wait for the brokers. The records that are not written by then fail.
@@ -179,23 +180,23 @@ class Producer(TransactionMethods):
     ) -> RecordMetadata:
         """Write a record, and return its partition and offset.
 
-        Concurrent calls share requests, which is faster than one call after the other. If the call is
-        cancelled, the record may still be written.
+        Concurrent calls share requests, so they are faster than sequential calls. If the call is cancelled,
+        the record may still be written.
 
         Java: `KafkaProducer.send`.
 
         Args:
-            topic: A `Topic` with the types of key and value, or a name for bytes and strings.
+            topic: A typed `Topic`, or a topic name if you are sending bytes or strings.
             value: The payload. None is a tombstone, which deletes the key from a compacted topic.
             key: Records with the same key go to the same partition, and keep their order.
-            headers: A dict, or pairs of a name and a value. Values are bytes, or strings (UTF-8).
+            headers: A dict, or (name, value) pairs. Values are bytes, or strings (UTF-8).
             partition: An explicit partition, which overrides partitioning by key.
             timestamp_ms: Milliseconds since 1970. Default: now.
 
         Raises:
             TypeError: The key or the value can't be encoded.
             RequestTimedOut: The record was not acknowledged within `delivery_timeout_ms`.
-            ApiError: The cluster refuses the record, for example with RecordTooLarge.
+            ApiError: The cluster rejected the record, for example with RecordTooLarge.
 
         Example:
             ```
@@ -273,13 +274,13 @@ class Producer(TransactionMethods):
     ) -> None:
         """Add a record to the buffer, and wait only if the buffer is full. A background task sends it.
 
-        In a handler of `process`, the consumed record counts as handled only after this record is written.
+        Inside a `process` handler, the consumed record counts as handled only after this record is written.
 
         Java: `KafkaProducer.send`.
 
         Args:
-            on_delivery: A plain function that takes the RecordMetadata or the ApiError of the record. Errors
-                that the function raises are logged. The other arguments are the same as for `send`.
+            on_delivery: A plain function that receives the record's RecordMetadata or ApiError. Errors that
+                the function raises are logged. The other arguments are the same as for `send`.
 
         Raises:
             EarlierRecordFailed: An earlier record without `on_delivery` could not be written.
@@ -364,7 +365,7 @@ class Producer(TransactionMethods):
 
     @checked
     async def partitions_for(self, topic: str | Topic[Any, Any]) -> list[int]:
-        """Return the partitions of a topic, which is created if the cluster allows it. Raises ApiError.
+        """Return a topic's partitions, creating the topic if the cluster allows it. Raises ApiError.
 
         Java: `KafkaProducer.partitionsFor`.
         """
@@ -381,7 +382,7 @@ class Producer(TransactionMethods):
         return self._cluster.health(is_started=self._sender.is_started)
 
     def metrics(self) -> dict[MetricName, float]:
-        """Return the current metrics, with the names and groups of Java's client."""
+        """Return the current metrics, using the same names and groups as the Java client."""
         return self._cluster.metrics.values("producer")
 
     def _watch_metrics(self, settings: ProducerSettings) -> None:

@@ -52,10 +52,10 @@ AcknowledgementCallback = Callable[[Sequence[AcknowledgedOffsets]], None]
 
 
 class ShareConsumer(Generic[Key, Value]):
-    """A share group's consumer: each record is locked for one member at a time.
+    """A consumer in a share group, where each record is locked to one member at a time.
 
     Use it with `async with` and `async for`. A record counts as accepted when your code asks for the next
-    one, unless you call `acknowledge` before. A record that is not accepted is delivered again.
+    one, unless you call `acknowledge` first. A record that is not accepted is delivered again.
 
     Java: `KafkaShareConsumer` (KIP-932).
 
@@ -95,7 +95,7 @@ class ShareConsumer(Generic[Key, Value]):
         """Connect, and join the group.
 
         Raises:
-            ConnectionFailed: There is no connection within `socket_connection_setup_timeout_ms`.
+            ConnectionFailed: The client couldn't connect within `socket_connection_setup_timeout_ms`.
         """
         async with self._starting:
             self._cluster.check_open()
@@ -138,7 +138,7 @@ class ShareConsumer(Generic[Key, Value]):
 
     @property
     def health(self) -> Health:
-        """The consumer's status for health checks, with the reason if the consumer makes no progress."""
+        """The consumer's status for health checks, including the reason if it isn't making progress."""
         health = self._state.health(self._deliveries.failure, is_started=self._is_started)
         obstacle = self._deliveries.obstacle if health else ""
         return Health("waiting", obstacle, health.waiting_records) if obstacle else health
@@ -150,7 +150,7 @@ class ShareConsumer(Generic[Key, Value]):
 
     @property
     def on_acknowledged(self) -> AcknowledgementCallback | None:
-        """Your function to call after a broker has accepted or refused acknowledgements, or None.
+        """A function to call when a broker accepts or rejects acknowledgements, or None.
 
         If the function raises an error, `poll`, `process`, `commit` or `close` raises that error once.
 
@@ -165,18 +165,18 @@ class ShareConsumer(Generic[Key, Value]):
         self._deliveries.on_acknowledged = callback
 
     def metrics(self) -> dict[MetricName, float]:
-        """Return the current metrics, with the names and groups of Java's client."""
+        """Return the current metrics, using the same names and groups as the Java client."""
         return self._cluster.metrics.values("consumer")
 
     async def poll(
         self, *, max_records: int = 500, timeout_ms: int | None = None
     ) -> list[ConsumerRecord[Key, Value]]:
-        """Return the next records. Records of the previous call are accepted, unless you acknowledged them.
+        """Return the next records. Records from the previous call are accepted, unless you acknowledged them.
 
         Java: `KafkaShareConsumer.poll`.
 
         Args:
-            max_records: The most records to return.
+            max_records: The maximum number of records to return.
             timeout_ms: How long to wait for the first record. Default: no limit.
 
         Returns:
@@ -211,7 +211,7 @@ class ShareConsumer(Generic[Key, Value]):
         Java: `KafkaShareConsumer.acknowledge`.
 
         Raises:
-            ValueError: The record is acknowledged already, or is not from the last poll.
+            ValueError: The record was already acknowledged, or is not from the last poll.
 
         Example:
             ```python
@@ -228,10 +228,10 @@ class ShareConsumer(Generic[Key, Value]):
             asyncio.run_coroutine_threadsafe(acknowledge(), self._loop).result()
 
     async def commit(self) -> None:
-        """Accept the records of the last poll, and send all acknowledgements.
+        """Accept the records from the last poll, and send all acknowledgements.
 
-        In a handler of `process`, this accepts only the record of that handler. There, a failure because of
-        an outage or an expired lock is logged, and not raised.
+        Inside a `process` handler, this accepts only the record being handled, and failures caused by an
+        outage or an expired lock are logged instead of raised.
 
         If a fetch is in progress, the commit waits for it. On a quiet topic, that takes up to
         `fetch_max_wait_ms`.
@@ -239,7 +239,7 @@ class ShareConsumer(Generic[Key, Value]):
         Java: `KafkaShareConsumer.commitSync`.
 
         Raises:
-            ApiError: A broker has refused acknowledgements. Their records may be delivered again.
+            ApiError: A broker rejected acknowledgements. Their records may be delivered again.
         """
         self._cluster.check_open()
         if not self._state.is_active:
@@ -265,22 +265,24 @@ class ShareConsumer(Generic[Key, Value]):
         """Call `handler` for each record, until `stop` is called.
 
         A record is accepted when `handler` returns, unless `handler` has released or rejected it with
-        `acknowledge`. Until then, the consumer renews the lock of the record.
+        `acknowledge`. Until then, the consumer renews the record's lock.
 
         Args:
             handler: A coroutine function, or a plain function, which runs in a thread.
             concurrency: How many records to handle at the same time.
-            retry_delays_ms: The pause before each retry of a record whose handler has raised an error.
-            outage_errors: Error classes that mean an outage, in addition to connection errors. Or a function
-                that replaces this test. Retries during an outage are unlimited, and do not count as attempts.
-            permanent_errors: Error classes that fail a record without a retry, unless the exception
+            retry_delays_ms: The delay before each retry when the handler raises an exception.
+            outage_errors: Exception classes to treat as outages in addition to connection errors, or a
+                function that replaces the default check. Retries during an outage are unlimited, and do not
+                count as attempts.
+            permanent_errors: Exception classes that fail a record without a retry, unless the exception
                 carries HTTP status 429, 502 or 503.
             handler_timeout_ms: A call that times out is cancelled, and counts as a failed attempt. Default:
                 five minutes.
             dead_letter_topic: Receives the records that fail after all retries. They are then rejected.
 
         Raises:
-            Exception: The last error of a record, if there is no `dead_letter_topic`. The record is released.
+            Exception: A failed record's last error, if there is no `dead_letter_topic`. The record is
+                released.
 
         Example:
             ```python
@@ -322,9 +324,9 @@ class ShareConsumer(Generic[Key, Value]):
                     await acknowledging.stop()
 
     def stop(self) -> None:
-        """End `process` gracefully, after the running handlers finish.
+        """Stop `process` gracefully, after the running handlers finish.
 
-        Records that wait for a retry, or for the end of an outage, are read again later.
+        Records that are waiting for a retry, or for an outage to end, will be read again later.
         """
         self._state.stopped.set()
 

@@ -22,14 +22,14 @@ _log = logging.getLogger("ottla.client")
 
 
 class Supervisor:
-    """Runs the consumers of one service. If one consumer fails or returns, all stop.
+    """Runs a service's consumers together. If one fails or returns, they all stop.
 
-    Call `run` if the consumers are the main work of the process. In a web server, use `async with`: the
-    consumers run during the block, and the end of the block raises the error of a failed consumer.
+    Call `run` if the consumers are the process's main job. In a web server, use `async with`: the consumers
+    run during the block, and if one fails, its error is raised when the block exits.
 
     Args:
         exit_on_failure: Send SIGTERM to this process if a consumer fails, so that its web server exits.
-        shutdown_timeout_ms: How long running handlers may take at a shutdown before they are cancelled.
+        shutdown_timeout_ms: How long running handlers may take during shutdown before they are cancelled.
         application_server: Address at which to serve `/ready`, `/health` and `/metrics` for all consumers.
 
     Example:
@@ -61,8 +61,8 @@ class Supervisor:
         """Add a consumer, which the supervisor starts and closes.
 
         Args:
-            work: A coroutine function that reads from the consumer. At a shutdown, `process` finishes its
-                running handlers. A loop of your own is cancelled.
+            work: A coroutine function that reads from the consumer. On shutdown, `process` finishes its
+                running handlers. If you wrote your own loop, it is cancelled.
         """
         if not isinstance(consumer, Consumer | ShareConsumer) or not callable(work):
             raise TypeError("Pass a consumer from ottla.client, and `lambda: consumer.process(handler)`.")
@@ -72,7 +72,7 @@ class Supervisor:
 
     @property
     def health(self) -> Health:
-        """The worst health of all consumers."""
+        """The worst health status among the consumers."""
         if isinstance(self._failure, Exception):
             return Health("failed", loggable(self._failure))
         healths = [consumer.health for consumer in self._work] or [Health("starting")]
@@ -82,7 +82,7 @@ class Supervisor:
         return [(consumer._settings.group_id, consumer.metrics()) for consumer in self._work]  # noqa: SLF001
 
     async def run(self) -> None:
-        """Run the consumers until `stop`, SIGINT or SIGTERM. Raises the first error of a consumer."""
+        """Run the consumers until `stop`, SIGINT or SIGTERM. Raises the first consumer error."""
         with stopped_by_signals(self.stop, asyncio.get_running_loop()):
             self._exit_on_failure = False  # the raised error ends the process
             async with self:

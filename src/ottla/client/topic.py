@@ -67,7 +67,7 @@ class Topic(Generic[Key, Value]):
         self._schemas.are_registered = True
 
     def serialize(self, value: Value | None, key: Key | None) -> tuple[bytes | None, bytes | None]:
-        """Return the bytes of a record's value and key. Raises TypeError."""
+        """Encode a record's value and key as bytes. Raises TypeError."""
         try:
             return self.value.serialize(value), self.key.serialize(key)
         except (TypeError, ValueError, AttributeError) as error:
@@ -76,7 +76,7 @@ class Topic(Generic[Key, Value]):
             ) from None
 
     def deserialize(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
-        """Decode key and value. Raises UndecodableRecord, RegistryError."""
+        """Decode the key and value. Raises UndecodableRecord or RegistryError."""
         part = "key"
         id_headers = self._schemas.id_headers
         whole = ids_from_headers(record, id_headers) if id_headers and record.headers else record

@@ -43,7 +43,7 @@ def processing(record: ConsumerRecord[Any, Any]) -> AbstractContextManager[objec
 
 
 def traced(handler: Handler) -> Handler:
-    """Decorate a handler of records, plain or `async`, so that each call runs in the span of `processing`.
+    """Decorate a record handler, plain or `async`, so that each call runs in a `processing` span.
 
     Example:
         ```

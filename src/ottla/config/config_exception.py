@@ -16,7 +16,7 @@ class ConfigException(ValueError):
         super().__init__(text)
         self.key = key
         self.hint = ""
-        """A sentence about a possible cause, such as a misspelt key."""
+        """A hint about a possible cause, such as a misspelt key."""
 
     @property
     def sentence(self) -> str:

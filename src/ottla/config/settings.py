@@ -76,12 +76,13 @@ def setting(
     Args:
         default: The value if the key is missing. Without a default, the key is required.
         key: The configuration key. Default: the attribute's name, with dots for underscores.
-        other_key: Another key for the setting, such as its former name. It counts only if `key` is not given.
-        type: Kafka's type, such as `INT`. Default: it follows from the annotation.
+        other_key: An alternative key for the setting, such as its former name. It is used only if `key` is
+            not given.
+        type: Kafka's type, such as `INT`. Default: inferred from the annotation.
         syntax: The syntax of a value that can contain a secret. Responses hide a `URL` with user info or a
-            query, a `JDBC` URL with a password, and a value that does not have the syntax. Logs hide these
+            query, a `JDBC` URL with a password, and a value that does not match the syntax. Logs hide these
             parts, and the credentials in `JAAS` and in HTTP `HEADERS`.
-        check: Takes each value except None. Raises ValueError with the reason to refuse it.
+        check: Called with every value except None. To reject a value, raise ValueError with the reason.
 
     Example:
         ```python

@@ -10,7 +10,7 @@ _ELAPSED_S_MIN: Final = 0.001
 
 
 class MetricName(NamedTuple):
-    """The name of a metric, its group, and the tags that this group has.
+    """A metric's name, group and group-specific tags.
 
     Java: `MetricName`.
 

@@ -59,8 +59,8 @@ SUPPORTED_OPERATIONS: Final = {
 class Acl(NamedTuple):
     """An ACL: allows or denies a principal one operation on a resource.
 
-    The numbers are those of `ResourceType`, `PatternType`, `Operation` and `PermissionType`. The operation
-    can also be `ALL_OPERATIONS`.
+    The numeric values come from `ResourceType`, `PatternType`, `Operation` and `PermissionType`. The
+    operation can also be `ALL_OPERATIONS`.
 
     Java: `AclBinding`.
     """
@@ -75,7 +75,7 @@ class Acl(NamedTuple):
 
 
 class AclFilter(NamedTuple):
-    """Selects ACLs. A field with its default matches all values. Java: `AclBindingFilter`."""
+    """Selects ACLs. A field left at its default matches all values. Java: `AclBindingFilter`."""
 
     resource_type: int = ANY
     resource_name: str | None = None

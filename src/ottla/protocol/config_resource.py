@@ -16,7 +16,7 @@ class ConfigResourceType(IntEnum):
 
 
 class ConfigResource(NamedTuple):
-    """A configured resource. The name of a broker is its id, or empty for the default of all brokers.
+    """A configurable resource. For a broker, the name is its id, or empty for the cluster-wide default.
 
     Java: `ConfigResource`.
     """

@@ -4,7 +4,7 @@ from enum import IntEnum
 
 
 class ElectionType(IntEnum):
-    """The replicas that can be elected, with the numbers in ElectLeaders. Java: `ElectionType`."""
+    """Which replicas can be elected, numbered as in ElectLeaders. Java: `ElectionType`."""
 
     PREFERRED = 0
     """The first replica of the assignment, if it is in sync."""

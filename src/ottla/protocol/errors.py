@@ -7,7 +7,7 @@ from ottla.protocol.error_texts import TEXTS
 
 
 class ErrorCode(IntEnum):
-    """Every error code of the protocol.
+    """All error codes in the Kafka protocol.
 
     Java: `Errors`.
 
@@ -177,7 +177,7 @@ NO_ERROR = ErrorCode.NONE
 
 
 class KafkaError(Exception):
-    """The base class of all errors from a cluster, a connection or a schema registry.
+    """The base class for all errors from a cluster, a connection or a schema registry.
 
     Invalid arguments raise TypeError or ValueError instead, and a client that is not open raises
     RuntimeError.
@@ -200,7 +200,7 @@ class ApiError(KafkaError):
     """A request failed with one of Kafka's error codes.
 
     As with OSError, the code selects the subclass: `ApiError(ErrorCode.TOPIC_ALREADY_EXISTS)` is a
-    `TopicAlreadyExists`. Only the errors that programs often handle have a class. For others, test `code`.
+    `TopicAlreadyExists`. Only commonly handled errors have their own class. For the others, check `code`.
 
     Java: `ApiException`.
     """
@@ -235,7 +235,7 @@ class ConnectionFailed(ApiError, codes="NETWORK_EXCEPTION"):
 
 
 class AuthenticationFailed(ApiError, codes="SASL_AUTHENTICATION_FAILED"):
-    """The client or the node refused the credentials or a certificate. The same settings would fail again.
+    """The client or node rejected the credentials or a certificate. The same settings would fail again.
 
     Java: `AuthenticationException`.
     """
@@ -258,27 +258,27 @@ class UnknownTopicOrPartition(ApiError, codes="UNKNOWN_TOPIC_OR_PARTITION UNKNOW
 
 
 class InvalidTopic(ApiError, codes="INVALID_TOPIC_EXCEPTION"):
-    """The name of the topic is not allowed. Java: `InvalidTopicException`."""
+    """The topic name is invalid. Java: `InvalidTopicException`."""
 
 
 class InvalidConfiguration(
     ApiError, codes="INVALID_CONFIG INVALID_PARTITIONS INVALID_REPLICATION_FACTOR INVALID_REPLICA_ASSIGNMENT"
 ):
-    """The cluster refuses a configuration, a number of partitions or a choice of replicas.
+    """The cluster rejected a configuration, partition count or replica assignment.
 
     Java: `InvalidConfigurationException`.
     """
 
 
 class RecordTooLarge(ApiError, codes="MESSAGE_TOO_LARGE RECORD_LIST_TOO_LARGE"):
-    """A record exceeds `max_request_size` of the producer or `max.message.bytes` of the topic.
+    """A record exceeds the producer's `max_request_size` or the topic's `max.message.bytes`.
 
     Java: `RecordTooLargeException`.
     """
 
 
 class RecordRefused(ApiError, codes="INVALID_RECORD INVALID_TIMESTAMP"):
-    """The topic does not accept the record, for example without a key in a compacted topic.
+    """The topic rejected the record, for example because the topic is compacted and the record has no key.
 
     Java: `InvalidRecordException`.
     """

@@ -26,7 +26,7 @@ NO_PRODUCER: Final = ProducerIdAndEpoch(-1, -1)
 
 
 class TopicPartition(NamedTuple):
-    """A partition by topic name and number.
+    """A partition identified by topic name and number.
 
     Java: `TopicPartition`.
 

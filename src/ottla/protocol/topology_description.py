@@ -12,7 +12,7 @@ class NodeType(IntEnum):
 
 
 class DescriptionStatus(IntEnum):
-    """Whether a response has the description of the topology.
+    """Whether a response includes the topology description.
 
     Java: `StreamsGroupTopologyDescriptionStatus`.
     """

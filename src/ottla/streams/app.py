@@ -90,8 +90,8 @@ class App:
         Java: `StreamsBuilder.stream`.
 
         Args:
-            timestamp: Returns the time of a record, as a datetime with a zone or in milliseconds since 1970.
-                Windows, joins and results then use this time instead of the record's timestamp.
+            timestamp: Returns a record's event time, as a timezone-aware datetime or in milliseconds since
+                1970. Windows, joins and results then use this time instead of the record's timestamp.
 
         Example:
             ```
@@ -156,9 +156,9 @@ class App:
     def run(self, *, processes: int = 1) -> None:
         """Process records until the program receives SIGINT or SIGTERM.
 
-        Several `processes` share the work. A process that is killed is restarted, with a growing delay.
-        Windows has only one process per program. A failure is raised to the caller. `main` prints it as a
-        message instead.
+        Several `processes` share the work. If one is killed, it is restarted after an increasing delay. On
+        Windows, each program is limited to one process. This method raises failures to the caller, whereas
+        `main` prints them as messages.
 
         Java: `KafkaStreams.start`.
 
@@ -280,7 +280,7 @@ class App:
         self._runner.stop(leave_group=leave_group)
 
     def pause(self) -> None:
-        """Process no further records in this process until `resume` (KIP-834). Any thread may call this.
+        """Pause processing in this process until `resume` (KIP-834). Safe to call from any thread.
 
         The process keeps its tasks, updates standby replicas and global tables, and serves queries.
 
@@ -289,7 +289,7 @@ class App:
         self.is_paused = True
 
     def resume(self) -> None:
-        """Continue after `pause`. Java: `KafkaStreams.resume`."""
+        """Resume processing after `pause`. Java: `KafkaStreams.resume`."""
         self.is_paused = False
 
     @property
@@ -300,7 +300,7 @@ class App:
     def metrics(self) -> dict[MetricName, float]:
         """Return the metrics of this process.
 
-        The result is empty before the process has started. Any thread may call this.
+        The result is empty before the process has started. Safe to call from any thread.
 
         Java: `KafkaStreams.metrics`.
         """
@@ -319,8 +319,8 @@ class App:
         state includes the changes of the current transaction, which is not committed yet. With `allow_stale`,
         it also includes the standby replicas of this process, which lag behind their tasks (KIP-535).
 
-        The view stays up to date. It raises QueryFailed outside the thread of the application, and after the
-        application has stopped. If an error has ended the application, the view raises this error.
+        The view stays up to date. It raises QueryFailed outside the application's thread, and after the
+        application has stopped. If an error stopped the application, the view raises that error.
 
         Java: `KafkaStreams.store`.
 
@@ -377,8 +377,8 @@ class App:
     ) -> Value | None:
         """Return the value of a key by querying the process that owns the key, locally or remotely.
 
-        With `as_of_ms`, return the value at this time, which needs a table with a `history` (KIP-960). The
-        options are `after`, `partition` and `allow_stale`, see `QueryOptions`.
+        With `as_of_ms`, return the value at that time, which requires a table with a `history` (KIP-960). The
+        options are `after`, `partition` and `allow_stale`; see `QueryOptions`.
 
         Raises QueryFailed after `default_api_timeout_ms`.
 

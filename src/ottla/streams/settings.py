@@ -61,57 +61,58 @@ class StreamsSettings(ClientSettings):
     dead_letter_topic: str | None = None
     """Topic for records that can't be decoded or processed, or whose results can't be written.
 
-    In properties, it is Kafka's `errors.dead.letter.queue.topic.name`.
+    The equivalent Kafka property is `errors.dead.letter.queue.topic.name`.
     """
     error_handler: ErrorHandler | None = None
     """Decides whether to skip a record that fails. The default skips it if there is a dead-letter topic."""
     retry_delays_ms: Sequence[int] | None = None
-    """The delay before each retry of a failed record. The record's whole task waits meanwhile.
+    """The delay before each retry of a failed record. The record's whole task is blocked while it waits.
 
     Required with `dead_letter_topic` or `error_handler`: use `[]` for pure computation, or
     `[100, 1000, 10000]` if steps call other systems. Without these settings, the latter is the default.
     """
     outage_errors: OutageErrors = ()
-    """Error classes that mean an outage, besides connection errors. Or a function that decides instead.
+    """Exception classes to treat as outages besides connection errors, or a function that decides instead.
 
-    During an outage, a task waits without limit, and skips no record.
+    During an outage, a task waits indefinitely and never skips a record.
     """
     permanent_errors: ErrorClasses = ()
-    """Error classes that are not retried, unless the exception carries HTTP status 429, 502 or 503."""
+    """Exception classes that are not retried, unless the exception carries HTTP status 429, 502 or 503."""
     handler_timeout_ms: int | None = None
-    """The time limit for one call of a step. Default: `max_poll_interval_ms`.
+    """The time limit for each call to a step function. Default: `max_poll_interval_ms`.
 
-    An asynchronous call is then cancelled, which is a failed attempt. A plain function can't be cancelled, so
-    the application is not alive until it returns.
+    An asynchronous call that times out is cancelled and counts as a failed attempt. A plain function can't be
+    cancelled, so the application fails its liveness check until the function returns.
     """
     stall_timeout_ms: int = STALL_TIMEOUT_MS
-    """The application is not ready if a partition has records, and none is finished for this time."""
+    """The application is reported as not ready if a partition finishes no pending record for this long."""
     max_task_idle_ms: int = 0
-    """With 0, a task waits for each input that may have older records, also before a repartition.
+    """With 0, a task waits for each input that may have older records, even upstream of a repartition.
 
-    With -1, it processes what it has fetched. Results are then never held up, but windows and joins can lose
+    With -1, it processes what it has fetched. Results are then never delayed, but windows and joins can drop
     records as late whenever the application is behind.
     """
     topology_optimization: Optimization = "none"
     """With `reuse.ktable.source.topics`, `app.table` writes no changelog, so its topic must keep all keys.
 
-    With `all`, steps of one stream also share a repartition topic, and an inner self-join has one store.
+    With `all`, steps on the same stream also share a repartition topic, and an inner self-join uses a single
+    store.
     """
     statestore_cache_max_bytes: int = 0
-    """Memory of a process for the record cache (KIP-63). With 0, later steps get each change of a table.
+    """The record cache size per process (KIP-63). With 0, later steps see every table update.
 
-    With a cache, they get only the last change of each key in a commit, so a filter can miss a value.
+    With a cache, they see only the last update to each key per commit, so a filter can miss a value.
     """
     state_store: StateDatabase = "lmdb"
-    """Where table state is stored. In-memory state is restored from the changelogs at each start."""
+    """Where table state is stored. In-memory state is restored from the changelogs on every startup."""
     state_dir: str | None = None
-    """Directory for state on disk, which is not encrypted. Default: below `~/.local/state/ottla/streams`."""
+    """Directory for state on disk, which is not encrypted. Default: under `~/.local/state/ottla/streams`."""
     state_cleanup_delay_ms: int = 600_000
-    """How long the state of a task stays on disk after the task has moved to another program."""
+    """How long a task's state stays on disk after the task has moved to another program."""
     state_cleanup_dir_max_age_ms: int | None = None
-    """At the start, state that was not used for this time is deleted and restored again (KIP-1259)."""
+    """On startup, state that has been unused for this long is deleted and restored again (KIP-1259)."""
     restore_listener: Callable[[RestoreProgress], object] | None = None
-    """Called when a task begins to restore its state, every second meanwhile, and when it has finished."""
+    """Called when a task starts restoring its state, every second during the restore, and at the end."""
     group_instance_id: str | None = None
     """A stable name for this process, so that it gets its partitions back after a restart (KIP-345)."""
     application_server: str | None = None
@@ -119,35 +120,35 @@ class StreamsSettings(ClientSettings):
     application_server_keystore_location: str | None = None
     """File with the key and certificate for queries over HTTPS. Default: `ssl_keystore_location`."""
     application_server_keystore_password: str | None = None
-    """Password of `application_server_keystore_location`, or of the private key in that file."""
+    """Password for `application_server_keystore_location`, or for the private key in that file."""
     application_server_subjects: str = ""
-    """With mutual TLS: further certificate subjects that may query all tables, as in `CN=ana;CN=ben`."""
+    """With mutual TLS, additional certificate subjects that may query all tables, as in `CN=ana;CN=ben`."""
     application_server_behind_proxy: bool = False
     """Whether a proxy protects the query endpoint.
 
-    If so, the endpoint needs no certificate even though the cluster is secured.
+    If so, the endpoint doesn't need a certificate, even if the cluster is secured.
     """
     replication_factor: int = -1
-    """Number of replicas of the topics that the application creates.
+    """The replication factor for topics that the application creates.
 
     With -1, the cluster's default applies.
     """
     transaction_timeout_ms: int = 10_000
-    """How long a transaction may be open. After a crash, other processes wait up to this time."""
+    """How long a transaction may be open. After a crash, other processes wait up to this long."""
     max_poll_records: int = 1_000
     """How many records a process takes from its consumer at once. The results do not depend on it."""
     max_poll_interval_ms: int = 300_000
-    """The time limit for processing the records of one poll.
+    """The time limit for processing the records from one poll.
 
-    If a process exceeds it, other processes get its partitions.
+    If a process exceeds it, its partitions are reassigned to other processes.
     """
     auto_offset_reset: OffsetReset = "earliest"
     """Where a stream starts in a partition without a committed offset. Tables always read all records.
 
-    `latest` reads only new records. `timedelta(hours=1)` starts with the records of the last hour.
+    `latest` reads only new records. `timedelta(hours=1)` starts with the records from the last hour.
     """
     compression_type: Compression = ProducerSettings.compression_type
-    """Compression of results, changelogs and repartition topics."""
+    """The compression codec for results, changelogs and repartition topics."""
     compression_gzip_level: int = ProducerSettings.compression_gzip_level
     """The gzip level, from 1 (fastest) to 9 (smallest output). -1 selects gzip's default, which is 6."""
     compression_lz4_level: int = ProducerSettings.compression_lz4_level
@@ -163,9 +164,9 @@ class StreamsSettings(ClientSettings):
     buffer_memory: int = ProducerSettings.buffer_memory
     """Maximum size in bytes of all unwritten results. Tasks wait while the buffer is full."""
     max_block_ms: int = ProducerSettings.max_block_ms
-    """How long tasks may wait for buffer space, or for the metadata of a topic."""
+    """How long tasks may wait for buffer space, or for topic metadata."""
     delivery_timeout_ms: int = ProducerSettings.delivery_timeout_ms
-    """How long writing a result may take in total, including retries."""
+    """The total time allowed for writing a result, including retries."""
     fetch_min_bytes: int = ConsumerSettings.fetch_min_bytes
     """The minimum size of a fetch response. The broker waits up to `fetch_max_wait_ms` for this much data."""
     fetch_max_wait_ms: int = ConsumerSettings.fetch_max_wait_ms
@@ -175,7 +176,7 @@ class StreamsSettings(ClientSettings):
     max_partition_fetch_bytes: int = ConsumerSettings.max_partition_fetch_bytes
     """Maximum bytes from one partition in a fetch response. Only a single larger batch may exceed it."""
     client_rack: str = ConsumerSettings.client_rack
-    """Rack or zone of this process, like `broker.rack`. It can then read from a replica nearby."""
+    """Rack or zone of this process, like `broker.rack`. It can then read from a nearby replica."""
 
     def __post_init__(self) -> None:
         super().__post_init__()

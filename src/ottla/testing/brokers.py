@@ -57,7 +57,7 @@ def broker(**config: Setting) -> Iterator[Kafka]:
     """Run a broker in a thread of this process. Setting names use `_` instead of dots.
 
     Raises:
-        RuntimeError: The broker had a fatal error. Raised at the start or at the end of the `with` block.
+        RuntimeError: The broker hit a fatal error. Raised on entering or leaving the `with` block.
         TimeoutError: The broker did not start or stop within a minute. It is killed.
     """
     with running_node(**config) as (_, ports, loop):

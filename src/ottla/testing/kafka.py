@@ -24,7 +24,7 @@ _POLL_MS = 10
 
 
 class Kafka:
-    """A running broker. `bootstrap` is its address for the client configuration `bootstrap.servers`."""
+    """A running broker. Use its `bootstrap` address as your client's `bootstrap.servers`."""
 
     def __init__(self, host: str, port: int, loop: LoopThread) -> None:
         self.bootstrap = f"{host}:{port}"
@@ -68,7 +68,7 @@ class Kafka:
     ) -> None:
         """Write one record for each of `values`; all are acknowledged when this returns.
 
-        Raises ApiError, and TypeError for keys and values that do not have the types of the topic.
+        Raises ApiError, or TypeError for keys and values that do not match the topic's types.
         """
         self._loop.run(self._produce(topic, values, key, partition))
 
@@ -85,8 +85,8 @@ class Kafka:
     ) -> list[ConsumerRecord[Any, Any]]:
         """Return the first `count` records of the topic, or all current records, in order per partition.
 
-        Records of open and aborted transactions are left out. Waits up to `timeout_ms` for the topic and for
-        the records. The default outlasts the default retries of a record. Raises TimeoutError.
+        Records from open and aborted transactions are skipped. Waits up to `timeout_ms` for the topic and for
+        the records. The default is long enough to cover a record's default retries. Raises TimeoutError.
         """
         return self._loop.run(self._read(topic, count, timeout_ms / 1000))
 
@@ -94,7 +94,7 @@ class Kafka:
     def running(self, service: Coroutine[Any, Any, object]) -> Iterator[None]:
         """Run a service in the background during the `with` block, and cancel it at the end.
 
-        Raises the error of the service if it has failed.
+        If the service fails, its error is raised.
         """
         loop = LoopThread()
         try:

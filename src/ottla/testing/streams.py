@@ -33,11 +33,11 @@ class SimulatedTestDriver(Driver):
 
     The simulator injects faults into both the processes and the brokers.
 
-    Everything is simulated in this thread, in virtual time. The same `seed` gives the same faults, which are
-    logged to `ottla.simulation`. Use the driver with `with`, or call `close`.
+    Everything is simulated in this thread, in virtual time. The same `seed` produces the same faults, which
+    are logged to `ottla.simulation`. Use the driver as a context manager, or call `close`.
 
-    `send` only collects records. The next call of another method processes them. It raises the error of a
-    step, or TimeoutError if the application makes no progress. Both errors end the simulation.
+    `send` only queues records; they are processed when you next call another method. That call raises any
+    error from a step, or TimeoutError if the application makes no progress. Either error ends the simulation.
 
     Example:
         ```
@@ -56,7 +56,7 @@ class SimulatedTestDriver(Driver):
         self._run(self._deployment.start)
 
     def advance(self, duration: timedelta) -> None:
-        """Let time pass, and call the timers that are due by the wall clock. No faults occur meanwhile."""
+        """Advance time and call any wall-clock timers that are due. No faults occur during this call."""
         self._process()
         self._run(self._deployment.wait_until_stable)
         self.now_ms += milliseconds(duration)

@@ -21,7 +21,7 @@ async def describe_configs(
     Java: `Admin.describeConfigs`.
 
     Args:
-        resources: Resources of any type. A string is the name of a topic.
+        resources: Resources of any type. A string is treated as a topic name.
         synonyms: Include all sources of each value, such as the broker default of a topic setting.
 
     Example:
@@ -47,12 +47,12 @@ async def alter_configs(
     added: Mapping[str, ConfigValue] | None = None,
     deleted: Sequence[str] = (),
 ) -> None:
-    """Set or delete individual settings of a resource, and leave its other settings unchanged (KIP-339).
+    """Set or delete individual settings on a resource, leaving the others unchanged (KIP-339).
 
     Java: `Admin.incrementalAlterConfigs`.
 
     Raises:
-        InvalidConfiguration: The cluster refuses a name or a value.
+        InvalidConfiguration: The cluster rejected a name or a value.
 
     Example:
         ```

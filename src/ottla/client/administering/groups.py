@@ -32,9 +32,9 @@ async def all_groups(
     types: Iterable[GroupType] = (),
     timeout_ms: int | None = None,
 ) -> list[GroupListing]:
-    """List the groups of all nodes. Empty filters match all groups.
+    """List the groups on all nodes. Empty filters match all groups.
 
-    Raises ApiError, CallTimedOut, NodesUnknown.
+    Raises ApiError, CallTimedOut or NodesUnknown.
 
     Java: `Admin.listGroups`.
     """
@@ -49,7 +49,7 @@ async def all_groups(
 
 
 async def described_group(cluster: Cluster, group: str, timeout_ms: int | None = None) -> DescribedGroup:
-    """Describe a consumer group, with the classic or the new protocol. Raises ApiError, NotAConsumerGroup.
+    """Describe a consumer group (classic or new protocol). Raises ApiError or NotAConsumerGroup.
 
     Java: `Admin.describeConsumerGroups`.
 

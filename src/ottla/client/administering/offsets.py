@@ -41,6 +41,6 @@ async def find_offsets(
 async def delete_before(
     cluster: Cluster, offsets: Mapping[TopicPartition, int]
 ) -> PartitionResults[DeletedRecords]:
-    """Delete the records before the offset of each partition. Java: `Admin.deleteRecords`."""
+    """Delete the records before the given offset in each partition. Java: `Admin.deleteRecords`."""
     within_ms = cluster.settings.default_api_timeout_ms
     return await call_leaders(cluster, offsets, delete_records, "deleteRecords", within_ms)

@@ -18,9 +18,9 @@ async def set_password(
     mechanism: ScramMechanism = "SCRAM-SHA-512",
     iterations: int = ITERATIONS_MIN,
 ) -> None:
-    """Set the password of a user for SCRAM, and create the user if necessary.
+    """Set a user's SCRAM password, creating the user if necessary.
 
-    The brokers receive only a salted hash of the password, with this number of iterations.
+    The brokers receive only a salted hash of the password, computed with the given number of iterations.
 
     Java: `Admin.alterUserScramCredentials`.
 
@@ -38,5 +38,5 @@ async def set_password(
 async def delete_password(
     cluster: Cluster, user: str, *, mechanism: ScramMechanism = "SCRAM-SHA-512"
 ) -> None:
-    """Delete the password of a user for `mechanism`. Java: `Admin.alterUserScramCredentials`."""
+    """Delete a user's password for `mechanism`. Java: `Admin.alterUserScramCredentials`."""
     await cluster.call(alter_credentials(user, (), (mechanism,)))

@@ -31,14 +31,14 @@ async def create_topic(
     Args:
         topic: The topic, or its name.
         partitions: Number of partitions. -1 selects the cluster's default.
-        replication_factor: Number of replicas of each partition. -1 selects the cluster's default.
+        replication_factor: Number of replicas per partition. -1 selects the cluster's default.
         assignment: The broker ids for each partition, instead of the two arguments above.
-        configs: Configuration of the topic, with Kafka's names.
+        configs: The topic configuration, using Kafka's setting names.
         exist_ok: Leave an existing topic unchanged, instead of raising an error.
 
     Raises:
         TopicAlreadyExists: The topic exists, and `exist_ok` is false.
-        InvalidConfiguration: The cluster refuses the partition count, the replicas or a setting.
+        InvalidConfiguration: The cluster rejected the partition count, the replicas or a setting.
 
     Example:
         ```
@@ -83,7 +83,7 @@ async def delete_topics(cluster: Cluster, topics: Sequence[str | Topic[Any, Any]
     Java: `Admin.deleteTopics`.
 
     Raises:
-        UnknownTopicOrPartition: One of the topics does not exist. The other topics are deleted.
+        UnknownTopicOrPartition: One of the topics does not exist. The other topics are still deleted.
 
     Example:
         ```
@@ -98,12 +98,12 @@ async def create_partitions(
     counts: Mapping[TopicOrName, int],
     replicas: Mapping[TopicOrName, Sequence[Sequence[int]]] | None = None,
 ) -> None:
-    """Increase the number of partitions of topics. Keys can then belong to other partitions than before.
+    """Add partitions to topics. Existing keys may then map to different partitions.
 
     Java: `Admin.createPartitions`.
 
     Args:
-        counts: The new number of partitions of each topic.
+        counts: The new partition count for each topic.
         replicas: The broker ids for each new partition, by topic. The first id is the preferred leader.
 
     Example:

@@ -22,7 +22,7 @@ async def all_transactions(
     running_longer_than_ms: int = -1,
     id_pattern: str | None = None,
 ) -> list[TransactionListing]:
-    """List the transactional ids of all coordinators that match all filters.
+    """List the transactional ids that match every filter, across all coordinators.
 
     Java: `Admin.listTransactions`.
     """

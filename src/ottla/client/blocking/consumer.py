@@ -216,7 +216,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
 
     @property
     def health(self) -> Health:
-        """The consumer's status for health checks, with the reason if the consumer makes no progress."""
+        """The consumer's status for health checks, including the reason if it isn't making progress."""
         return self._client.health
 
     @property

@@ -35,18 +35,18 @@ def read_topic(
     registry: "SchemaRegistry | str | None" = None,
     **settings: Any,
 ) -> Iterator[dict[str, Any]]:
-    """Iterate over the committed records of a topic up to its present end, with one dictionary for each.
+    """Iterate over a topic's committed records, up to its current end, as dictionaries.
 
     Each dictionary contains the value's fields (or `value`, for a value without fields), plus `_key`,
-    `_timestamp` in UTC, `_partition` and `_offset`. The records of a partition keep their order. The call
-    joins no group.
+    `_timestamp` in UTC, `_partition` and `_offset`. Records are returned in order within each partition. This
+    function doesn't join a consumer group.
 
-    Data with a schema id is decoded with the writer schema, including dates and decimals.
-    Other data is a JSON object or array, a string, or bytes. A `Topic` decodes with its own types instead.
+    Data with a schema id is decoded with the writer schema, including dates and decimals. Other data is
+    returned as a JSON object or array, a string, or bytes. A `Topic` decodes with its own types instead.
 
     Args:
-        since: Leave out the records before this timezone-aware datetime, or older than this timedelta.
-        offset: Leave out the records before this offset, in each partition.
+        since: Skip records before this timezone-aware datetime, or older than this timedelta.
+        offset: Skip records before this offset in each partition.
         registry: The schema registry, or its URL.
         settings: Client settings, such as `bootstrap_servers` or `properties`.
 
@@ -54,7 +54,7 @@ def read_topic(
         UnknownTopicOrPartition: The topic does not exist.
         UndecodableRecord: A record does not match its schema, or needs a `registry`.
         RegistryError: The registry is unavailable.
-        CallTimedOut: A partition has made no progress for `default_api_timeout_ms`.
+        CallTimedOut: A partition made no progress for `default_api_timeout_ms`.
 
     Example:
         ```python

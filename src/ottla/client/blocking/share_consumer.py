@@ -26,7 +26,7 @@ from ottla.protocol.ids import TopicPartition
 
 
 class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Generic[Key, Value]):
-    """A share group's consumer: each record is locked for one member at a time.
+    """A consumer in a share group, where each record is locked to one member at a time.
 
     Use it with `with` and `for`. `ottla.client.ShareConsumer` explains when a record counts as accepted.
 
@@ -131,7 +131,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
 
     @property
     def health(self) -> Health:
-        """The consumer's status for health checks, with the reason if the consumer makes no progress."""
+        """The consumer's status for health checks, including the reason if it isn't making progress."""
         return self._client.health
 
     @property

@@ -47,7 +47,7 @@ CLIENT_RULES: Final = (
 
 
 def environment_properties(prefix: str = "KAFKA_") -> dict[str, str]:
-    """Return the client properties in environment variables: `KAFKA_LINGER_MS` is `linger.ms`.
+    """Read client properties from environment variables, such as `KAFKA_LINGER_MS` for `linger.ms`.
 
     Example:
         ```

@@ -4,7 +4,7 @@ from ottla.protocol.errors import KafkaError
 
 
 class CallTimedOut(KafkaError, TimeoutError):
-    """A call had no response in time, despite retries. The message is that of Kafka's clients.
+    """A call timed out, even after retries. The message is the same as in Kafka's clients.
 
     Java: `TimeoutException`.
     """

@@ -33,7 +33,7 @@ CallFactory = Callable[[int, Mapping[TopicPartition, Wanted]], Call[dict[TopicPa
 
 
 class PartitionResults(NamedTuple, Generic[Found]):
-    """The result of each partition, or its error: ApiError or CallTimedOut."""
+    """The result for each partition, or its error: ApiError or CallTimedOut."""
 
     results: dict[TopicPartition, Found]
     errors: dict[TopicPartition, Exception]

@@ -31,7 +31,7 @@ class AssignedPartitions:
 
     @checked
     def assign(self, partitions: Iterable[TopicPartition]) -> None:
-        """Read these partitions, without joining a group. Create the consumer with `topics=()` for this.
+        """Assign partitions manually, without joining a group. Create the consumer with `topics=()`.
 
         With a `group_id`, the consumer starts at the group's committed offsets, and commits for that group.
 
@@ -57,7 +57,7 @@ class AssignedPartitions:
 
     @checked
     def seek(self, partition: TopicPartition, offset: int) -> None:
-        """Continue with the record at `offset`.
+        """Seek to the record at `offset`.
 
         Java: `KafkaConsumer.seek`.
 
@@ -71,7 +71,7 @@ class AssignedPartitions:
 
     @checked
     def seek_to_time(self, partition: TopicPartition, timestamp_ms: int) -> None:
-        """Continue with the first record that has this timestamp or a later one.
+        """Seek to the first record at or after this timestamp.
 
         Raises:
             ValueError: The partition is not assigned to this consumer.
@@ -90,7 +90,7 @@ class AssignedPartitions:
 
     @checked
     def seek_to_beginning(self, partition: TopicPartition) -> None:
-        """Continue with the first record.
+        """Seek to the first record in the partition.
 
         Java: `KafkaConsumer.seekToBeginning`.
 
@@ -121,7 +121,7 @@ class AssignedPartitions:
 
     @checked
     def pause(self, partitions: Iterable[TopicPartition]) -> None:
-        """Return no more records of these partitions until `resume`. The partitions stay assigned.
+        """Stop returning records from these partitions until `resume`. They remain assigned.
 
         Java: `KafkaConsumer.pause`.
 
@@ -135,7 +135,7 @@ class AssignedPartitions:
 
     @checked
     def resume(self, partitions: Iterable[TopicPartition]) -> None:
-        """Continue with partitions that were paused.
+        """Resume reading from paused partitions.
 
         Java: `KafkaConsumer.resume`.
 
@@ -163,13 +163,13 @@ class AssignedPartitions:
 
     @checked
     async def beginning_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
-        """Return the offset of the first record of each partition.
+        """Return the offset of the first record in each partition.
 
         Java: `KafkaConsumer.beginningOffsets`.
 
         Raises:
-            ApiError: A broker has refused the request.
-            CallTimedOut: A leader has not responded within `default_api_timeout_ms`.
+            ApiError: A broker rejected the request.
+            CallTimedOut: A leader did not respond within `default_api_timeout_ms`.
         """
         return await self._find_offsets(dict.fromkeys(partitions, EARLIEST))
 
@@ -180,8 +180,8 @@ class AssignedPartitions:
         Java: `KafkaConsumer.endOffsets`.
 
         Raises:
-            ApiError: A broker has refused the request.
-            CallTimedOut: A leader has not responded within `default_api_timeout_ms`.
+            ApiError: A broker rejected the request.
+            CallTimedOut: A leader did not respond within `default_api_timeout_ms`.
         """
         return await self._find_offsets(dict.fromkeys(partitions, LATEST))
 
@@ -194,8 +194,8 @@ class AssignedPartitions:
         Java: `KafkaConsumer.offsetsForTimes`.
 
         Raises:
-            ApiError: A broker has refused the request.
-            CallTimedOut: A leader has not responded within `default_api_timeout_ms`.
+            ApiError: A broker rejected the request.
+            CallTimedOut: A leader did not respond within `default_api_timeout_ms`.
         """
         found = await self._find_offsets(timestamps_ms)
         return {partition: None if offset < 0 else offset for partition, offset in found.items()}

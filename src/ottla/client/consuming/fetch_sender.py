@@ -230,7 +230,7 @@ class FetchSender:
             return
         if self.load_positions is not None and offset < replaced:  # new records would pass for duplicates
             raise OffsetOutOfRange(
-                f"The stored offset for {partition} is past the end of the partition. Was the topic "
+                f"The stored offset for {partition} covers records that no longer exist. Was the topic "
                 "recreated? Delete its stored offsets and restart the consumer."
             )
         self._cluster.metrics.count("fetch.manager.offset.reset")

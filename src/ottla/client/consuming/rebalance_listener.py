@@ -1,4 +1,4 @@
-"""Callbacks for changes of a consumer's partitions."""
+"""Callbacks for changes to a consumer's assignment."""
 
 from collections.abc import Sequence
 
@@ -6,11 +6,11 @@ from ottla.protocol.ids import TopicPartition
 
 
 class RebalanceListener:
-    """Callbacks for changes of a consumer's partitions. Override the methods that you need.
+    """Callbacks for changes to a consumer's assignment. Override the methods that you need.
 
-    A method runs between two records, and may call `seek`, `position`, `pause` and `commit`. The consumer
-    sends heartbeats meanwhile, for up to `max_poll_interval_ms`. If the method raises an error, the rebalance
-    goes on, and the next poll raises the error.
+    Callbacks run between records and may call `seek`, `position`, `pause` and `commit`. The consumer keeps
+    sending heartbeats during a callback, for up to `max_poll_interval_ms`. If a callback raises an error, the
+    rebalance continues and the next poll raises the error.
 
     Java: `ConsumerRebalanceListener`.
 

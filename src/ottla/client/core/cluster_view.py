@@ -12,7 +12,7 @@ NO_LEADER = -1
 
 
 class NodeAddress(NamedTuple):
-    """A node with its address for clients. Java: `Node`."""
+    """A node and the address that clients connect to. Java: `Node`."""
 
     id: int
     host: str

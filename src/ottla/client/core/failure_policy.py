@@ -16,7 +16,7 @@ OUTAGE_BACKOFF: Final = Backoff(initial_ms=100, max_ms=5_000)
 
 
 class CallOverdue(KafkaError):
-    """A call of the application has not ended within its timeout. It counts as a failed attempt."""
+    """A call to application code exceeded its timeout. This counts as a failed attempt."""
 
 
 class SkippedByOperator(KafkaError):

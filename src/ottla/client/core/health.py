@@ -16,7 +16,7 @@ def position_text(partition: TopicPartition, offset: int) -> str:
 
 
 class WaitingRecord(NamedTuple):
-    """The first record of a partition that was not finished within `stall_timeout_ms`.
+    """The first record in a partition that was not finished within `stall_timeout_ms`.
 
     Example:
         ```python
@@ -30,9 +30,9 @@ class WaitingRecord(NamedTuple):
     since_ms: int
     """Time of the first attempt to process the record, in milliseconds since 1970."""
     error_class: str
-    """The class of the last error. Empty if no call has ended yet."""
+    """The class of the last error. Empty if no call has finished yet."""
     stalls_partition: bool
-    """Whether no record of the partition finished within `stall_timeout_ms`. If False, only one key waits."""
+    """True if no record in the partition finished within `stall_timeout_ms`; False if just one key waits."""
 
     def __str__(self) -> str:
         since = datetime.fromtimestamp(self.since_ms // 1000, UTC)
@@ -57,14 +57,14 @@ class Health:
     """
 
     status: Literal["starting", "running", "waiting", "stalled", "hung", "stopped", "failed"]
-    """With "waiting", something that the work needs is missing, such as a broker, a topic or a stable group.
-    With "stalled", a partition has records to handle, and none was finished for `stall_timeout_ms`. With
-    "hung", an overdue call can't be cancelled.
+    """"waiting" means that a dependency is missing, such as a broker, a topic or a stable group. "stalled"
+    means that a partition has pending records, but none finished within `stall_timeout_ms`. "hung" means that
+    a call has timed out and can't be cancelled.
     """
     reason: str = ""
     """The cause of the status. It never contains record content."""
     waiting_records: tuple[WaitingRecord, ...] = ()
-    """Records that block their partition or key. The status can be `running` while other keys go on."""
+    """Records that block their partition or key. The status can be `running` while other keys progress."""
 
     @classmethod
     def of_reader(cls, waiting_records: tuple[WaitingRecord, ...]) -> "Health":
@@ -76,12 +76,12 @@ class Health:
 
     @property
     def is_ready(self) -> bool:
-        """Whether the status is "running", for an alert or a worker's readiness probe."""
+        """Whether the status is "running". Use this for alerts or a worker's readiness probe."""
         return self.status == "running"
 
     @property
     def is_alive(self) -> bool:
-        """Whether the client is running or can recover without a restart, for a liveness probe."""
+        """Whether the client is running or can recover without a restart. Use this for liveness probes."""
         return self.status not in ("hung", "stopped", "failed")
 
     def __bool__(self) -> bool:

@@ -74,9 +74,10 @@ def is_kafka_outage(error: BaseException) -> bool:
 def is_connection_error(error: BaseException) -> bool:
     """Return whether `error` or one of its causes means that a database or another service is unavailable.
 
-    This is the default rule for outages. It knows the standard library, the drivers of PostgreSQL, MySQL and
-    SQLite (also below SQLAlchemy and Django), httpx, requests, aiohttp, redis, pymongo and boto3. Deadlocks,
-    serialization failures and the HTTP statuses 429, 502 and 503 also count as outages.
+    This is the default rule for detecting outages. It recognizes errors from the standard library, the
+    PostgreSQL, MySQL and SQLite drivers (even when wrapped by SQLAlchemy or Django), httpx, requests,
+    aiohttp, redis, pymongo and boto3. Deadlocks, serialization failures and the HTTP statuses 429, 502 and
+    503 also count as outages.
 
     Example:
         ```python

@@ -43,55 +43,55 @@ class ClientSettings:
     """
 
     bootstrap_servers: str | Sequence[str] = "localhost:9092"
-    """Addresses of one or more brokers, as `host:port`. The client learns the other brokers from them."""
+    """Addresses of one or more brokers, as `host:port`. The client discovers the others from them."""
     properties: Properties | None = None
-    """Settings with Kafka's names, such as `linger.ms`: the path of a properties file, or a mapping.
+    """Settings under Kafka's names, such as `linger.ms`, as a mapping or a path to a properties file.
 
-    Keyword arguments have priority. `environment_properties()` returns the properties that are set in
+    Keyword arguments take precedence. `environment_properties()` returns the properties that are set in
     environment variables.
     """
     client_id: str = ""
-    """Name of this client in the logs, metrics and quotas of the brokers."""
+    """The name that identifies this client in broker logs, metrics and quotas."""
     request_timeout_ms: int = 30_000
     """How long to wait for the response to one request, before the client reconnects and retries."""
     default_api_timeout_ms: int = 60_000
-    """How long a call may take in total, such as a commit or a method of `Admin`."""
+    """The total time allowed for a call, such as a commit or an `Admin` method."""
     retry_backoff_ms: int = 100
-    """Pause before the first retry of a request. It doubles with each retry, and varies by up to 20 %."""
+    """Delay before the first retry of a request. It doubles with each retry, and varies by up to 20%."""
     retry_backoff_max_ms: int = 1_000
-    """Longest pause between retries."""
+    """Maximum delay between retries."""
     reconnect_backoff_ms: int = 50
-    """Pause after the first failed connection. It doubles with each failure, and varies by up to 20 %."""
+    """Delay after the first failed connection. It doubles with each failure, and varies by up to 20%."""
     reconnect_backoff_max_ms: int = 1_000
-    """Longest pause between attempts to connect."""
+    """Maximum delay between connection attempts."""
     socket_connection_setup_timeout_ms: int = 10_000
     """How long connecting may take, including authentication. `start` raises an error after this time."""
     metadata_max_age_ms: int = 300_000
     """How often to check for new topics, partitions and leaders, even if no request fails."""
 
     enable_metrics_push: bool = True
-    """Whether to send metrics of this client to the brokers, if they ask for them (KIP-714)."""
+    """Whether to send this client's metrics to the brokers, if they ask for them (KIP-714)."""
 
     security_protocol: SecurityProtocol = "PLAINTEXT"
-    """Protocol of the listener. `SSL` encrypts, `SASL_PLAINTEXT` authenticates, `SASL_SSL` does both."""
+    """The listener's protocol. `SSL` encrypts, `SASL_PLAINTEXT` authenticates, `SASL_SSL` does both."""
     ssl_truststore_location: str | None = None
     """File with the certificate authorities to trust: PEM, PKCS12 or JKS. Default: the operating system's."""
     ssl_truststore_password: str | None = None
-    """Password of a truststore in the format PKCS12 or JKS."""
+    """Password for a PKCS12 or JKS truststore."""
     ssl_truststore_certificates: str | None = None
     """The certificate authorities as PEM text, instead of a file."""
     ssl_keystore_location: str | None = None
     """File with the client's key and certificate, if brokers require one: PEM, PKCS12 or JKS."""
     ssl_keystore_password: str | None = None
-    """Password of a keystore in the format PKCS12 or JKS."""
+    """Password for a PKCS12 or JKS keystore."""
     ssl_keystore_key: str | None = None
     """The client's private key as PEM text, instead of a file."""
     ssl_keystore_certificate_chain: str | None = None
     """The client's certificate chain as PEM text, for `ssl_keystore_key`."""
     ssl_key_password: str | None = None
-    """Password of the private key, if it is encrypted."""
+    """Password for the private key, if it is encrypted."""
     ssl_endpoint_identification_algorithm: Literal["https", ""] = "https"
-    """Whether a broker's certificate must be for its host name. An empty string turns this off."""
+    """Whether a broker's certificate must match its host name. An empty string turns this off."""
     sasl_mechanism: SaslMechanism | None = None
     """How to authenticate. Required for `SASL_PLAINTEXT` and `SASL_SSL`."""
     sasl_username: str | None = None
@@ -99,17 +99,17 @@ class ClientSettings:
     sasl_password: str | None = None
     """Password for `PLAIN` and `SCRAM`."""
     sasl_tokenauth: bool = False
-    """Whether user name and password are the id and the secret of a delegation token. Requires `SCRAM`."""
+    """Whether the user name and password are a delegation token's id and secret. Requires `SCRAM`."""
     sasl_oauth_token: str | Callable[[], str] | None = None
     """Access token for `OAUTHBEARER`, or a function that returns one. It is called for each connection."""
     sasl_kerberos_service_name: str = "kafka"
     """First part of the brokers' Kerberos principals, for `GSSAPI`."""
     sasl_kerberos_principal: str | None = None
-    """The client's Kerberos principal. Default: that of the ticket or keytab."""
+    """The client's Kerberos principal. Default: the one in the ticket or keytab."""
     sasl_kerberos_keytab: str | None = None
-    """File with the client's Kerberos key. Without it, the client uses the ticket of `kinit`."""
+    """File with the client's Kerberos key. Without it, the client uses the ticket from `kinit`."""
     sasl_kerberos_ticket_cache: str | None = None
-    """File with the tickets of `kinit`, if it is not the system's default."""
+    """The ticket cache file written by `kinit`, if it is not the system default."""
 
     def __post_init__(self) -> None:
         for field in fields(self):

@@ -33,9 +33,9 @@ class RecordMetadata(NamedTuple):
 
 
 class EarlierRecordFailed(ApiError):
-    """A record that was enqueued before could not be written. The record of this call was not enqueued.
+    """A previously enqueued record could not be written. This call's record was not enqueued.
 
-    `__cause__` is the error of the earlier record, such as RecordTooLarge.
+    `__cause__` is the earlier record's error, such as RecordTooLarge.
     """
 
 

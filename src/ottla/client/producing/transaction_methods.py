@@ -49,10 +49,10 @@ class TransactionMethods(ABC):
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
-        """Write all records of the `async with` block or none. An exception aborts the transaction.
+        """Write all records in the `async with` block atomically. An exception aborts the transaction.
 
-        A cancellation, such as that of `asyncio.timeout`, can come too late to stop the commit. The commit is
-        then completed before the block raises, and `transaction_state` shows the outcome.
+        A cancellation, for example from `asyncio.timeout`, can come too late to stop the commit. The commit
+        is then completed before the block raises, and `transaction_state` shows the outcome.
 
         Example:
             ```
@@ -106,7 +106,7 @@ class TransactionMethods(ABC):
         await calls.end(number, commit=True)
 
     async def abort_transaction(self) -> None:
-        """Discard the records and offsets of the transaction. Raises ApiError, CallTimedOut.
+        """Discard the transaction's records and offsets. Raises ApiError or CallTimedOut.
 
         Java: `KafkaProducer.abortTransaction`.
         """
@@ -123,11 +123,10 @@ class TransactionMethods(ABC):
     async def send_offsets(
         self, member: ConsumerGroupMetadata, offsets: Mapping[TopicPartition, int | CommittedOffset]
     ) -> None:
-        """Commit offsets of a consumer group as part of the transaction. Raises ApiError, CallTimedOut.
+        """Commit consumer group offsets as part of the transaction. Raises ApiError or CallTimedOut.
 
-        `member` is the `group_metadata` of the consumer. `offsets` has the offset of the next record to read
-        in each partition, as a number or with metadata. If the consumer is no longer a member of the group,
-        ApiError is raised.
+        `member` is the consumer's `group_metadata`. `offsets` maps each partition to the next offset to read,
+        as a number or with metadata. If the consumer is no longer a member of the group, ApiError is raised.
 
         Java: `KafkaProducer.sendOffsetsToTransaction`.
         """

@@ -28,12 +28,12 @@ _FLOAT_MIN: Final = 2**-149
 
 
 class Avro(RegisteredSerde[T]):
-    """Avro records as objects of `type_`: a dataclass, a `msgspec` struct, a pydantic model or `dict`.
+    """An Avro serde for `type_`: a dataclass, a `msgspec` struct, a pydantic model or `dict`.
 
     Records that were written with another version of the schema are converted to this serde's version. In a
-    union, an object is written as the record that has the name of its class. A value that the schema would
-    change is refused, but rounding is allowed for `float` and for time types with millisecond precision.
-    A pydantic model is written as the result of its `model_dump()`.
+    union, an object is written as the record type named after its class. A value that the schema would change
+    is rejected, but rounding is allowed for `float` and for time types with millisecond precision. A pydantic
+    model is written as the result of its `model_dump()`.
 
     Java: Confluent's `KafkaAvroSerializer`.
     """

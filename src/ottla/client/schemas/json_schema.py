@@ -16,10 +16,11 @@ _DRAFT: Final = "https://json-schema.org/draft/2020-12/schema"
 
 
 class JsonSchema(RegisteredSerde[T]):
-    """JSON as objects of `type_`: a dataclass, a `msgspec` struct or a pydantic model.
+    """A JSON Schema serde for `type_`: a dataclass, a `msgspec` struct or a pydantic model.
 
-    The schema is made from the type. It allows only the declared properties, so that every registry accepts a
-    new field with a default as a compatible change. This serde itself ignores other properties when it reads.
+    The schema is generated from the type. It allows only the declared properties, so that every registry
+    accepts a new field with a default as a compatible change. This serde itself ignores other properties when
+    it reads.
 
     Java: Confluent's `KafkaJsonSchemaSerializer`.
     """

@@ -29,7 +29,7 @@ _BUILT_IN: Final = ("google/protobuf/", "google/type/", "confluent/")
 class Protobuf(RegisteredSerde[M]):
     """A serde for one generated message class, which registers each imported `.proto` file by its name.
 
-    A record that was written with another message name is refused. Only the package name may differ.
+    A record that was written with a different message name is rejected. Only the package name may differ.
 
     Java: Confluent's `KafkaProtobufSerializer`.
     """

@@ -18,7 +18,7 @@ from ottla.schemas.schema import LATEST, Reference, SchemaDefinition
 
 
 class SchemaRegistry:
-    """A client of a schema registry. It caches schemas and ids, so that it requests each only once.
+    """A schema registry client. It caches schemas and ids, so each is requested only once.
 
     Java: Confluent's `CachedSchemaRegistryClient`.
 
@@ -48,13 +48,13 @@ class SchemaRegistry:
         ssl_key_password: str | None = None,
         ssl_endpoint_identification_algorithm: str = "https",
     ) -> None:
-        """The arguments `ssl_…` are those of the Kafka clients.
+        """The `ssl_…` arguments are the same as for the Kafka clients.
 
         Args:
-            url: One address, or several with commas in between. With `mock://NAME`, the schemas are kept in
-                the memory of the process, and checked like in a real registry.
+            url: One address, or several separated by commas. With `mock://NAME`, the schemas are kept in
+                process memory, and validated as they would be in a real registry.
             token: A bearer token, or a function that returns the current one.
-            auto_register: With False, schemas are only looked up. An unknown schema raises RegistryError.
+            auto_register: If False, schemas are only looked up. An unknown schema raises RegistryError.
             normalize: Whether schemas count as equal if only the order of their attributes differs.
 
         Raises:

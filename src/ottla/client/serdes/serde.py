@@ -52,16 +52,16 @@ class Serde(Protocol[T]):
         """Return the bytes to write."""
 
     def deserialize(self, data: bytes | None) -> T:
-        """Return the object whose bytes are `data`."""
+        """Return the object decoded from `data`."""
 
 
 class RegistryError(KafkaError):
-    """The schema registry refused a request, or can't be reached. Java: Confluent's `RestClientException`."""
+    """The schema registry rejected a request or can't be reached. Java: Confluent's `RestClientException`."""
 
     def __init__(self, message: str, *, error_code: int | None = None, is_temporary: bool = False) -> None:
         super().__init__(message)
         self.error_code = error_code
-        """The error code of the response, such as 409 for an incompatible schema."""
+        """The error code in the response, such as 409 for an incompatible schema."""
         self.is_temporary = is_temporary
         """Whether the same request can succeed later."""
 
@@ -161,7 +161,7 @@ class Long:
 
 
 class Integer:
-    """Integers of 32 bits. Plain `int` is encoded with 64 bits.
+    """A serde for 32-bit integers. A plain `int` is encoded with 64 bits.
 
     Java: `Serdes.Integer`.
 
@@ -184,7 +184,7 @@ class Integer:
 
 
 class Double:
-    """Floats, also NaN and infinity.
+    """A serde for floats, including NaN and infinity.
 
     Without this serde, the type `float` is encoded as JSON.
 

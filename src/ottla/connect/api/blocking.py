@@ -66,7 +66,7 @@ class BlockingTask:
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
-        """With exactly-once delivery, write all records of the `with` block or none."""
+        """With exactly-once delivery, write all records in the `with` block atomically."""
         block = self._task.transaction()
         self._call(block.__aenter__)
         try:
@@ -78,7 +78,7 @@ class BlockingTask:
         self._call(block.__aexit__, None, None, None)
 
     def wait_for_stop(self, timeout_ms: int | None = None) -> bool:
-        """Wait until the task stops, and return True. Returns False after the timeout."""
+        """Wait for the task to stop. Returns True if it stopped, or False on timeout."""
         return self._stopped.wait(None if timeout_ms is None else timeout_ms / 1000)
 
     def stop(self) -> None:

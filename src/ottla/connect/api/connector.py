@@ -22,7 +22,7 @@ MaybeAsync: TypeAlias = Awaitable[Result] | Result
 
 
 class Connector(Plugin, ABC):
-    """The base class of sources and sinks. Each task has its own instance, in its own process.
+    """The base class for sources and sinks. Each task has its own instance, in its own process.
 
     Java: `Connector` and `Task`.
     """
@@ -48,7 +48,7 @@ class Connector(Plugin, ABC):
         return properties
 
     def unused_settings(self) -> Sequence[str]:
-        """Return the configured settings that other settings make ineffective, to list in one warning."""
+        """Return the settings that have no effect because of other settings, to list in one warning."""
         return ()
 
     @abstractmethod
@@ -59,7 +59,7 @@ class Connector(Plugin, ABC):
         """
 
     def open(self) -> MaybeAsync[None]:
-        """Connect to the other system. Called before the task moves records.
+        """Connect to the external system. Called before the task transfers any records.
 
         After an outage or an unexpected error, the task calls `close`, and then `open` again.
 
@@ -68,7 +68,7 @@ class Connector(Plugin, ABC):
         return None
 
     def close(self) -> MaybeAsync[None]:
-        """Release what `open` has acquired. Called last, also after an error, unless `open` has failed.
+        """Release the resources acquired by `open`. Called last, even after an error, unless `open` failed.
 
         Java: `Task.stop`.
         """
@@ -97,13 +97,13 @@ class Source(Connector):
     """
 
     can_resume_exactly: ClassVar[bool] = False
-    """Whether the source continues exactly after a stored offset, which exactly-once delivery needs."""
+    """Whether the source can resume exactly after a stored offset. Required for exactly-once delivery."""
     poll_interval_ms: ClassVar[int] = 200
-    """The pause after a `poll` without records."""
+    """The delay after a `poll` that returns no records."""
 
     @property
     def task(self) -> SourceTask:
-        """The task that runs this instance. Available from `open` on."""
+        """The task that runs this instance. Available once `open` is called."""
         return self._task
 
     @task.setter
@@ -117,7 +117,7 @@ class Source(Connector):
         return self._blocking
 
     def split(self, tasks_max: int) -> MaybeAsync[Sequence[Mapping[str, str]]]:
-        """Return the settings of each task.
+        """Return the settings for each task.
 
         Default: one task, because several would read the same records.
         """
@@ -140,9 +140,9 @@ class Source(Connector):
         raise NotImplementedError
 
     async def drain(self) -> None:
-        """Stop receiving, and send or enqueue the records already received, when the task stops.
+        """Called when the task stops: stop receiving, and send or enqueue the records already received.
 
-        Override this method if senders do not repeat unacknowledged records. The task then keeps running
+        Override this method if senders do not resend unacknowledged records. The task then keeps running
         while its worker can't reach the group, so another worker may run the same task at the same time. Its
         producer never times out, and uses transactions only with `can_resume_exactly`. The source is not
         reopened after Retry, because it would lose those records.
@@ -150,7 +150,7 @@ class Source(Connector):
 
     @property
     def has_backlog(self) -> bool:
-        """With `drain`: whether received records wait for Kafka. A rebalance then does not stop the task."""
+        """With `drain`, whether received records await writing. If so, a rebalance won't stop the task."""
         return False
 
     def type_headers(self, record: SourceRecord) -> tuple[Header, ...]:
@@ -169,7 +169,7 @@ class Source(Connector):
 
 
 class SinkExtras(Connector):
-    """The hooks of `Sink` for special targets. Their defaults suit most sinks."""
+    """Optional `Sink` hooks for targets with special needs. The defaults suit most sinks."""
 
     needs_exact_numbers: ClassVar[bool] = False
     """Whether fractional numbers in schemaless JSON arrive as exact `Decimal` values instead of `float`."""
@@ -191,7 +191,7 @@ class SinkExtras(Connector):
     def batches(self, records: Sequence[SinkRecord]) -> MaybeAsync[Sequence[Sequence[SinkRecord]]]:
         """With `commits_each_write`, divide records into one batch per `write`, and keep their order.
 
-        A record that is in no batch is skipped. Default: each record is a batch of its own.
+        Records that aren't in any batch are skipped. By default, each record is its own batch.
         """
         return [[record] for record in records]
 
@@ -219,14 +219,14 @@ class Sink(SinkExtras):
     unless the sink overrides `batches`.
     """
     keeps_partition_order: ClassVar[bool] = False
-    """Whether a record that waits for a retry blocks its whole partition, and not only its key.
+    """Whether a record awaiting a retry blocks its whole partition rather than just its key.
 
     A sink that overrides `flush` or `stored_offsets` always keeps this order.
     """
 
     @property
     def task(self) -> SinkTask:
-        """The task that runs this instance. Available from `open` on."""
+        """The task that runs this instance. Available once `open` is called."""
         return self._task
 
     @task.setter
@@ -234,7 +234,7 @@ class Sink(SinkExtras):
         self._task = task
 
     def split(self, tasks_max: int) -> MaybeAsync[Sequence[Mapping[str, str]]]:
-        """Return the settings of each task.
+        """Return the settings for each task.
 
         Default: `tasks.max` identical tasks, which share the partitions.
         """
@@ -245,13 +245,13 @@ class Sink(SinkExtras):
         """Write records to the target, or to a buffer that `flush` writes.
 
         Raise Retry if the target is unavailable. After any error, the task passes the records again one by
-        one, to find the record that causes it.
+        one, to find the one that caused it.
 
         Java: `SinkTask.put`.
         """
 
     def flush(self) -> MaybeAsync[None]:
-        """Make all records of earlier `write` calls durable. Their offsets are committed afterwards.
+        """Make all records from earlier `write` calls durable. Their offsets are committed afterwards.
 
         Java: `SinkTask.flush`.
         """
@@ -262,16 +262,16 @@ class Sink(SinkExtras):
     ) -> MaybeAsync[Mapping[TopicPartition, int | tuple[int, str]]]:
         """Return the next offset to consume for each newly assigned partition, if the target stores offsets.
 
-        A sink that writes records and offsets in one transaction stores each record exactly once.
-        Store `task.cluster_id` with each offset, and return the pair. An offset with another id fails the
-        task. So does an offset without an id, if the cluster was restored from a backup.
+        A sink that writes records and offsets in one transaction stores each record exactly once. Store
+        `task.cluster_id` with each offset, and return the pair. An offset with a different id fails the task,
+        as does an offset without an id if the cluster was restored from a backup.
 
         Java: `SinkTaskContext.offset`.
         """
         return {}
 
     def release(self, partitions: Sequence[TopicPartition]) -> MaybeAsync[None]:
-        """Discard the buffered records of revoked partitions.
+        """Discard the records buffered for revoked partitions.
 
         The task calls `flush` first. If `flush` raises Retry, the next owner rereads these records.
 

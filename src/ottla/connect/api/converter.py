@@ -38,7 +38,7 @@ class Converter(Plugin, ABC):
 
     @abstractmethod
     def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:
-        """Return the bytes of a value. Raises DataError. Java: `Converter.fromConnectData`."""
+        """Encode a value as bytes. Raises DataError. Java: `Converter.fromConnectData`."""
 
     @abstractmethod
     def deserialize(self, topic: str, data: bytes | None) -> tuple[Schema | None, Any]:

@@ -40,7 +40,7 @@ class DataError(ConnectError):
 
 
 class RetriableDataError(DataError):
-    """One record has failed, but may work later. After `errors.retry.timeout`, it counts as invalid.
+    """A record failed, but may succeed later. After `errors.retry.timeout`, it is treated as invalid.
 
     Example:
         ```python
@@ -51,7 +51,7 @@ class RetriableDataError(DataError):
 
 
 class RefusedByReceiver(DataError):
-    """The receiver has refused one record. The dead letter keeps the response, which no status shows.
+    """The receiver rejected a record. Its response is kept in the dead letter, but never shown in a status.
 
     Example:
         ```python

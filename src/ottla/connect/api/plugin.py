@@ -22,13 +22,13 @@ class Plugin(Configurable):
     class_name: ClassVar[str]
     """The plugin's name in configurations.
 
-    Default: `module.Class`. Kafka's own plugins have their Java names.
+    Default: `module.Class`. Kafka's own plugins use their Java names.
     """
     plugin_version: ClassVar[str] = "undefined"
     ignored_keys: ClassVar[tuple[str, ...]] = ()
     """Settings to ignore despite `refused_keys` and the typo check: names, patterns or `KEY=value`.
 
-    One warning lists these settings, together with all unknown settings.
+    These settings are listed in a single warning, along with any unknown settings.
     """
     refused_keys: ClassVar[Mapping[str, str]] = {}
     """Settings or patterns that would change data or security if ignored, each with advice for the user."""

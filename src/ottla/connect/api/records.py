@@ -15,7 +15,7 @@ Error messages include the source offset of a record, but omit the fields whose 
 
 
 class Header(NamedTuple):
-    """A header of a record. Several headers may have the same key.
+    """A record header. Several headers may have the same key.
 
     Java: `Header`.
 
@@ -31,7 +31,7 @@ class Header(NamedTuple):
 
 
 class Record(Struct, frozen=True, kw_only=True):
-    """The base class of source and sink records. The schemas are None for schemaless data.
+    """The base class for source and sink records. The schemas are None for schemaless data.
 
     Java: `ConnectRecord`.
 
@@ -48,12 +48,12 @@ class Record(Struct, frozen=True, kw_only=True):
     value_schema: Schema | None = None
     key_schema: Schema | None = None
     partition: int | None = None
-    """The partition of the topic. If it is None, the producer chooses the partition from the key."""
+    """The topic partition. If None, the producer chooses the partition from the key."""
     timestamp_ms: int | None = None
     headers: tuple[Header, ...] = ()
 
     def replace(self, **changes: Any) -> Self:
-        """Return a copy with other values in some fields.
+        """Return a copy with the given fields replaced.
 
         Java: `ConnectRecord.newRecord`.
 
@@ -97,7 +97,7 @@ class SourceRecord(Record, frozen=True, kw_only=True):
     is_topic_from_sender: bool = False
     """Whether an external sender chose `topic`.
 
-    If so, a missing or forbidden topic counts as an invalid record, and not as an error of the task.
+    If so, a missing or forbidden topic counts as an invalid record rather than a task failure.
     """
 
 

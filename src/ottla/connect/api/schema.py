@@ -56,11 +56,11 @@ class Schema:
     doc: str | None = None
     parameters: Mapping[str, str] | None = None
     fields: Mapping[str, "Schema"] = field(default_factory=dict)
-    """The fields of a struct, in their order."""
+    """A struct's fields, in order."""
     key_schema: "Schema | None" = None
-    """The type of the keys of a map."""
+    """The schema for map keys."""
     value_schema: "Schema | None" = None
-    """The type of the elements of an array, or of the values of a map."""
+    """The schema for array elements or map values."""
 
     def __hash__(self) -> int:
         """Leave out the mappings, which have no hash. `Annotated[T, schema] | None` needs this method."""
@@ -81,7 +81,7 @@ TIMESTAMP_SCHEMA: Final = Schema(Type.INT64, name="org.apache.kafka.connect.data
 
 
 def decimal_schema(scale: int) -> Schema:
-    """Return the schema of a `decimal.Decimal` with `scale` digits after the point.
+    """Return the schema of a `decimal.Decimal` with `scale` digits after the decimal point.
 
     Java: `Decimal.schema`.
 

@@ -56,7 +56,7 @@ class SourceTask(ConnectorTask, Protocol):
         """
 
     def offset(self, partition: Position) -> Position | None:
-        """Return the `source_offset` of the last record of a source partition, or None if it had none.
+        """Return the `source_offset` of the last record in a source partition, or None if there is none.
 
         Java: `OffsetStorageReader.offset`.
         """
@@ -74,7 +74,7 @@ class SourceTask(ConnectorTask, Protocol):
         """Add a record to the buffer, and wait only if the buffer is full.
 
         Args:
-            on_durable: Called when the record can't be lost any more, so that you can acknowledge it.
+            on_durable: Called once the record can no longer be lost, so that you can acknowledge it.
                 Callbacks run in record order within a source partition, and must not block.
         """
 
@@ -84,18 +84,19 @@ class SourceTask(ConnectorTask, Protocol):
     async def offer(self, record: SourceRecord) -> bool:
         """Like `send`, but raise DataError if the record is invalid, so that you can notify its sender.
 
-        Returns False if a transformation has dropped the record. The task stores the offset only of a written
-        record. It applies `errors.tolerance` and writes a dead letter only if the record's `original` is set.
+        Returns False if a transformation dropped the record. The task stores the offset only if the record
+        was written. It applies `errors.tolerance` and writes a dead letter only if the record's `original` is
+        set.
         """
 
     def count_duplicate(self) -> None:
-        """Show in the task's status and metrics that the source has dropped a duplicate."""
+        """Count a dropped duplicate in the task's status and metrics."""
 
     def warn(self, text: str | None) -> None:
-        """Show a lasting problem in the task's status and metrics, with its remedy. None ends the warning."""
+        """Show an ongoing problem and its fix in the task's status and metrics. Pass None to clear it."""
 
     def report(self, activity: str | None) -> None:
-        """Show the progress of long work, such as a snapshot, in the task's status. None ends the report."""
+        """Show the progress of a long operation, such as a snapshot, in the task's status. None clears it."""
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
         """Set the offset of a source partition without writing a record.
@@ -104,7 +105,7 @@ class SourceTask(ConnectorTask, Protocol):
         """
 
     def transaction(self) -> AbstractAsyncContextManager[None]:
-        """With exactly-once delivery, write all records of the `async with` block or none.
+        """With exactly-once delivery, write all records in the `async with` block atomically.
 
         An exception aborts the transaction, and rolls `offset` back. Use `enqueue` in the block, not `send`.
 
@@ -113,18 +114,18 @@ class SourceTask(ConnectorTask, Protocol):
 
 
 class SinkTaskExtras(ConnectorTask, Protocol):
-    """The methods of `SinkTask` for special targets. Most sinks need none of them."""
+    """`SinkTask` methods for targets with special needs. Most sinks don't use them."""
 
     def postpone(self, record: SinkRecord, reason: str | None) -> None:
         """Report during `write` that a record was not written, because it needs another record first.
 
-        Also postpone the later records of its partition, with None as their `reason`. The task passes the
+        Also postpone the later records in its partition, with None as their `reason`. The task passes the
         postponed records to a later `write`, while other partitions continue. The record waits until it is
         written, or an operator skips it. You may write the later records instead, at the risk of duplicates.
         """
 
     def partition_count(self, topic: str) -> int:
-        """Return the number of partitions of a consumed topic, including those of other tasks."""
+        """Return the number of partitions in a consumed topic, including those assigned to other tasks."""
 
     def late_rejection(self, record: SinkRecord) -> Callable[[DataError], None]:
         """During an async `write`, return a function that rejects the record after `write` has returned.
@@ -149,12 +150,12 @@ class SinkTask(SinkTaskExtras, Protocol):
 
     @property
     def cluster_id(self) -> str:
-        """The id of the Kafka cluster, available from the first call of `stored_offsets` on."""
+        """The Kafka cluster id, available once `stored_offsets` is first called."""
 
     def reject(self, record: SinkRecord, reason: str) -> None:
-        """Report during `write` that the target will never take this record, as if it caused a `DataError`.
+        """Report during `write` that the target will never accept this record. Treated like a `DataError`.
 
-        `reason` appears in logs, so it must not contain a part of the record.
+        `reason` appears in logs, so it must not contain any part of the record.
 
         Java: `ErrantRecordReporter.report` (KIP-610).
         """

@@ -29,7 +29,7 @@ class Transformation(Plugin, ABC):
 
 
 class Predicate(Plugin, ABC):
-    """Decides to which records a transformation applies.
+    """Decides which records a transformation applies to.
 
     Java: `Predicate` (KIP-585).
 

@@ -66,7 +66,7 @@ class _FixedCogroups(_Cogroups[K, Total]):
         value: Type[Total] | None = None,
         ttl: timedelta | None = None,
     ) -> dsl.Table[K, Total]:
-        """Combine the values of all streams. The arguments are as in `GroupedStream.aggregate`.
+        """Combine the values from all streams. The arguments are as in `GroupedStream.aggregate`.
 
         Java: `CogroupedKStream.aggregate`.
         """
@@ -74,7 +74,7 @@ class _FixedCogroups(_Cogroups[K, Total]):
 
 
 class CogroupedStream(_FixedCogroups[K, Total], Generic[K, Total, *Key]):
-    """Several streams that are grouped by the same keys, to aggregate them together.
+    """Several streams, grouped by the same keys so that they can be aggregated together.
 
     Java: `CogroupedKStream` (KIP-150).
 
@@ -85,14 +85,14 @@ class CogroupedStream(_FixedCogroups[K, Total], Generic[K, Total, *Key]):
     """
 
     def with_key(self) -> CogroupedStream[K, Total, K]:
-        """Pass the key of each group to the function of the next `cogroup`, as its first argument."""
+        """Pass the group key as the first argument to the next `cogroup` function."""
         keyed: CogroupedStream[K, Total, K] = self._with_key()
         return keyed
 
     def cogroup(
         self, other: dsl.GroupedStream[K, Other], function: Callable[[*Key, Total, Other], Total]
     ) -> CogroupedStream[K, Total]:
-        """Add another stream. `function` adds a value of this stream to the result.
+        """Add another stream. `function` adds a value from this stream to the result.
 
         Java: `CogroupedKStream.cogroup`.
         """
@@ -110,7 +110,7 @@ class CogroupedStream(_FixedCogroups[K, Total], Generic[K, Total, *Key]):
     ) -> SessionCogroupedStream[K, Total]: ...
 
     def windowed_by(self, windows: Any, *, late: Late[Any, Any] = None) -> Any:
-        """Aggregate the records of each window separately.
+        """Aggregate the records in each window separately.
 
         Java: `CogroupedKStream.windowedBy`.
 
@@ -123,7 +123,7 @@ class CogroupedStream(_FixedCogroups[K, Total], Generic[K, Total, *Key]):
 
 
 class WindowedCogroupedStream(_FixedCogroups[Windowed[K], Total], Generic[K, Total]):
-    """Records of several streams, grouped by key and window.
+    """Records from several streams, grouped by key and window.
 
     Java: `TimeWindowedCogroupedKStream`.
 
@@ -135,7 +135,7 @@ class WindowedCogroupedStream(_FixedCogroups[Windowed[K], Total], Generic[K, Tot
 
 
 class SessionCogroupedStream(_Cogroups[Windowed[K], Total], Generic[K, Total, *Key]):
-    """Records of several streams, grouped by key and session.
+    """Records from several streams, grouped by key and session.
 
     Java: `SessionWindowedCogroupedKStream`.
 
@@ -159,7 +159,7 @@ class SessionCogroupedStream(_Cogroups[Windowed[K], Total], Generic[K, Total, *K
         *,
         value: Type[Total] | None = None,
     ) -> dsl.Table[Windowed[K], Total]:
-        """Combine the values of all streams. `merge` combines two sessions that become one.
+        """Combine the values from all streams. `merge` combines the results when two sessions merge.
 
         Java: `SessionWindowedCogroupedKStream.aggregate`.
         """

@@ -34,7 +34,7 @@ class _FixedGroups(Groups[K, V, *Key]):
         value: Type[Total] | None = None,
         ttl: timedelta | None = None,
     ) -> dsl.Table[K, Total]:
-        """Combine the values of each group into an object of another type. See `count`.
+        """Combine the values in each group into an object of another type. See `count`.
 
         Java: `KGroupedStream.aggregate`.
 
@@ -68,12 +68,12 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
     """
 
     def with_key(self) -> GroupedStream[K, V, K]:
-        """Pass the key of each group to the functions of the next step, as their first argument."""
+        """Pass the group key as the first argument to the next step's functions."""
         keyed: GroupedStream[K, V, K] = self._with_key()
         return keyed
 
     def cogroup(self, function: Callable[[*Key, Total, V], Total]) -> dsl.CogroupedStream[K, Total]:
-        """Begin an aggregation of several streams. `function` adds a value of this stream to the result.
+        """Start aggregating several streams. `function` adds a value from this stream to the result.
 
         Java: `KGroupedStream.cogroup`.
         """
@@ -107,7 +107,7 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
         idle: timedelta | None = None,
         late: Late[Any, Any] = None,
     ) -> Any:
-        """Aggregate the records of each window separately.
+        """Aggregate the records in each window separately.
 
         A window closes when a record in the same partition has a timestamp after the window's grace period.
 
@@ -117,7 +117,7 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
             emit: With "close", the step emits only the final result of each window (KIP-825). Queries still
                 see each change.
             idle: After this duration without records, time advances with the wall clock, so that windows
-                close without a further record. Needs `emit="close"`.
+                close even if no more records arrive. Requires `emit="close"`.
             late: What happens to a record whose windows have all closed. By default, it goes to the
                 dead-letter topic; if none is set, the record is dropped and raises an alert. "drop" drops the
                 record without an alert, and "dead_letter" requires a dead-letter topic. A function is called
@@ -146,7 +146,7 @@ class WindowedStream(_FixedGroups[Windowed[K], V, *Key], Generic[K, V, *Key]):
     """
 
     def with_key(self) -> WindowedStream[K, V, K]:
-        """Pass the key of each record, without its window, to the functions of the next step."""
+        """Pass each record's key, without its window, to the next step's functions."""
         keyed: WindowedStream[K, V, K] = self._with_key()
         return keyed
 
@@ -163,7 +163,7 @@ class SessionStream(Groups[Windowed[K], V, *Key], Generic[K, V, *Key]):
     """
 
     def with_key(self) -> SessionStream[K, V, K]:
-        """Pass the key of each record, without its session, to the functions of the next step."""
+        """Pass each record's key, without its session, to the next step's functions."""
         keyed: SessionStream[K, V, K] = self._with_key()
         return keyed
 
@@ -176,7 +176,7 @@ class SessionStream(Groups[Windowed[K], V, *Key], Generic[K, V, *Key]):
         *,
         value: Type[Total] | None = None,
     ) -> dsl.Table[Windowed[K], Total]:
-        """Like `GroupedStream.aggregate`, for each session. `merge` combines two sessions that become one.
+        """Like `GroupedStream.aggregate`, per session. `merge` combines the results when sessions merge.
 
         Java: `SessionWindowedKStream.aggregate`.
         """

@@ -37,12 +37,12 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
         self._stores = stores
 
     def with_key(self) -> GroupedTable[K, V, K]:
-        """Pass the key of each group to the functions of the next step, as their first argument."""
+        """Pass the group key as the first argument to the next step's functions."""
         keyed: GroupedTable[K, V, K] = self._with_key()
         return keyed
 
     def count(self, name: str) -> dsl.Table[K, int]:
-        """Count the values of each group, in the store `name`. Java: `KGroupedTable.count`."""
+        """Count the values in each group, in the store `name`. Java: `KGroupedTable.count`."""
         return self._aggregate(name, "AGGREGATE", COUNTING, lambda count, _: count - 1, serde_for(int))
 
     @overload
@@ -52,9 +52,9 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
     def sum(self, name: str, of: Callable[[*Key, V], Number]) -> dsl.Table[K, Number]: ...
 
     def sum(self, name: str, of: Any = None) -> dsl.Table[K, Any]:
-        """Add the values of each group, or the numbers that `of` returns for them, in the store `name`.
+        """Sum the values in each group, or the numbers that `of` returns for them, in the store `name`.
 
-        With floats, each change can leave a rounding error in the sum. Integers and decimals leave none.
+        With floats, each change can leave a rounding error in the sum. Integers and decimals are exact.
         """
         number_of = None if of is None else self._function(of, "value")
         remove = statistics.summing(number_of, sign=-1).combine
@@ -71,7 +71,7 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
     def reduce(
         self, name: str, add: Callable[[*Key, V, V], V], remove: Callable[[*Key, V, V], V]
     ) -> dsl.Table[K, V]:
-        """Combine the values of each group. `remove` subtracts a value that was changed or deleted.
+        """Combine the values in each group. `remove` subtracts a value that was changed or deleted.
 
         Java: `KGroupedTable.reduce`.
         """
@@ -88,7 +88,7 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
         *,
         value: Type[Total] | None = None,
     ) -> dsl.Table[K, Total]:
-        """Combine the values of each group into an object of another type, in the store `name`.
+        """Combine the values in each group into an object of another type, in the store `name`.
 
         Java: `KGroupedTable.aggregate`.
 

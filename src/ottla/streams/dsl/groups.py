@@ -42,14 +42,14 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
         self._windowing = windowing
 
     def count(self, name: str, *, ttl: timedelta | None = None) -> dsl.Table[K, int]:
-        """Count the records of each group.
+        """Count the records in each group.
 
         Java: `KGroupedStream.count`.
 
         Args:
             name: The name of the store for the results, as in all aggregations.
-            ttl: Deletes the result of a key that has had no record for this duration.
-                Windowed aggregations do not support `ttl`.
+            ttl: Deletes a key's result after this long without a new record. Windowed aggregations do not
+                support `ttl`.
 
         Example:
             ```
@@ -67,7 +67,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
     ) -> dsl.Table[K, Number]: ...
 
     def sum(self, name: str, of: Any = None, *, ttl: timedelta | None = None) -> dsl.Table[K, Any]:
-        """Add the values of each group, or the numbers that `of` returns for them. See `count`.
+        """Sum the values in each group, or the numbers that `of` returns for them. See `count`.
 
         Example:
             ```
@@ -84,7 +84,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
         *,
         ttl: timedelta | None = None,
     ) -> dsl.Table[K, float]:
-        """Compute the mean of the values of each group, or of the numbers that `of` returns. See `count`.
+        """Compute the mean of the values in each group, or of the numbers that `of` returns. See `count`.
 
         Example:
             ```
@@ -110,7 +110,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
     def min(
         self, name: str, of: Any = None, *, value: Any = None, ttl: timedelta | None = None
     ) -> dsl.Table[K, Any]:
-        """Keep the smallest value of each group, or the smallest result of `of`. See `count`.
+        """Keep the smallest value in each group, or the smallest result of `of`. See `count`.
 
         Args:
             value: The type or serde of the results of `of`. Default: its annotated return type, or numbers.
@@ -134,7 +134,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
     def max(
         self, name: str, of: Any = None, *, value: Any = None, ttl: timedelta | None = None
     ) -> dsl.Table[K, Any]:
-        """Keep the largest value of each group, or the largest result of `of`. See `min`."""
+        """Keep the largest value in each group, or the largest result of `of`. See `min`."""
         aggregation = statistics.choosing(max, self._of(of))
         return self._aggregate(name, "AGGREGATE", aggregation, self._format_of(of, value, name), ttl)
 
@@ -149,10 +149,10 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
     ) -> dsl.Table[K, dict[str, Summary]]: ...
 
     def summarize(self, name: str, of: Any = None, *, ttl: timedelta | None = None) -> dsl.Table[K, Any]:
-        """Compute count, sum, mean, minimum and maximum of each group at once, in one store. See `count`.
+        """Compute each group's count, sum, mean, minimum and maximum in a single store. See `count`.
 
         Args:
-            of: Returns the number for a value. With a dictionary of such functions, each result is a
+            of: Extracts the number from a value. If you pass a dictionary of such functions, each result is a
                 dictionary with the same keys.
 
         Example:
@@ -173,7 +173,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
     def reduce(
         self, name: str, function: Callable[[*Key, V, V], V], *, ttl: timedelta | None = None
     ) -> dsl.Table[K, V]:
-        """Combine the values of each group, like `functools.reduce`. See `count`.
+        """Combine the values in each group, like `functools.reduce`. See `count`.
 
         Java: `KGroupedStream.reduce`.
 

@@ -39,7 +39,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
     """A stream of records, each of which is an event. `App.stream` returns one.
 
     Each method adds a step to the application, and leaves the stream unchanged. Several steps can follow the
-    same stream. Your functions receive the value of a record, and after `with_key()` also its key.
+    same stream. Your functions receive each record's value, and also its key if you call `with_key()` first.
 
     Java: `KStream`.
 
@@ -54,9 +54,9 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         self.step = step
 
     def with_key(self) -> Stream[K, V, K]:
-        """Pass the key of each record to the functions of the next step, as their first argument.
+        """Pass each record's key as the first argument to the next step's functions.
 
-        The functions of `map`, `flat_map`, `peek`, `foreach` and `to` always receive the key.
+        The functions passed to `map`, `flat_map`, `peek`, `foreach` and `to` always receive the key.
 
         Example:
             ```
@@ -67,7 +67,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         return keyed
 
     def merge(self, other: Stream[K, V]) -> Stream[K, V]:
-        """Return a stream of the records of both streams. Java: `KStream.merge`."""
+        """Return a stream containing the records from both streams. Java: `KStream.merge`."""
         if not isinstance(other, Stream):
             raise TypeError(f"merge needs a stream, not {other!r}. Create one with app.stream or to_stream.")
         self.step.check_same_app(other.step)
@@ -81,13 +81,14 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
     def repartition(
         self, name: str, *, partitions: int | None = None, partitioner: Callable[[K, V], int] | None = None
     ) -> Stream[K, V]:
-        """Write the records to the topic `APPLICATION_ID-NAME-repartition`, and read them again.
+        """Write the records to the topic `APPLICATION_ID-NAME-repartition`, and read them back.
 
         Java: `KStream.repartition`.
 
         Args:
-            partitions: The number of partitions of the topic. Default: as many as the input has.
-            partitioner: As in `to`. Later stateful steps need all records of a key in the same partition.
+            partitions: The topic's partition count. Default: the same as the input.
+            partitioner: As in `to`. Later stateful steps need all records with the same key in the same
+                partition.
         """
         check_is_function_or_none(partitioner)
         return Stream(self.step.repartitioned(name, partitions, partitioner))
@@ -137,12 +138,12 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         key: Type[NewKey] | None = None,
         value: Type[NewValue] | None = None,
     ) -> Stream[NewKey, NewValue]:
-        """Process the records with a class of your own, which can have state and timers.
+        """Process the records with a custom class, which can use state stores and timers.
 
         Java: `KStream.process`.
 
         Args:
-            create: The class. It takes a `Context`, and has a method `process(key, value)`.
+            create: The processor class. It takes a `Context`, and has a `process(key, value)` method.
             stores: The stores that the processor uses, and the tables that it reads.
             key: The type or serde of the keys that the processor forwards.
             value: The type or serde of the values that the processor forwards.
@@ -170,7 +171,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
     ) -> Stream[K, NewValue]:
         """Like `process`, for processors that keep the key of each record.
 
-        The processor's `ValuesContext` forwards values only, so that the next step needs no repartitioning.
+        The processor's `ValuesContext` forwards values only, so the next step doesn't need to repartition.
 
         Java: `KStream.processValues`.
         """
@@ -215,8 +216,8 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
 
         Args:
             topic: A `Topic`, or a function that takes a record's key and value and returns its `Topic`.
-            partitioner: Takes the key and value, and returns a number. The partition of the record is this
-                number modulo the number of partitions. By default, the number is the hash of the key.
+            partitioner: Takes the key and value, and returns a number. The record's partition is this number
+                modulo the number of partitions. By default, the number is the hash of the key.
 
         Example:
             ```

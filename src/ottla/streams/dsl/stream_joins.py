@@ -88,19 +88,19 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
     ) -> dsl.Stream[Any, Any]:
         """Inner-join this stream with `other`, and combine each pair of matching values with `function`.
 
-        Records without a match are left out. A record matches
+        Records without a match are dropped. What a record matches depends on `other`:
 
-        - in a table: the value of the same key. If the table has a `history`, this is the value at the
-          timestamp of the record.
-        - in a global table: the value of the key that `on` returns.
-        - in a stream: all records with the same key whose timestamps differ by at most `within`, or lie in
-          these `JoinWindows`.
+        - In a table: the value of the same key. If the table has a `history`, this is the value at the
+          record's timestamp.
+        - In a global table: the value of the key that `on` returns.
+        - In a stream: all records with the same key whose timestamps differ by at most `within`, or fall
+          within the given `JoinWindows`.
 
         Java: `KStream.join`.
 
         Args:
-            name: Part of the names of the join's stores and topics. A join with a table only needs a name
-                for `grace`, or if the stream was re-keyed.
+            name: Used to name the join's stores and topics. A join with a table only needs a name for
+                `grace`, or if the stream was re-keyed.
             grace: With a table, how long each record waits for late values. With a stream, how late records
                 may arrive.
             value: The type or serde of the results. Default: the annotated return type of `function`.
@@ -177,7 +177,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         value: Type[NewValue] | None = None,
         late: Late[K, V | Other] = None,
     ) -> dsl.Stream[K, NewValue]:
-        """Like `join`, but records of both streams without a match are combined with None.
+        """Like `join`, but unmatched records from either stream are combined with None.
 
         Java: `KStream.outerJoin`.
         """

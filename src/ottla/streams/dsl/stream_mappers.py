@@ -33,14 +33,14 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         return dsl.Stream(self.step.then("KSTREAM-FILTER-", start))
 
     def filter_not(self, predicate: Callable[[*Key, V], object]) -> dsl.Stream[K, V]:
-        """Leave out the records for which `predicate` is true. Java: `KStream.filterNot`."""
+        """Drop the records for which `predicate` is true. Java: `KStream.filterNot`."""
         start = stateless.filter_records(self._function(predicate, "value").negated())
         return dsl.Stream(self.step.then("KSTREAM-FILTER-", start))
 
     def map_values(
         self, function: Callable[[*Key, V], NewValue], *, value: Type[NewValue] | None = None
     ) -> dsl.Stream[K, NewValue]:
-        """Replace each value by the result of `function`.
+        """Replace each value with the result of `function`.
 
         Java: `KStream.mapValues`.
 
@@ -63,15 +63,15 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         value: Type[NewValue] | None = None,
         concurrency: int = 64,
     ) -> dsl.Stream[K, NewValue]:
-        """Replace each value by the result of a coroutine function, such as a request to a service.
+        """Replace each value with the result of a coroutine function, such as a request to a service.
 
         Later steps see the same records in the same order as with `map_values`. Calls for the same key run
-        one after the other. Calls for different keys, or without a key, run at the same time.
+        sequentially. Calls for different keys, or without a key, run concurrently.
 
         Args:
             function: Returns the new value.
             value: The type or serde of the new values.
-            concurrency: How many calls of this step may run at the same time in each process.
+            concurrency: The maximum number of concurrent calls for this step, per process.
 
         Example:
             ```
@@ -92,7 +92,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
     def flat_map_values(
         self, function: Callable[[*Key, V], Iterable[NewValue]], *, value: Type[NewValue] | None = None
     ) -> dsl.Stream[K, NewValue]:
-        """Replace each value by all values that `function` returns for it.
+        """Replace each value with all the values that `function` returns for it.
 
         Java: `KStream.flatMapValues`.
 
@@ -112,7 +112,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         key: Type[NewKey] | None = None,
         value: Type[NewValue] | None = None,
     ) -> dsl.Stream[NewKey, NewValue]:
-        """Replace each key and value by the result of `function`.
+        """Replace each key and value with the result of `function`.
 
         The next stateful step repartitions the records. To keep the key, use `with_key().map_values`.
 
@@ -140,7 +140,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         key: Type[NewKey] | None = None,
         value: Type[NewValue] | None = None,
     ) -> dsl.Stream[NewKey, NewValue]:
-        """Replace each record by all pairs of key and value that `function` returns for it. See `map`.
+        """Replace each record with all the (key, value) pairs that `function` returns for it. See `map`.
 
         Java: `KStream.flatMap`.
         """
@@ -153,7 +153,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
     def select_key(
         self, function: Callable[[*Key, V], NewKey], *, key: Type[NewKey] | None = None
     ) -> dsl.Stream[NewKey, V]:
-        """Replace each key by the result of `function`.
+        """Replace each key with the result of `function`.
 
         Java: `KStream.selectKey`.
 
@@ -189,7 +189,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         self.step.then("KSTREAM-FOREACH-", stateless.peek(function))
 
     def split(self, *predicates: Callable[[*Key, V], object]) -> list[dsl.Stream[K, V]]:
-        """Pass each record to the stream of the first predicate that is true.
+        """Route each record to the stream for the first predicate that it matches.
 
         Java: `KStream.split`.
 

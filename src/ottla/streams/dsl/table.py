@@ -22,7 +22,8 @@ from ottla.streams.topology.user_function import UserFunction, holds
 class Table(TableJoins[K, V, *Key]):
     """The latest value of each key. `App.table`, `Stream.to_table` and aggregations return one.
 
-    Later steps receive each update. Your functions receive the value, and after `with_key()` also its key.
+    Later steps receive each update. Your functions receive the value, and also its key if you call
+    `with_key()` first.
 
     Java: `KTable`.
 
@@ -38,7 +39,7 @@ class Table(TableJoins[K, V, *Key]):
         self.values = values
 
     def with_key(self) -> Table[K, V, K]:
-        """Pass the key of each value to the functions of the next step, as their first argument.
+        """Pass each value's key as the first argument to the next step's functions.
 
         Example:
             ```
@@ -49,14 +50,14 @@ class Table(TableJoins[K, V, *Key]):
         return keyed
 
     def filter(self, predicate: Callable[[*Key, V], object], *, name: str | None = None) -> Table[K, V]:
-        """Keep the keys whose value makes `predicate` true. `name` adds a state store.
+        """Keep the keys whose value satisfies `predicate`. `name` adds a state store.
 
         Java: `KTable.filter`.
         """
         return self._filter(self._function(predicate, "value"), name)
 
     def filter_not(self, predicate: Callable[[*Key, V], object], *, name: str | None = None) -> Table[K, V]:
-        """Leave out the keys whose value makes `predicate` true. `name` adds a state store.
+        """Drop the keys whose value satisfies `predicate`. `name` adds a state store.
 
         Java: `KTable.filterNot`.
         """
@@ -85,7 +86,7 @@ class Table(TableJoins[K, V, *Key]):
         value: Type[NewValue] | None = None,
         name: str | None = None,
     ) -> Table[K, NewValue]:
-        """Replace each value by the result of `function`. A result of None deletes the key.
+        """Replace each value with the result of `function`. A result of None deletes the key.
 
         Java: `KTable.mapValues`.
 
@@ -133,7 +134,7 @@ class Table(TableJoins[K, V, *Key]):
             max_bytes: How many bytes each task may buffer.
             when_full: With "fail", the application fails with `BufferFull`. With "emit", the oldest changes
                 are emitted early, which needs a `time_limit`.
-            late: What happens to changes of a window that was closed because of `idle`, as in
+            late: What happens to updates to a window that was closed because of `idle`, as in
                 `GroupedStream.windowed_by`.
 
         Example:

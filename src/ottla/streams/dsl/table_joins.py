@@ -47,12 +47,12 @@ class TableJoins(KeyAccess, Generic[K, V, *Key]):
     ) -> dsl.Table[Any, Any]:
         """Combine the values of each key that exists in both tables (an inner join).
 
-        A change of either table updates the result.
+        A change to either table updates the result.
 
         Java: `KTable.join`.
 
         Args:
-            on: Takes a value of this table, and returns its foreign key into the other table (KIP-213).
+            on: Takes a value from this table, and returns its foreign key into the other table (KIP-213).
             name: The name of a store for the results. A join with `on` requires a name.
             value: The type or serde of the results. Default: the annotated return type of `function`.
 
@@ -101,7 +101,7 @@ class TableJoins(KeyAccess, Generic[K, V, *Key]):
         value: Type[NewValue] | None = None,
         name: str | None = None,
     ) -> dsl.Table[K, NewValue]:
-        """Like `join`, but a value of either table without a match is combined with None.
+        """Like `join`, but unmatched values from either table are combined with None.
 
         Java: `KTable.outerJoin`.
         """

@@ -8,7 +8,7 @@ _BAR_WIDTH: Final = 20
 
 
 class RestoreProgress(NamedTuple):
-    """The progress of a task: it has read `restored` of the `total` changelog offsets that it needs.
+    """A task's restore progress: it has read `restored` out of `total` changelog offsets.
 
     Java: `StateRestoreListener.onBatchRestored`.
 

@@ -64,7 +64,7 @@ class RecordProcessor(Protocol[InKey, InValue]):
 
 
 class TableReader(Generic[K, V]):
-    """The current values of a table, for a processor. `Context.table` returns one.
+    """Gives a processor read access to a table's current values. Returned by `Context.table`.
 
     Example:
         ```
@@ -76,7 +76,7 @@ class TableReader(Generic[K, V]):
         self._get = get
 
     def get(self, key: K) -> V | None:
-        """Return the value of a key, or None if the table has none."""
+        """Return the value of a key, or None if the key is not in the table."""
         found = None if key is None else self._get(key)
         return None if found is None else found.value
 
@@ -96,7 +96,7 @@ class BaseContext:
 
     @property
     def topic(self) -> str | None:
-        """The topic from which the task has read the current record. None if `offset` is None."""
+        """The topic that the current record was read from. None if `offset` is None."""
         record = self._record()
         return None if record is None else record.topic
 
@@ -107,7 +107,7 @@ class BaseContext:
 
     @property
     def offset(self) -> int | None:
-        """The offset of the current record. None in a timer, and for a record that a timer has forwarded.
+        """The current record's offset. None inside a timer callback, and for records forwarded by one.
 
         If an earlier step has buffered the current record, the offset is None or that of the input record
         that caused its release.
@@ -120,7 +120,7 @@ class BaseContext:
 
     @property
     def headers(self) -> Sequence[Header]:
-        """The headers of the current record, as pairs of name and value."""
+        """The current record's headers, as (name, value) pairs."""
         return self._task.headers()
 
     def store(self, store: ProcessorStore[Opened]) -> Opened:
@@ -143,19 +143,19 @@ class BaseContext:
         return TableReader(table.values.getter(task))
 
     def every(self, interval: timedelta, function: Callable[[], object], *, clock: Clock = "wall") -> Timer:
-        """Call `function` regularly, until the timer is cancelled.
+        """Call `function` periodically, until the timer is cancelled.
 
         Create timers in the processor's constructor, and keep deadlines in a store. A retry, a restart or a
-        rebalance constructs the processor again, so a timer that `process` has created is lost. A wall-clock
-        timer of the constructor keeps its due time, which costs a commit for each call.
+        rebalance constructs the processor again, so a timer created in `process` is lost. A wall-clock timer
+        created in the constructor keeps its due time, which costs a commit for each call.
 
         Java: `ProcessingContext.schedule`.
 
         Args:
-            clock: With "stream", the timer uses the highest record timestamp, which stands still while no
-                records arrive. The function is called after each record that advances this time to or past
-                a multiple of `interval`. If `process` creates the timer, the record that it is processing
-                can already trigger the first call.
+            clock: With "stream", the timer uses the highest record timestamp, which only advances when
+                records arrive. The function is called after each record that advances this time to or past a
+                multiple of `interval`. If `process` creates the timer, the record that it is processing can
+                already trigger the first call.
 
         Example:
             ```
@@ -196,7 +196,7 @@ class BaseContext:
 
 
 class Context(BaseContext, Generic[OutKey, OutValue]):
-    """Gives a processor of `Stream.process` its current record, stores, tables, timers and output.
+    """Gives a `Stream.process` processor access to its current record, stores, tables, timers and output.
 
     Java: `ProcessorContext`.
 
@@ -242,7 +242,7 @@ class Context(BaseContext, Generic[OutKey, OutValue]):
 
 
 class ValuesContext(BaseContext, Generic[OutValue]):
-    """Like `Context`, for a processor of `Stream.process_values`, which keeps the key of each record.
+    """Like `Context`, for a `Stream.process_values` processor, which keeps the key of each record.
 
     Java: `FixedKeyProcessorContext`.
 

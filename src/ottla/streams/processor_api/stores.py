@@ -189,7 +189,7 @@ class VersionedMapping(_StoreMapping[K, V]):
 
 
 class WindowMapping(_StoreMapping[Windowed[K], V]):
-    """A store of windows or sessions as a dictionary. Java: `WindowStore` and `SessionStore`."""
+    """A window or session store, used as a dictionary. Java: `WindowStore` and `SessionStore`."""
 
     def fetch(self, key: K, from_ms: int, to_ms: int) -> list[tuple[Windowed[K], V]]:
         """Return the windows of `key` that start in this period, or its sessions that overlap it.
@@ -226,7 +226,7 @@ class _FixedWindows(WindowMapping[K, V]):
 
 
 class DuplicateWindows(Generic[K, V]):
-    """A store in which each window can have several values. They stay in the order of `add`.
+    """A store that holds multiple values per window, in the order they were added.
 
     Java: `WindowStore`.
     """
@@ -246,7 +246,7 @@ class DuplicateWindows(Generic[K, V]):
         self._store.put(window.key, value, window.start_ms, self._context.timestamp)
 
     def fetch(self, key: K, from_ms: int, to_ms: int) -> list[tuple[Windowed[K], V]]:
-        """Return the values of `key` in the windows that start from `from_ms` to `to_ms`, inclusive."""
+        """Return the values of `key` in the windows that start between `from_ms` and `to_ms`, inclusive."""
         return list(self._store.find(key, from_ms, to_ms))
 
     def items(self) -> list[tuple[Windowed[K], V]]:

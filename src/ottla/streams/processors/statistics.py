@@ -31,7 +31,7 @@ SUM: Final[Serde[Any]] = serde_for(_SUM_TYPE)
 
 @dataclass(frozen=True, slots=True)
 class Summary:
-    """Count, sum, mean, minimum and maximum of some numbers. `summarize` returns a table of summaries.
+    """The count, sum, mean, minimum and maximum of a group. `summarize` returns a table of these.
 
     Example:
         ```

@@ -2,7 +2,7 @@
 
 
 class QueryFailed(Exception):
-    """The state can't be read, for example because no process has returned it in time.
+    """The state can't be read, for example because no process responded in time.
 
     Java: `InvalidStateStoreException`.
     """

@@ -8,7 +8,7 @@ from ottla.streams.queries.positions import Bound, bound_records
 
 
 class QueryOptions(TypedDict, total=False):
-    """Keyword arguments of `App.get` and the methods like it.
+    """Keyword arguments for `App.get` and related methods.
 
     Java: `StateQueryRequest`.
 
@@ -23,7 +23,7 @@ class QueryOptions(TypedDict, total=False):
     partition: int | None
     """Read only this partition. By default, the query reads all partitions until it finds the key."""
     allow_stale: bool
-    """Allow a standby replica to respond, although it lags behind its task (KIP-535)."""
+    """Allow a standby replica to respond, even though it lags behind its task (KIP-535)."""
 
 
 def key_query(

@@ -99,10 +99,10 @@ class StoreView(Mapping[K, V]):
     def range(
         self, first: K | None = None, last: K | None = None, *, descending: bool = False
     ) -> Iterator[tuple[K, V]]:
-        """Iterate over keys and values from `first` to `last`, including both (KIP-805).
+        """Iterate over keys and values from `first` to `last`, inclusive (KIP-805).
 
-        The order is that of the keys' bytes, or the reverse with `descending` (KIP-985). If `first` or `last`
-        is None, the range is open at that end.
+        Keys are sorted by their serialized bytes, or in reverse with `descending` (KIP-985). If `first` or
+        `last` is None, the range is open at that end.
         """
         parts = self._find_parts()
         if not parts:

@@ -35,7 +35,7 @@ _STREAM_TIME = b""
 
 
 class Version(NamedTuple, Generic[V]):
-    """A value of a key, with the period in which it is valid.
+    """One version of a key's value, and the period during which it is valid.
 
     Java: `VersionedRecord`.
 

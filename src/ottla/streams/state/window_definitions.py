@@ -69,8 +69,8 @@ class SlidingWindows:
 
     A window includes its start and its end. Records that arrive up to `grace` after its end still count.
 
-    The cost of a record is proportional to the number of records of its key in a window. With 300 records in
-    a window, we measured 9 ms for each record on a busy machine. If keys have many records, use hopping
+    The cost per record is proportional to the number of records with the same key in a window. With 300
+    records in a window, we measured 9 ms per record on a busy machine. If keys have many records, use hopping
     `TimeWindows`, whose cost depends only on `size / advance`.
 
     Java: `SlidingWindows` (KIP-450).
@@ -139,7 +139,7 @@ Windows = TimeWindows | SlidingWindows | SessionWindows
 class JoinWindows:
     """The window of a stream-stream join: a match may be up to `before` earlier or up to `after` later.
 
-    A duration can be negative: `JoinWindows(before=-MINUTE, after=HOUR)` leaves out the first minute.
+    A duration can be negative: `JoinWindows(before=-MINUTE, after=HOUR)` excludes the first minute.
 
     Java: `JoinWindows`.
 

@@ -66,9 +66,9 @@ class SessionSerde(Generic[K]):
 
 
 def windowed(key: type[K] | Serde[K], size: timedelta | None = None) -> Serde[Windowed[K]]:
-    """Return the serde for keys of windows, as in `Topic("means", key=windowed(str, MINUTE), value=float)`.
+    """Return the serde for windowed keys, as in `Topic("means", key=windowed(str, MINUTE), value=float)`.
 
-    `size` is the size of the windows. Leave it out for sessions.
+    `size` is the window size. Omit it for sessions.
 
     Java: `WindowedSerdes`.
     """

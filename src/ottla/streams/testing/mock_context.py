@@ -82,7 +82,7 @@ class _BaseMock(BaseContext):
         self._mock.set_headers(headers)
         super().__init__(self._mock)
         self.forwarded = self._mock.forwarded
-        """Key, value and timestamp of all records that the processor has forwarded."""
+        """The key, value and timestamp of every record that the processor has forwarded."""
         self.forwarded_headers = self._mock.forwarded_headers
         """The headers of each record in `forwarded`."""
 
@@ -131,7 +131,7 @@ class MockContext(_BaseMock, Context[OutKey, OutValue]):
 
 
 class MockValuesContext(_BaseMock, ValuesContext[OutValue]):
-    """Like `MockContext`, for processors of `process_values`. Set `key` before you call `process`.
+    """Like `MockContext`, for `process_values` processors. Set `key` before you call `process`.
 
     Example:
         ```

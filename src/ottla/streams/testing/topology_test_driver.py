@@ -39,9 +39,9 @@ if TYPE_CHECKING:
 
 
 class Driver(ABC):
-    """The methods with which a test runs an application. All topics have one partition.
+    """The interface that tests use to drive an application. Every topic has one partition.
 
-    Time only passes when a record has a later timestamp, or by `advance`.
+    Time only passes when a record has a later timestamp, or when you call `advance`.
 
     Java: `TestInputTopic` and `TestOutputTopic`.
 
@@ -84,7 +84,7 @@ class Driver(ABC):
         self._write(Output(topic.name, 0, key_bytes, value_bytes, timestamp, headers))
 
     def read(self, topic: Topic[Key, Value]) -> list[tuple[Key, Value]]:
-        """Return key and value of the records that were written to a topic since the last call."""
+        """Return the keys and values written to a topic since the last call."""
         return [(record.key, record.value) for record in self.read_records(topic)]
 
     def read_records(self, topic: Topic[Key, Value]) -> list[ConsumerRecord[Key, Value]]:
@@ -134,7 +134,7 @@ def _possible_topics(app: "App") -> list[str] | None:
 
 
 class TopologyTestDriver(Driver):
-    """A driver without a broker. `send` processes each record at once, and raises the errors of steps.
+    """A driver that needs no broker. `send` processes each record immediately and raises any step errors.
 
     Java: `TopologyTestDriver`.
 

@@ -29,15 +29,15 @@ class InvalidResult(TypeError):
 
 
 class BufferFull(Exception):
-    """`suppress` has buffered more than `max_records` or `max_bytes`, an error that no handler can skip."""
+    """`suppress` exceeded `max_records` or `max_bytes`. Error handlers can't skip this error."""
 
 
 class LateRecord(Exception):
-    """The error in the dead letter of a record that was too late for a step."""
+    """The error recorded in the dead letter when a record arrives too late for a step."""
 
 
 class Failure(NamedTuple):
-    """An error, and the work that has caused it.
+    """An error, and the work that caused it.
 
     `work` is an input record with key and value as bytes, a `TimerCall` or a `HeldResult`.
 
@@ -58,12 +58,12 @@ class Failure(NamedTuple):
 
     @property
     def record(self) -> RawRecord | None:
-        """The input record, or None if a timer or a held-back result has failed."""
+        """The input record, or None if a timer or a held-back result failed."""
         return None if isinstance(self.work, StepWork) else self.work
 
     @property
     def kind(self) -> Literal["deserialization", "processing", "production"]:
-        """What has failed: decoding the record, a step, or writing a result."""
+        """What failed: decoding the record, a step, or writing a result."""
         if isinstance(self.error, UndecodableRecord):
             return "deserialization"
         return "production" if isinstance(self.error, InvalidResult) else "processing"

@@ -16,7 +16,7 @@ _SAVED_INTERVALS_MAX: Final = 10
 
 
 class Timer:
-    """A function that is called regularly. `Context.every` returns one.
+    """A function that is called periodically. `Context.every` returns one.
 
     Java: `Cancellable`.
 

@@ -10,7 +10,7 @@ from ottla.protocol.records.records import Header
 
 @dataclass(frozen=True, slots=True)
 class TimerCall:
-    """One call of a timer. `step` is the name of the step's store, if it has one.
+    """A single timer invocation. `step` is the name of the step's store, if it has one.
 
     Example:
         ```
@@ -26,7 +26,7 @@ class TimerCall:
 class HeldResult:
     """A result that `emit="close"`, `suppress`, a `ttl` or a join has held back, and now releases.
 
-    `step` is the name of the step's store. To decode the key of a window, use `windowed(key_type, size)`.
+    `step` is the name of the step's store. To decode a windowed key, use `windowed(key_type, size)`.
 
     Example:
         ```

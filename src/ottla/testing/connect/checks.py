@@ -20,9 +20,9 @@ def check_source(
 
     Args:
         prepare: Refills the external system, and returns the connector's settings. Called for each run.
-        values: The distinct values that the source must then read, in their order. The source may repeat
-            values after a restart, unless it sets `can_resume_exactly`.
-        kill: Pass False if only `close` can end a thread or free a port of the connector.
+        values: The distinct values that the source must then read, in order. The source may repeat values
+            after a restart, unless it sets `can_resume_exactly`.
+        kill: Pass False if only `close` can stop the connector's threads or free its ports.
 
     Example:
         ```python

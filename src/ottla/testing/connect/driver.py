@@ -77,7 +77,7 @@ class Driver(ABC):
         self._run("start", self._start())
 
     def close(self) -> None:
-        """Stop the task. The end of a `with` block calls this method."""
+        """Stop the task. Leaving a `with` block calls this method."""
         try:
             if self._is_open:
                 self._run("stop", self._stop(kill=False))

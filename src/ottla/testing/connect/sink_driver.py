@@ -23,8 +23,9 @@ _PAUSE_S: Final = 0.001
 class SinkDriver(Driver):
     """Runs a sink without a worker. It simulates the first topic in `topics`, with one partition.
 
-    It takes the same arguments as `SourceDriver`. A method of the sink that raises Retry is called again at
-    once. Before a retry of `write`, the sink is reopened, unless it overrides `flush` or `stored_offsets`.
+    It takes the same arguments as `SourceDriver`. A sink method that raises Retry is called again
+    immediately. Before a retry of `write`, the sink is reopened, unless it overrides `flush` or
+    `stored_offsets`.
 
     Example:
         ```python
@@ -49,7 +50,7 @@ class SinkDriver(Driver):
         super().__init__(sink, {"topics": "test", **config}, plugins, timeout_ms / 1000)
 
     def write(self, *values: Any, key: Any = None, schema: Schema | None = None) -> None:
-        """Append records to the topic, and give them to the sink in one call. Raises the errors of the sink.
+        """Append records to the topic and pass them to the sink in one call. Sink errors propagate.
 
         The sink first receives any postponed records or, after a restart, the uncommitted records. Keys and
         values that are bytes are appended unchanged, but the sink's converters still decode them.

@@ -31,8 +31,9 @@ class SourceDriver(Driver):
 
     Args:
         config: The settings of the connector, including converters and transformations.
-        plugins: Further classes that `config` names.
-        timeout_ms: A method raises TimeoutError after this time, and shows where the source waits.
+        plugins: Any other plugin classes that `config` refers to.
+        timeout_ms: How long a method waits before raising TimeoutError, which shows where the source is
+            blocked.
 
     Example:
         ```python
@@ -59,14 +60,14 @@ class SourceDriver(Driver):
         self.duplicates = 0
         """The number of duplicates that the source has dropped."""
         self.warning: str | None = None
-        """The lasting problem that the source has reported with `warn`."""
+        """The ongoing problem that the source has reported with `warn`."""
         self.activity: str | None = None
         """The progress that the source has shown with `report`."""
         self._stored: dict[bytes, SourceOffset] = {}
         super().__init__(source, config, plugins, timeout_ms / 1000)
 
     def read(self, count: int | None = None) -> list[SourceRecord]:
-        """Return the next records after their transformations. Raises the errors of the source.
+        """Return the next records, with transformations applied. Source errors propagate.
 
         Args:
             count: How many records to wait for. Default: all records up to the first empty `poll`, or all
@@ -75,7 +76,7 @@ class SourceDriver(Driver):
         return self._run(f"pass {count or 'its'} records", self._read(count))
 
     def poll(self) -> list[SourceRecord]:
-        """Return the records of one `poll`, or the records that the source's `run` has emitted so far."""
+        """Return the records from one `poll`, or the records that the source's `run` has emitted so far."""
         return self._run("pass its records", self._poll())
 
     # --- the task, as the source sees it ---------------------------------------------------------

@@ -45,7 +45,7 @@ def _described(response: DescribeAclsResponse) -> list[Acl]:
 
 
 def create_acls(acls: Sequence[Acl]) -> Call[None]:
-    """Create ACLs. If some ACLs are refused, the rest are still created and the first error is raised.
+    """Create ACLs. If some ACLs are rejected, the rest are still created and the first error is raised.
 
     Java: `Admin.createAcls`.
 

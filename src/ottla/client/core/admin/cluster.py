@@ -18,7 +18,7 @@ CONTROLLERS = 2
 
 
 class DescribedCluster(NamedTuple):
-    """A cluster with its nodes. Java: `DescribeClusterResult`."""
+    """A cluster and its nodes. Java: `DescribeClusterResult`."""
 
     id: str
     controller_id: int
@@ -28,7 +28,7 @@ class DescribedCluster(NamedTuple):
 
 
 def describe_cluster(endpoints: int = BROKERS, *, fenced: bool = False) -> Call[DescribedCluster]:
-    """Describe the cluster with its brokers or controllers. `fenced` includes fenced brokers.
+    """Describe the cluster and its brokers or controllers. Set `fenced` to include fenced brokers.
 
     Java: `Admin.describeCluster`.
     """
@@ -46,7 +46,7 @@ def _described(response: DescribeClusterResponse) -> DescribedCluster:
 
 
 def unregister_broker(broker: int) -> Call[None]:
-    """Remove the registration of a broker that will not return. Java: `Admin.unregisterBroker`."""
+    """Unregister a permanently removed broker. Java: `Admin.unregisterBroker`."""
 
     def read(response: UnregisterBrokerResponse) -> None:
         raise_error(response.error_code, response.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))
@@ -55,7 +55,7 @@ def unregister_broker(broker: int) -> Call[None]:
 
 
 def unregister_controller(controller: int) -> Call[None]:
-    """Remove the registration of a controller that will not return. Java: `Admin.unregisterController`."""
+    """Unregister a permanently removed controller. Java: `Admin.unregisterController`."""
 
     def read(response: UnregisterControllerResponse) -> None:
         raise_error(response.error_code, response.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))

@@ -50,7 +50,7 @@ class Synonym(NamedTuple):
 
 
 class ConfigEntry(NamedTuple):
-    """A configuration value of a resource. Sensitive values are None. Java: `ConfigEntry`."""
+    """One of a resource's settings. Sensitive values are None. Java: `ConfigEntry`."""
 
     name: str
     value: str | None

@@ -82,7 +82,7 @@ def renew_token(hmac: bytes, period_ms: int) -> Call[int]:
 
 
 def expire_token(hmac: bytes, period_ms: int = -1) -> Call[int]:
-    """Let the token with this secret expire after `period_ms`, and return the expiry time.
+    """Expire the token with this secret after `period_ms`, and return the expiry time.
 
     If `period_ms` is -1, the token expires immediately.
 

@@ -17,7 +17,7 @@ _SOFTWARE = ("ottla", __version__)
 
 
 class Direction(IntEnum):
-    """Allowed change of a feature level. An `UNSAFE_DOWNGRADE` may lose metadata.
+    """The kind of feature level change to allow. An `UNSAFE_DOWNGRADE` may lose metadata.
 
     Java: `FeatureUpdate.UpgradeType`.
     """

@@ -22,7 +22,7 @@ _LOADING = (ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.COORDINATOR_NOT_AV
 
 
 class GroupType(Enum):
-    """The protocol of a group. The value is Kafka's name. Java: `GroupType`."""
+    """A group's protocol. Values match Kafka's names. Java: `GroupType`."""
 
     UNKNOWN = "Unknown"
     CONSUMER = "Consumer"
@@ -36,7 +36,7 @@ class GroupType(Enum):
 
 
 class GroupState(Enum):
-    """The state of a group. The value is Kafka's name. Java: `GroupState`."""
+    """A group's state. Values match Kafka's names. Java: `GroupState`."""
 
     UNKNOWN = "Unknown"
     PREPARING_REBALANCE = "PreparingRebalance"
@@ -70,7 +70,7 @@ class GroupListing(NamedTuple):
     last_rebalance: LastRebalance | None = None
     """The group's last rebalance, or None if unknown.
 
-    Apache Kafka does not report rebalances, and a new coordinator does not know the earlier ones.
+    Apache Kafka does not report rebalances, and a new coordinator does not know about earlier ones.
     """
 
 
@@ -83,14 +83,14 @@ class DescribedMember(NamedTuple):
     host: str
     assignment: tuple[TopicPartition, ...]
     target: tuple[TopicPartition, ...] | None = None
-    """Partitions that the member will have after the current rebalance."""
+    """Partitions that the member will own after the current rebalance."""
     epoch: int | None = None
     upgraded: bool | None = None
     """Whether the member uses the new protocol."""
 
 
 class DescribedGroup(NamedTuple):
-    """A consumer group of either protocol. Java: `ConsumerGroupDescription`."""
+    """A consumer group using either protocol. Java: `ConsumerGroupDescription`."""
 
     id: str
     type: GroupType
@@ -179,7 +179,7 @@ def describe_classic_group(group: str) -> Call[DescribedGroup]:
 
 
 class NotAConsumerGroup(KafkaError):
-    """The group has another protocol type, such as that of Connect workers."""
+    """The group uses a different protocol type, such as the one for Connect workers."""
 
 
 def _described_classic_group(response: describe_groups_response.DescribeGroupsResponse) -> DescribedGroup:
@@ -227,7 +227,7 @@ def _removed(response: LeaveGroupResponse) -> None:
 
 
 def delete_group(group: str) -> Call[None]:
-    """Delete a group without members, and its offsets. Java: `Admin.deleteConsumerGroups`."""
+    """Delete an empty group and its offsets. Java: `Admin.deleteConsumerGroups`."""
     return Call(
         "deleteConsumerGroups", Coordinator(group), DeleteGroupsRequest(groups_names=[group]), _deleted
     )

@@ -15,7 +15,7 @@ from ottla.protocol.wire.messages.describe_log_dirs_response import DescribeLogD
 
 
 class ReplicaInfo(NamedTuple):
-    """A replica in a log directory. `size` in bytes, `offset_lag` in records.
+    """A replica in a log directory. `size` is in bytes, and `offset_lag` is in records.
 
     A future replica is a copy that will replace the current one in another directory.
 
@@ -34,12 +34,12 @@ class LogDir(NamedTuple):
     error: ApiError | None
     replicas: dict[TopicPartition, ReplicaInfo]
     total_bytes: int | None = None
-    """The size of its volume (KIP-827), or None if the broker or its file system reports none."""
+    """The volume size (KIP-827), or None if the broker or its file system doesn't report it."""
     usable_bytes: int | None = None
 
 
 def describe_log_dirs(broker: int, partitions: Iterable[TopicPartition] | None = None) -> Call[list[LogDir]]:
-    """Describe the log directories of `broker`, with `partitions` or with all.
+    """Describe the log directories on `broker`, for the given `partitions` or for all partitions.
 
     Java: `Admin.describeLogDirs`.
     """

@@ -26,7 +26,7 @@ _DEBUGGING_CONSUMER = -2
 
 
 class FoundOffset(NamedTuple):
-    """The first record with the requested timestamp or a later one. `offset` is -1 if there is none.
+    """The first record at or after the requested timestamp. `offset` is -1 if there is none.
 
     Java: `ListOffsetsResult.ListOffsetsResultInfo`.
     """

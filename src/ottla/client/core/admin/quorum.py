@@ -33,7 +33,7 @@ class VoterEndpoint(NamedTuple):
 
 
 class DescribedQuorum(NamedTuple):
-    """State of the quorum, as known by its leader. Java: `QuorumInfo`."""
+    """The quorum's state, as seen by its leader. Java: `QuorumInfo`."""
 
     leader_id: int
     leader_epoch: int
@@ -45,7 +45,7 @@ class DescribedQuorum(NamedTuple):
 
 
 def describe_quorum() -> Call[DescribedQuorum]:
-    """Describe the quorum of controllers: its leader, voters and observers.
+    """Describe the controller quorum: its leader, voters and observers.
 
     Java: `Admin.describeMetadataQuorum`.
     """
@@ -71,7 +71,7 @@ def _described(response: DescribeQuorumResponse) -> DescribedQuorum:
 
 
 def add_voter(voter_id: int, directory_id: bytes, endpoints: Sequence[VoterEndpoint]) -> Call[None]:
-    """Make an observer of the quorum a voter. Java: `Admin.addRaftVoter`."""
+    """Promote an observer to a voter. Java: `Admin.addRaftVoter`."""
     # Such a request crashes Apache Kafka's controller.
     if not all(endpoint.listener.strip() for endpoint in endpoints):
         raise ValueError("Each endpoint needs a listener name.")

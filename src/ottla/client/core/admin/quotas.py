@@ -61,7 +61,7 @@ def _described(response: DescribeClientQuotasResponse) -> dict[Entity, dict[str,
 
 
 def alter_quotas(entity: Entity, changes: Mapping[str, float | None]) -> Call[None]:
-    """Set quotas of an entity. A value of None in `changes` deletes that quota.
+    """Set an entity's quotas. A value of None in `changes` deletes that quota.
 
     Java: `Admin.alterClientQuotas`.
     """

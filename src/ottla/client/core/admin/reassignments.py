@@ -108,7 +108,7 @@ def _list(targets: Mapping[TopicPartition, Sequence[int] | None], topic: str, in
 
 
 def alter_log_dirs(broker: int, directories: Mapping[TopicPartition, str]) -> Call[Results]:
-    """Move replicas of a broker to other log directories of the same broker.
+    """Move replicas between log directories on the same broker.
 
     Java: `Admin.alterReplicaLogDirs`.
     """

@@ -53,7 +53,7 @@ class DescribedShareGroup(NamedTuple):
 
 
 class ShareOffset(NamedTuple):
-    """Progress of a group in a partition. Records below `start_offset` are not delivered any more.
+    """A group's progress in a partition. Records below `start_offset` are no longer delivered.
 
     Java: `SharePartitionOffsetInfo`.
     """
@@ -152,7 +152,7 @@ def _altered(response: AlterShareGroupOffsetsResponse) -> None:
 def delete_share_offsets(group: str, topics: Collection[str]) -> Call[dict[str, ApiError | None]]:
     """Delete the offsets of topics.
 
-    Returns the error of each topic. Raises ApiError for a group-level error.
+    Returns the error for each topic. Raises ApiError for a group-level error.
 
     Java: `Admin.deleteShareGroupOffsets`.
     """

@@ -23,7 +23,7 @@ Tasks = Mapping[str, Sequence[int]]
 
 
 class MemberTasks(NamedTuple):
-    """The tasks of a member, by role. Java: `StreamsGroupMemberAssignment`."""
+    """A member's tasks, by role. Java: `StreamsGroupMemberAssignment`."""
 
     active: Tasks
     standby: Tasks
@@ -48,7 +48,7 @@ class StreamsMember(NamedTuple):
 
 
 class DescribedSubtopology(NamedTuple):
-    """The topics of one part of a topology. Java: `StreamsGroupSubtopologyDescription`."""
+    """The topics that a subtopology uses. Java: `StreamsGroupSubtopologyDescription`."""
 
     id: str
     source_topics: Sequence[str]

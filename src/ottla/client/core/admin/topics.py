@@ -202,7 +202,7 @@ def _described(
 
 
 def describe_topic_ids(ids: Sequence[bytes]) -> Call[list[DescribedTopic]]:
-    """Describe topics by id. Metadata responses have no ELR, so the ELR fields are None.
+    """Describe topics by id. Metadata responses don't include the ELR, so the ELR fields are None.
 
     Java: `Admin.describeTopics`.
     """

@@ -53,7 +53,7 @@ class DescribedTransaction(NamedTuple):
 
 
 class ActiveProducer(NamedTuple):
-    """State of a producer in a partition. Java: `ProducerState`."""
+    """A producer's state in a partition. Java: `ProducerState`."""
 
     producer: ProducerIdAndEpoch
     coordinator_epoch: int
@@ -61,7 +61,7 @@ class ActiveProducer(NamedTuple):
     last_sequence: int
     last_timestamp: int
     transaction_start: int | None
-    """First offset of its open transaction."""
+    """The first offset of the producer's open transaction."""
 
 
 def list_transactions(
@@ -152,7 +152,7 @@ def describe_producers(
 def abort_transaction(
     leader: int, partition: TopicPartition, producer: ProducerIdAndEpoch, coordinator_epoch: int
 ) -> Call[None]:
-    """End the open transaction of `producer` in one partition, without its coordinator.
+    """Abort the open transaction of `producer` in one partition, bypassing the coordinator.
 
     Java: `Admin.abortTransaction`.
     """

@@ -48,16 +48,16 @@ class NoOffsetForPartition(KafkaError):
 
 
 class OffsetOutOfRange(KafkaError):
-    """The position is outside the log, and `auto.offset.reset` is `none`. Or a stored offset is too high.
+    """The position is outside the log and `auto.offset.reset` is `none`, or a stored offset is too high.
 
     Java: `OffsetOutOfRangeException`.
     """
 
 
 class LogTruncation(OffsetOutOfRange):
-    """The cluster has lost records that the consumer has read, and `auto.offset.reset` is `none`.
+    """The cluster lost records that the consumer had already read, and `auto.offset.reset` is `none`.
 
-    `divergent_offsets` has the first lost offset of each partition. Seek to it to read the new records.
+    `divergent_offsets` maps each partition to its first lost offset. Seek to it to read the new records.
 
     Java: `LogTruncationException`.
     """

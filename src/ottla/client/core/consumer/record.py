@@ -35,18 +35,18 @@ class ConsumerRecord(NamedTuple, Generic[Key, Value]):
     delivery_count: int | None = None
     """How many times a share group has delivered the record, including this delivery. Otherwise None."""
     attempt: int = 1
-    """The number of this attempt to handle the record. An outage uses up no attempt.
+    """The current attempt number for this record. Retries during an outage don't count.
 
-    It includes the attempts before a dead letter, and earlier deliveries of a share group. A restart or a
-    rebalance forgets the other attempts.
+    The count includes attempts made before the record was dead-lettered, and earlier deliveries in a share
+    group. Other attempts are forgotten after a restart or a rebalance.
     """
     is_replay: bool = False
-    """Whether an operator has replayed the record or sent it again. It then comes after higher offsets."""
+    """Whether an operator replayed or resent the record, in which case it arrives after higher offsets."""
 
     def header(self, name: str, default: str | None = None) -> str | None:
         """Return the last header with this name as a string, or `default` if it is missing or null.
 
-        Bytes that are not UTF-8 become U+FFFD. `headers` has the original bytes.
+        Bytes that are not UTF-8 become U+FFFD. `headers` contains the original bytes.
         """
         value = dict(self.headers).get(name)
         return default if value is None else value.decode(errors="replace")

@@ -22,7 +22,7 @@ class ConsumerSettings(ClientSettings):
     group_id: str | None = None
     """Name of the consumer group. Its consumers share the partitions, and the brokers store its offsets.
 
-    Without a group, a consumer reads all partitions and commits nothing.
+    Without a group, a consumer reads all partitions and doesn't commit offsets.
     """
     group_instance_id: str | None = None
     """Makes this consumer a static member, with a name that is unique in the group.
@@ -34,50 +34,50 @@ class ConsumerSettings(ClientSettings):
     """Where to start reading a partition without a valid committed offset.
 
     `earliest` starts at the first record. `none` raises an error. `timedelta(hours=1)` starts with the
-    records of the last hour. `latest` reads only new records: a group without offsets commits the ends of its
-    topics before it joins, and from then on skips no record. Java's default is `latest`.
+    records from the last hour. `latest` reads only new records: a group without offsets commits its topics'
+    end offsets before it joins, and never skips a record after that. Java's default is `latest`.
     """
     enable_auto_commit: bool = True
-    """Commit offsets of processed records regularly, before rebalances, and when the consumer closes."""
+    """Commit processed offsets periodically, before rebalances, and when the consumer closes."""
     auto_commit_interval_ms: int = 5_000
     """How often to commit if `enable_auto_commit` is set."""
     group_protocol: Literal["classic", "consumer"] | None = None
-    """`classic`: a consumer of the group assigns the partitions. `consumer`: the brokers do (KIP-848).
+    """Who assigns the partitions: a group member (`classic`) or the brokers (`consumer`, KIP-848).
 
     With `consumer`, only the partitions that move wait for a rebalance. It is the default, unless the brokers
-    lack it, they can't upgrade the group, or you set `partition_assignment_strategy`, `session_timeout_ms` or
-    `heartbeat_interval_ms`. Java's default is `classic`.
+    don't support it, they can't upgrade the group, or you set `partition_assignment_strategy`,
+    `session_timeout_ms` or `heartbeat_interval_ms`. Java's default is `classic`.
     """
     group_remote_assignor: str | None = None
-    """Assignor on the brokers, such as `uniform` or `range`. The classic protocol does not use it.
+    """The server-side assignor, such as `uniform` or `range`. The classic protocol does not use it.
 
-    Without a `group_protocol`, a consumer of several topics asks for `range`, and so gets the same partition
-    numbers of each. Otherwise the brokers choose.
+    If `group_protocol` is not set, a consumer that reads several topics asks for `range`, so that it is
+    assigned the same partition numbers in each topic. Otherwise the brokers choose.
     """
     partition_assignment_strategy: Sequence[str] | None = None
-    """Assignors that this consumer supports, the preferred one first: `range`, `roundrobin`, `sticky` and
+    """Assignors that this consumer supports, in order of preference: `range`, `roundrobin`, `sticky` and
     `cooperative-sticky`.
 
     A classic group uses one that all its consumers support. Default: `range` and `cooperative-sticky`.
     """
     session_timeout_ms: int | None = None
-    """A classic group removes a consumer that sends no heartbeat for this time. Default: 45,000.
+    """How long a classic group waits for a heartbeat before removing a consumer. Default: 45,000.
 
-    With the protocol `consumer`, the brokers set both this timeout and the heartbeat interval.
+    With the `consumer` protocol, the brokers set both this timeout and the heartbeat interval.
     """
     heartbeat_interval_ms: int | None = None
     """How often to send heartbeats to a classic group, at most a third of its timeout. Default: 3,000."""
     max_poll_interval_ms: int = 300_000
-    """The time limit for processing the records of one poll.
+    """The time limit for processing the records from one poll.
 
-    If the application exceeds it, other consumers get its partitions.
+    If the application exceeds it, its partitions are reassigned to other consumers.
     """
     stall_timeout_ms: int = STALL_TIMEOUT_MS
-    """The consumer is not ready if it has records to handle, and finishes none for this time."""
+    """The consumer is reported as not ready if it has pending records but finishes none for this long."""
     application_server: str | None = None
     """Address at which the consumer serves `/ready`, `/health` and `/metrics`, such as `localhost:8080`."""
     max_poll_records: int = 500
-    """How many records `poll` returns at most, unless it is called with `max_records`."""
+    """The maximum number of records that `poll` returns, unless you pass `max_records`."""
     isolation_level: Literal["read_uncommitted", "read_committed"] = "read_committed"
     """`read_committed` skips aborted records, and waits for open transactions, unlike Java's default."""
     fetch_min_bytes: int = 1
@@ -91,7 +91,7 @@ class ConsumerSettings(ClientSettings):
     check_crcs: bool = True
     """Verify the checksum of each batch."""
     client_rack: str = ""
-    """Rack or zone of this client, like `broker.rack`. Brokers can then let it read from a replica nearby."""
+    """Rack or zone of this client, like `broker.rack`. Brokers can then let it read from a nearby replica."""
     allow_auto_create_topics: bool = True
     """Create missing topics, if `auto.create.topics.enable` is set on the brokers."""
 

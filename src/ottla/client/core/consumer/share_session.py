@@ -25,7 +25,7 @@ _ACQUIRE_MODES = {"batch_optimized": 0, "record_limit": 1}
 
 
 class Acknowledgement(IntEnum):
-    """What happens to a record after it was delivered.
+    """What happens to a record after it is delivered.
 
     Java: `AcknowledgeType`.
 

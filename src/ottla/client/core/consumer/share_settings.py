@@ -14,9 +14,9 @@ class ShareConsumerSettings(ClientSettings):
     group_id: str
     """Name of the share group. Several of its consumers can read the same partition at the same time."""
     max_poll_records: int = 500
-    """How many records to fetch at once. Until they are acknowledged, other consumers can't get them."""
+    """How many records to fetch at once. Until they are acknowledged, other consumers can't read them."""
     stall_timeout_ms: int = STALL_TIMEOUT_MS
-    """The consumer is not ready if it has records to handle, and finishes none for this time."""
+    """The consumer is reported as not ready if it has pending records but finishes none for this long."""
     application_server: str | None = None
     """Address at which the consumer serves `/ready`, `/health` and `/metrics`, such as `localhost:8080`."""
     share_acquire_mode: Literal["batch_optimized", "record_limit"] = "batch_optimized"

@@ -16,32 +16,32 @@ class ProducerSettings(ClientSettings):
     acks: Literal["all", -1, 0, 1] = "all"
     """Which replicas must have a record before it counts as written.
 
-    `all` (or -1): all in-sync replicas. 1: only the leader. 0: none. The client then does not wait for a
-    response, so it does not notice lost records.
+    `all` (or -1) waits for all in-sync replicas, and 1 waits only for the leader. With 0, the client doesn't
+    wait for a response, so it can't detect lost records.
     """
     enable_idempotence: bool | None = None
     """Write each record once and in order, despite retries. Needs `acks="all"` and `retries` above 0.
 
-    Default: on if these two settings allow it.
+    Enabled by default if those two settings allow it.
     """
     linger_ms: int = 5
     """How long an incomplete batch waits for more records.
 
-    A batch with a record from `send` is sent at once.
+    A batch that contains a record from `send` is sent immediately.
     """
     batch_size: int = 16_384
     """Size in bytes at which a batch is sent without waiting for `linger_ms`.
 
-    A batch can become larger while the previous one of its partition is being sent.
+    A batch can grow beyond this size while the partition's previous batch is in flight.
     """
     buffer_memory: int = 33_554_432
     """Maximum size in bytes of all unwritten records. `enqueue` and `send` wait while the buffer is full."""
     max_block_ms: int = 60_000
-    """How long `enqueue` and `send` may wait for buffer space, or for the metadata of a topic."""
+    """How long `enqueue` and `send` may wait for buffer space, or for topic metadata."""
     max_request_size: int = 1_048_576
     """Maximum size of a request in bytes. It also limits the size of a record."""
     compression_type: Compression = "none"
-    """Compression of batches. Larger batches compress better."""
+    """The compression codec for batches. Larger batches compress better."""
     compression_gzip_level: int = -1
     """The gzip level, from 1 (fastest) to 9 (smallest output). -1 selects gzip's default, which is 6."""
     compression_lz4_level: int = 9
@@ -49,12 +49,13 @@ class ProducerSettings(ClientSettings):
     compression_zstd_level: int = 3
     """The zstd level, from -131072 (fastest) to 22 (smallest output)."""
     delivery_timeout_ms: int = 120_000
-    """How long writing a record may take in total, including retries. Then the record fails.
+    """The total time allowed for writing a record, including retries, before the record fails.
 
-    The time starts when the record is in the buffer. A record that fails in flight may have been written.
+    The timer starts when the record enters the buffer. A record that fails in flight may still have been
+    written.
     """
     retries: int = 2_147_483_647
-    """How often to retry a failed batch. Usually `delivery_timeout_ms` ends the retries first."""
+    """How many times to retry a failed batch. Usually `delivery_timeout_ms` expires first."""
     transactional_id: str | None = None
     """Enables transactions. The name must be unique.
 

@@ -41,7 +41,8 @@ _ADD_PARTITIONS_MAX = 3
 class ConsumerGroupMetadata(NamedTuple):
     """A member of a consumer group, whose offsets a producer commits in a transaction.
 
-    `group_id` alone is enough. With the other fields, a consumer that lost its membership can't commit.
+    `group_id` alone is enough. The other fields prevent a consumer that has lost its membership from
+    committing.
 
     Java: `ConsumerGroupMetadata`.
 
@@ -61,7 +62,7 @@ class ConsumerGroupMetadata(NamedTuple):
 class TransactionState(Enum):
     """The state of a transactional producer.
 
-    The value of each member is a description of that state.
+    Each member's value describes that state.
 
     Java: `TransactionManager.State`.
 
