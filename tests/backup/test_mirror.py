@@ -220,7 +220,7 @@ def test_a_full_copy_waits_while_the_store_of_the_tier_has_nothing_of_a_topic(re
             await asyncio.wait_for(site.back_up(follows=True, needs_new_base=True, mirror=wrong), 12)
         point = await find_point(await site.repository())
         assert point.series == 1
-        assert "Full copies wait, because the store of --tier has no" in point.restore_point.omissions[1]
+        assert "Full copies are waiting because the --tier store has no" in point.restore_point.omissions[1]
         if remedy == "delete-records":
             await site.admin.delete_records({VITALS: len(_NAMES) + 2})
             await asyncio.sleep(5)

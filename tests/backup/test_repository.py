@@ -34,7 +34,7 @@ def test_an_encrypted_store_shows_neither_records_nor_the_key(tmp_path: Path) ->
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("written", "given", "message"),
-    [(KEY, b"another", "not the key"), (KEY, None, "is encrypted"), (None, KEY, "is not encrypted")],
+    [(KEY, b"another", "doesn't match"), (KEY, None, "is encrypted"), (None, KEY, "is not encrypted")],
 )
 def test_only_the_right_key_opens_a_backup(
     written: bytes | None, given: bytes | None, message: str, tmp_path: Path

@@ -129,8 +129,8 @@ async def test_topics_that_the_backup_may_not_read_or_see_are_named(site: Site) 
         ]
     )
     assert (await site.back_up()).restore_point.omissions == [
-        "The backup lacks the topics that it can't see. Allow it Describe on all topics.",
-        "The backup lacks the topic vitals. Allow it Read on the topic.",
+        "The backup lacks the topics that it can't see. Grant it Describe on all topics.",
+        "The backup lacks the topic vitals. Grant it Read on the topic.",
     ]
 
 

@@ -54,7 +54,7 @@ async def test_a_copy_keeps_the_configuration_and_the_timestamps_of_the_broker(s
 async def test_an_existing_topic_is_refused(site: Site) -> None:
     await site.write("a")
     await site.back_up()
-    with pytest.raises(BackupError, match="overwrites nothing"):
+    with pytest.raises(BackupError, match="never overwrites data"):
         await restore(site, "vitals")
 
 

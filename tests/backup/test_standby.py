@@ -306,7 +306,7 @@ async def test_a_node_that_has_started_is_not_promoted_again(site: Site) -> None
     standby = await follow_after(site, lambda: site.write("a"))
     await standby.promote()
     await site.machine.stop()
-    with pytest.raises(BackupError, match="overwrites nothing"):
+    with pytest.raises(BackupError, match="never overwrites data"):
         await site.restore()
 
 
@@ -322,7 +322,7 @@ async def test_a_broker_deletes_the_records_after_its_restore_point(site: Site) 
 async def test_a_standby_that_starts_again_undoes_no_promotion(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"))
     await standby.format_at(site.point_times[0])
-    with pytest.raises(BackupError, match="overwrites nothing"):
+    with pytest.raises(BackupError, match="never overwrites data"):
         await standby.follow()
 
 

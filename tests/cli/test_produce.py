@@ -218,7 +218,7 @@ def test_a_reset_commits_the_chosen_offset(ottla: Ottla, aged: str, option: str,
 def test_a_reset_creates_a_group_only_if_it_names_a_topic(ottla: Ottla, aged: str) -> None:
     reset = f"groups reset-offsets new-{aged} --to-offset 7 --yes"
     assert ottla(reset)[0] == 1
-    assert "has no offsets in" in ottla(f"{reset} --topic {aged}")[1]
+    assert "has no offsets for" in ottla(f"{reset} --topic {aged}")[1]
     [group] = json.loads(ottla(f"groups describe new-{aged} --json")[1]).values()
     assert group["partitions"][0]["committed"] == 7
 

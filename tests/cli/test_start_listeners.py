@@ -50,7 +50,7 @@ def test_listeners_with_names_of_their_own_need_only_their_protocols(tmp_path: P
     )
     with started(["--port", "0", *settings], tmp_path, until="bootstrap.servers="):
         send_and_commit(f"127.0.0.1:{host}")
-    assert "needs no login" not in (tmp_path / "out").read_text()
+    assert "doesn't require authentication" not in (tmp_path / "out").read_text()
 
 
 def test_a_node_with_a_login_gets_a_controller_with_a_login_to_paste(tmp_path: Path) -> None:

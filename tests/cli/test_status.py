@@ -65,7 +65,7 @@ def test_the_suggested_command_ends_a_hanging_transaction(
     assert str(config) in words
     assert run(words[words.index("transactions") :]) == 0
     assert run(["status", "topic", topic, node.bootstrap]) == 0
-    assert "No open transaction holds them back." in capsys.readouterr().out
+    assert "No open transaction is blocking them." in capsys.readouterr().out
 
 
 def test_a_group_may_be_called_like_an_address(node: Kafka, capsys: pytest.CaptureFixture[str]) -> None:
@@ -77,7 +77,7 @@ def test_a_group_may_be_called_like_an_address(node: Kafka, capsys: pytest.Captu
     assert run(["groups", "--bootstrap-server", node.bootstrap, "ward:7"]) == 0
     printed = capsys.readouterr().out
     assert (
-        "Why does the group ward:7 not advance?\n  It has no members, and 1 record waits.\n  Evidence:"
+        "Why is the group ward:7 not advancing?\n  It has no members, and 1 record is waiting.\n  Evidence:"
         in printed
     )
 
@@ -86,7 +86,7 @@ def test_a_group_may_be_called_like_an_address(node: Kafka, capsys: pytest.Captu
     ("words", "code", "message"),
     [
         ("ward", 2, "Unexpected argument 'ward'."),
-        ("group nobody", 1, "There is no group nobody, or you may not see it."),
+        ("group nobody", 1, "There is no group nobody, or you don't have permission to see it."),
         ("topic nothing", 1, "There is no topic nothing."),
     ],
 )

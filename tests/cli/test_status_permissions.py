@@ -76,7 +76,7 @@ def test_a_stalled_group_is_printed_by_each_form_but_fails_only_its_own(
     for words, code in (("", 0), ("topic visits", 0), ("group ward", 3)):
         assert run(["status", *words.split(), node.bootstrap]) == code
         printed = capsys.readouterr().out
-        assert "Why does the group ward not advance?" in printed
+        assert "Why is the group ward not advancing?" in printed
         assert "No problems" not in printed
 
 
@@ -92,4 +92,4 @@ def test_a_transaction_whose_id_is_hidden_is_not_called_hanging(
         hide_cluster(node)
         assert run(["status", node.bootstrap]) == 0
         assert run(["status", "topic", "visits", node.bootstrap]) == 0
-        assert "It hangs" not in capsys.readouterr().out
+        assert "It is hanging" not in capsys.readouterr().out

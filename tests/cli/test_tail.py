@@ -129,7 +129,7 @@ def test_json_output_fails_while_the_registry_is_unavailable(kafka: Kafka, capsy
     tail = ["tail", name, kafka.bootstrap, "--json", "--no-follow", "--registry"]
     assert run([*tail, "http://127.0.0.1:1"]) == 1
     output = capsys.readouterr()
-    assert (output.out, "The schema registry does not respond." in output.err) == ("", True)
+    assert (output.out, "The schema registry is not responding." in output.err) == ("", True)
     assert run([*tail, "none"]) == 0
     assert json.loads(capsys.readouterr().out)["valueFormat"] == "binary"
 

@@ -75,7 +75,7 @@ def test_a_user_without_permissions_gets_no_server_error(stranger: Visitor) -> N
 
 
 def test_a_user_without_permissions_sees_no_false_problem(stranger: Visitor) -> None:
-    assert "No active controller responds" not in logged_in(stranger, "ana").get("/").text
+    assert "No active controller is responding" not in logged_in(stranger, "ana").get("/").text
 
 
 def test_a_user_sees_only_the_topics_that_kafka_allows(stranger: Visitor, guarded: Guarded) -> None:
@@ -105,8 +105,8 @@ def test_a_lag_of_one_that_a_user_may_not_read_is_called_uncertain(
         admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 0})
     allow(root := logged_in(stranger, "root"), "DESCRIBE", topic)
     allow(root, "DESCRIBE", topic, "GROUP")
-    assert "just the marker" in logged_in(stranger, "ana").get(f"/groups/{topic}").text
-    assert "just the marker" not in root.get(f"/groups/{topic}").text
+    assert "just be a transaction marker" in logged_in(stranger, "ana").get(f"/groups/{topic}").text
+    assert "just be a transaction marker" not in root.get(f"/groups/{topic}").text
 
 
 def test_a_change_has_the_permissions_of_its_user(stranger: Visitor, guarded: Guarded, audit: Audit) -> None:

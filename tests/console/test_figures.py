@@ -72,7 +72,7 @@ def test_a_group_says_why_its_lag_is_less_than_its_offsets_suggest(admin: Admin,
     admin.delete_records({VITALS: 7})
     text = visitor.get("/groups/ward").text
     assert "unread messages 3" in text
-    assert "deleted messages have offsets, but are no lag" in text
+    assert "deleted messages have offsets, but don't count as lag" in text
 
 
 def test_a_reset_skips_no_deleted_messages_in_its_rows_or_its_sum(admin: Admin, visitor: Visitor) -> None:

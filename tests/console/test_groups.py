@@ -52,7 +52,7 @@ def offset_of(admin: Admin, name: str) -> int:
 def test_a_group_is_found_by_its_topic_with_its_lag_in_messages_and_time(visitor: Visitor, name: str) -> None:
     assert f"{name} No members 6 3 d 0 Classic" in visitor.get("/groups", q=name).text
     assert "Nothing matches." in visitor.get("/groups", q=name, kind="Share").text
-    assert "It has no members, and 6 records wait." in visitor.get(f"/topics/{name}/why").text
+    assert "It has no members, and 6 records are waiting." in visitor.get(f"/topics/{name}/why").text
 
 
 def test_each_target_of_a_reset_stays_within_the_partition(visitor: Visitor, name: str) -> None:
@@ -83,7 +83,7 @@ def test_a_reset_applies_the_preview_although_more_was_written(
 def test_a_reset_is_not_taken_for_progress(visitor: Visitor, name: str) -> None:
     assert visitor.post(f"/groups/{name}/offsets", plan=f"{name}:0:4:5").status == 303
     assert visitor.post(f"/groups/{name}/offsets", plan=f"{name}:0:5:6").status == 303
-    assert "It has no members, and 4 records wait." in visitor.get(f"/groups/{name}").text
+    assert "It has no members, and 4 records are waiting." in visitor.get(f"/groups/{name}").text
 
 
 def test_a_preview_is_void_once_the_group_has_moved(visitor: Visitor, admin: Admin, name: str) -> None:
@@ -175,7 +175,7 @@ def test_a_user_who_may_only_describe_sees_the_lag_but_not_its_age_and_changes_n
         for kind, name in (("TOPIC", topic), ("GROUP", "ward")):
             root.post("/access/acls", **acl, operation="DESCRIBE", resource_type=kind, resource_name=name)
         ana.post("/login", name="ana", password="secret")
-        wait_until(lambda: "It has no members, and 2 records wait." in ana.get("/groups/ward").text)
+        wait_until(lambda: "It has no members, and 2 records are waiting." in ana.get("/groups/ward").text)
         assert (
             "secret"
             not in ana.get("/groups").text + ana.get("/metrics").html + ana.get(f"/topics/{topic}/why").text

@@ -117,7 +117,7 @@ def _cursor(page: str) -> str:
 
 
 def test_a_wrong_rule_stops_the_start() -> None:
-    with pytest.raises(ConfigException, match="'pid-5' is no rule"):
+    with pytest.raises(ConfigException, match="'pid-5' is not a valid rule"):
         ConsoleConfig.of({"show.patients": "pid-5"})
 
 

@@ -93,7 +93,7 @@ def test_the_command_says_whether_the_reader_has_finished_the_records_that_it_se
 ) -> None:
     send = ["groups", "reprocess", blocked.topic, kafka.bootstrap, "--topic", blocked.topic, "--yes"]
     assert run([*send, "--partition=0", "--offsets=1", "--timeout=0.5"]) == 3
-    assert "has finished no message yet" in capsys.readouterr().out
+    assert "hasn't processed any messages yet" in capsys.readouterr().out
     run(["groups", kafka.bootstrap])
     assert re.search(f"reprocess +{blocked.topic}-0@1 +requested", capsys.readouterr().out)
     assert run(["groups", "cancel", blocked.topic, kafka.bootstrap]) == 0

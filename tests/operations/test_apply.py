@@ -91,9 +91,7 @@ def test_a_second_run_only_sets_the_passwords_that_it_cannot_try(operator: Opera
 def test_an_export_equals_its_cluster(operator: Operator, example: str, tmp_path: Path) -> None:
     operator.apply(example)
     assert operator.run("export", tmp_path / "out").count(".yaml") == 6
-    assert (
-        operator.run("apply", tmp_path / "out", "--prune") == "The cluster has all that the files declare.\n"
-    )
+    assert operator.run("apply", tmp_path / "out", "--prune") == "The cluster already matches the files.\n"
 
 
 def test_only_prune_deletes_and_it_spares_kept_and_internal_topics(operator: Operator) -> None:
@@ -134,10 +132,10 @@ def test_other_spellings_of_a_value_are_no_difference(operator: Operator) -> Non
 @pytest.mark.parametrize(
     ("invalid", "message"),
     [
-        ("topic: {b: {}}", "topic is none of the sections"),
+        ("topic: {b: {}}", "topic is not one of the sections"),
         ("topics: {b: {partition: 1}}", "topics: b: Object contains unknown field `partition`"),
         ("topics: {b: {}, b: {}}", "line 3: The key is repeated"),
-        ("topics: {a: {}}", "a is also declared"),
+        ("topics: {a: {}}", "a is already declared"),
         ("topics: {b: {config: {retention: 1}}}", "topic b: .*Unknown topic config name: retention"),
         ("topics: {b: {replication_factor: 2}}", "topic b: "),
         ("topics: &b {b: *b}", "alias of itself"),
@@ -188,7 +186,7 @@ def test_prune_refuses_an_empty_list_of_topics(operator: Operator) -> None:
 def test_an_export_names_the_topics_that_it_leaves_out(operator: Operator, tmp_path: Path) -> None:
     operator.apply("topics: {ward-changelog: {}}")
     assert run(["export", str(tmp_path / "out"), *operator.options]) == 0
-    assert re.search("left out.*ward-changelog", operator.output.readouterr().err)
+    assert re.search("were skipped.*ward-changelog", operator.output.readouterr().err)
 
 
 @pytest.fixture
@@ -236,7 +234,7 @@ def test_a_missing_permission_is_found_before_the_first_change(
     refusal = with_certificates["ana"].apply(f"topics: {{new: }}\n{section}", "--prune", code=1)
     assert f"needs the permission {permission}" in refusal
     assert "ottla acls allow User:" in refusal
-    assert "Nothing is changed" in refusal
+    assert "Nothing was changed" in refusal
 
 
 def test_alter_on_the_cluster_does_not_pass_for_the_permission_to_delete_topics(
@@ -244,7 +242,7 @@ def test_alter_on_the_cluster_does_not_pass_for_the_permission_to_delete_topics(
 ) -> None:
     rules = "[{allow: alter, cluster: true}, {allow: [create, describe], topic: '*'}]"
     with_certificates["node"].apply(f"topics: {{old: }}\nacls: {{CN=ana: {rules}}}")
-    assert "Nothing is changed" in with_certificates["ana"].apply("topics: {new: }", "--prune", code=1)
+    assert "Nothing was changed" in with_certificates["ana"].apply("topics: {new: }", "--prune", code=1)
 
 
 def test_all_on_the_cluster_allows_prune_to_delete_topics(with_certificates: dict[str, Operator]) -> None:

@@ -113,7 +113,7 @@ def test_partitions_below_min_insync_replicas_have_their_own_finding() -> None:
 
 
 def test_a_lagging_replica_on_a_running_broker_is_a_finding() -> None:
-    assert findings_of(cluster(isr=(1,))) == ["Replicas on unfenced brokers don't keep up with orders-0."]
+    assert findings_of(cluster(isr=(1,))) == ["Replicas on unfenced brokers aren't keeping up with orders-0."]
 
 
 def test_a_replica_that_is_being_added_is_not_missing() -> None:
@@ -123,7 +123,7 @@ def test_a_replica_that_is_being_added_is_not_missing() -> None:
 
 
 def test_a_leader_that_is_not_the_preferred_one_is_a_finding() -> None:
-    assert findings_of(cluster(leader=2)) == ["The preferred leader does not lead orders-0."]
+    assert findings_of(cluster(leader=2)) == ["The preferred leader is not leading orders-0."]
 
 
 def test_the_lag_of_a_broker_is_the_largest_of_its_replicas() -> None:

@@ -72,7 +72,7 @@ def test_a_cluster_with_one_controller_is_healthy(others: tuple[str, ...]) -> No
 def test_three_controllers_with_one_voter_are_at_risk(roles: str) -> None:
     state = diagnosis_of(_COMBINED, roles, roles)
     assert verdict(state) is Verdict.PROBLEMS
-    assert findings(state)[0].what.startswith("Only controller 1 has a vote")
+    assert findings(state)[0].what.startswith("Only controller 1 is a voter")
 
 
 def test_the_only_voter_is_at_risk_while_the_other_configured_controllers_are_stopped() -> None:

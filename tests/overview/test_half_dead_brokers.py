@@ -42,7 +42,7 @@ def test_a_leader_that_clients_reach_but_no_other_broker_is_named() -> None:
         await cluster.produce(1, acks=1)
         await asyncio.sleep(5)
         name = f"broker {leader.config.node_id} ({leader.host}:9092)"
-        assert f"No other broker keeps up with {name}. It may be cut off." in await problems(cluster)
+        assert f"No other broker is keeping up with {name}. It may be cut off." in await problems(cluster)
 
     in_a_cluster(check, {"replica.lag.time.max.ms": "2000"})
 
@@ -53,7 +53,7 @@ def test_a_leader_is_not_blamed_for_one_follower_that_is_cut_off() -> None:
         cut(cluster, leader.host, [follower.host])
         await cluster.produce(1)
         await asyncio.sleep(1)
-        assert await problems(cluster) == ["Replicas on unfenced brokers don't keep up with orders-0."]
+        assert await problems(cluster) == ["Replicas on unfenced brokers aren't keeping up with orders-0."]
 
     in_a_cluster(check, {"replica.lag.time.max.ms": "2000"})
 

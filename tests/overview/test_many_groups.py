@@ -41,8 +41,8 @@ def test_a_frozen_broker_hides_only_its_own_groups_and_costs_two_seconds() -> No
             state = await fetch_groups(cluster.client, None)
         others = [each.listing.id for each in before if each.coordinator != before[0].coordinator]
         assert [each.listing.id for each in state.groups] == others
-        assert state.gap == f"Broker {before[0].coordinator} does not list its groups now."
-        with pytest.raises(NotFound, match="does not list its groups"):
+        assert state.gap == f"Broker {before[0].coordinator} can't list its groups right now."
+        with pytest.raises(NotFound, match="can't list its groups"):
             await fetch_groups(cluster.client, "group-0")
         cluster.world.loop.thaw(frozen.host)
 

@@ -159,7 +159,7 @@ def test_a_skip_of_a_record_that_is_handled_already_says_so() -> None:
         await asyncio.sleep(6)
         skipped = await skip(scene.readers, request, 30)
         assert (skipped.letter, await scene.open_letters()) == (None, 0)
-        assert "had finished the message already" in str(skipped.text)
+        assert "had already processed the message" in str(skipped.text)
 
     play(script)
 
@@ -246,13 +246,13 @@ def test_an_impossible_request_is_refused_before_it_is_written() -> None:
             ("group:x", "t", (0, 1, 1), "has a dead-letter topic.*These consumers do: group:t"),
             ("group:t", "other", (0, 1, 1), "does not read other. Its topics are: t"),
             ("group:t", "t", (1, 1, 1), "t has no partition 1"),
-            ("group:t", "t", (0, 0, 1), "before offset 1 are deleted"),
+            ("group:t", "t", (0, 0, 1), "before offset 1 have been deleted"),
             ("group:t", "t", (0, 1, 3), "only before offset 3"),
-            ("group:t", "t", (0, 2, 1), "no message in this range"),
+            ("group:t", "t", (0, 2, 1), "no messages in this range"),
         ]:
             with pytest.raises(NotFound, match=reason):
                 await plan_resend(scene.readers, reader, topic, [OffsetSelection(*selection)])
-        with pytest.raises(NotFound, match="has finished the message at t-0@1"):
+        with pytest.raises(NotFound, match="has already processed the message at t-0@1"):
             await plan_skip(scene.readers, scene.name, PARTITION, 1)
 
     play(script)

@@ -45,7 +45,11 @@ class _MirrorListing(NamedTuple):
         if self.failure:
             return self.failure
         missing = [key for copy in history.copies for key in keys_of(copy) if key not in self.keys]
-        return f"The mirror lacks {len(missing)} of its objects, such as {missing[0]}." if missing else None
+        return (
+            (f"The mirror is missing {len(missing)} of its objects, such as {missing[0]}.")
+            if missing
+            else None
+        )
 
 
 class _Holes:

@@ -48,7 +48,7 @@ class _Root(click.Group):
 
 
 ROOT = _Root(
-    help="Ottla: Apache Kafka in Python.",
+    help="Ottla: an independent implementation of Apache Kafka in Python.",
     options_metavar="[--version]",
     context_settings={"help_option_names": ["-h", "--help"], "show_default": True, "max_content_width": 110},
 )
@@ -67,5 +67,5 @@ def run_command(arguments: list[str]) -> int:
     except click.ClickException as error:
         click.echo(f"ottla {arguments[0]}: {error.message}", err=True)
     except click.Abort:
-        click.echo("Nothing is changed.", err=True)
+        click.echo("Nothing was changed.", err=True)
     return 1

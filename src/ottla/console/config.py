@@ -26,7 +26,7 @@ class ConsoleConfig(ServiceConfig):
         | ignored(["kafka.*", "ssl.*"])
         | prefixed(_SERVICE_RULES, "connect.", "schema.registry.")
         # Unknown settings are refused: ignoring `hide.patients`, for example, would leave data unmasked.
-        | {"*": "Settings of Kafka's clients begin with `kafka.`."}
+        | {"*": "Kafka client settings begin with `kafka.`."}
     )
 
     listeners: list[str] = setting(default=["http://localhost:9021"])

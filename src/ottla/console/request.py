@@ -177,7 +177,7 @@ class InvalidFields(HttpError):
 
 class _Form(dict[str, str]):
     def __missing__(self, name: str) -> str:
-        raise HttpError(HTTPStatus.BAD_REQUEST, Text("The form lacks the field {name}.", name=name))
+        raise HttpError(HTTPStatus.BAD_REQUEST, Text("The form is missing the field {name}.", name=name))
 
 
 class Page(NamedTuple):

@@ -92,7 +92,7 @@ def error_page(console: Console, error: HttpError, headers: Mapping[str, str], a
     if error.status == HTTPStatus.UNAUTHORIZED:
         console.log_out(headers)  # otherwise each further request would count as a failed authentication
         if "X-Ottla-Script" in headers:  # a browser would ask for the password, and keep it after the logout
-            error = HttpError(error.status, Text("Your login has ended. Load the page again to log in."))
+            error = HttpError(error.status, Text("Your session has expired. Reload the page to log in."))
     if "text/html" not in headers.get("Accept", ""):
         return error_response(error)
     template = "login.html" if error.status == HTTPStatus.UNAUTHORIZED else "error.html"
@@ -130,7 +130,9 @@ async def _respond(console: Console, page: Page, http: Request) -> Response:
 def _refusal(error: Exception, request: ConsoleRequest, *, is_change: bool) -> HttpError:
     status = next(status for kind, status in _STATUSES if isinstance(error, kind))
     if isinstance(error, AuthorizationFailed) and (needed := _needed_permissions(request)):
-        text = Text("{error} This needs these Kafka permissions: {needed}.", error=str(error), needed=needed)
+        text = Text(
+            "{error} This requires these Kafka permissions: {needed}.", error=str(error), needed=needed
+        )
         return HttpError(status, text)
     if status is HTTPStatus.GATEWAY_TIMEOUT:  # the error's own text is for the logs of Kafka's clients
         text = Text("The brokers did not respond in time.")

@@ -26,38 +26,40 @@ from ottla.protocol.errors import AuthorizationFailed, KafkaError
 from ottla.protocol.ids import TopicPartition
 
 ORDER_WARNING: Final = Text(
-    "A replayed message arrives after newer messages with the same key, and can overwrite what they have "
-    "changed. Only the consumer that failed gets it."
+    "A replayed message arrives after newer messages with the same key, and can overwrite their changes. "
+    "Only the consumer that failed receives it."
 )
 WAITING_HINT: Final = Text(
-    "A replay waits until its consumer runs with Ottla, reads the original topic, and may use the "
+    "A replay waits until its consumer runs with Ottla, reads the original topic, and has access to the "
     "dead-letter topic and its state topic. If it keeps waiting, see the consumer's log."
 )
 DISCARD_WARNING: Final = Text(
-    "A replay was requested. The consumer makes no further attempt, but a call that has begun may succeed."
+    "A replay was requested. The consumer won't try again, but a call in progress may still succeed."
 )
 OBSTACLES: Final = {
     ReplayObstacle.NO_READER: Text(
-        "It names no consumer that takes replays. It is from a consumer without a group, a connector without "
-        "context headers, or a program other than Ottla."
+        "It doesn't identify a consumer that accepts replays. It is from a consumer without a group, a "
+        "connector without context headers, or a program other than Ottla."
     ),
     ReplayObstacle.NO_CONTENT: Text(
         "It does not contain the whole message. Send the message again from its source."
     ),
-    ReplayObstacle.ORIGINAL_GONE: Text("It only refers to the original message, which is deleted."),
+    ReplayObstacle.ORIGINAL_GONE: Text("It only refers to the original message, which has been deleted."),
     ReplayObstacle.UNPARSED: Text(
         "The source could not parse it. Correct it, and send it to the source again."
     ),
     ReplayObstacle.STORES_OFFSETS: Text(
         "The consumer stores its own offsets, and does not declare accepts_replays."
     ),
-    ReplayObstacle.NO_INPUT: Text("A timer or a held-back result has failed, and not a message of a topic."),
+    ReplayObstacle.NO_INPUT: Text(
+        "The failure came from a timer or a held-back result, not from a message in a topic."
+    ),
     ReplayObstacle.PARTLY_PROCESSED: Text("Other steps may have processed it, and would count it twice."),
     ReplayObstacle.NOT_ACCEPTED: Text(
-        "The share group did not accept the last replay. Correct the cause, and try again."
+        "The share group did not accept the last replay. Fix the cause, and try again."
     ),
     ReplayObstacle.TABLE: Text(
-        "A table must stay equal to its topic. Write the correct value to that topic."
+        "A table must stay consistent with its topic. Write the correct value to that topic."
     ),
     ReplayObstacle.UNREADABLE: Text(
         "The consumer can't read the original message. "
@@ -67,7 +69,7 @@ OBSTACLES: Final = {
         "It names a topic other than the source's. It is forged, or the source's settings have changed."
     ),
 }
-_ALREADY_WAITING: Final = Text("Its replay is already requested.")
+_ALREADY_WAITING: Final = Text("A replay has already been requested.")
 _TOO_MANY: Final = Text("Too many replays are waiting. Try again when the consumer has handled them.")
 _WAITING_MAX: Final = 50_000
 """The maximum number of requested replays per topic. Each process of a reader keeps them in memory."""
@@ -324,7 +326,7 @@ class DeadLetterTopics:
                         if any(counts[name].values()):
                             expiries_ms[name] = await topic.expiries_ms()
             except TimeoutError:
-                unread[name] = Text("It is not read to its end yet.")
+                unread[name] = Text("It hasn't been read to the end yet.")
             except (KafkaError, NotFound) as error:
                 unread[name] = str(error)
 
@@ -340,7 +342,7 @@ class DeadLetterTopics:
             summary = await self.summary(timeout_s)
         except KafkaError:
             return [unknown]
-        advice = Text("Correct their cause, and replay or discard them. To list them:")
+        advice = Text("Fix the cause, then replay or discard them. To list them:")
         found = [
             Finding(
                 Severity.INFO,

@@ -94,7 +94,7 @@ async def require_visible_topics(cluster: Cluster, unlisted: Iterable[str]) -> N
             with suppress(UnknownTopicOrPartition):
                 await described_topics(cluster, [topic])
         except AuthorizationFailed as error:
-            raise ApiError(error.code, f"This needs Describe on all topics, also on {topic}.") from None
+            raise ApiError(error.code, f"This needs Describe on all topics, including {topic}.") from None
 
 
 def findings(disks: Iterable[Disk]) -> Iterator[Finding]:
@@ -103,12 +103,13 @@ def findings(disks: Iterable[Disk]) -> Iterator[Finding]:
         if disk.is_offline:
             yield Finding(
                 Severity.WARNING,
-                Text("The directory {path} of broker {id} has failed.", path=disk.path, id=disk.broker),
+                Text("The directory {path} on broker {id} has failed.", path=disk.path, id=disk.broker),
                 Suggestion(Text("Repair or replace the disk, and restart the broker.")),
             )
         elif disk.is_low_on_space:
             problem = Text(
-                "The disk of {path} on broker {id} is full. Producers are refused, or the broker will halt.",
+                "The disk for {path} on broker {id} is full. Producers are rejected, or the broker will "
+                "halt.",
                 path=disk.path,
                 id=disk.broker,
             )
@@ -117,7 +118,7 @@ def findings(disks: Iterable[Disk]) -> Iterator[Finding]:
             yield Finding(
                 Severity.INFO,  # other files may fill the volume, and no client is refused yet
                 Text(
-                    "The disk of {path} on broker {id} is {percent} % full.",
+                    "The disk for {path} on broker {id} is {percent} % full.",
                     path=disk.path,
                     id=disk.broker,
                     percent=int(disk.used * 100),

@@ -198,7 +198,7 @@ def _within_topics(view: ClusterView, group: CoordinatedGroup) -> CoordinatedGro
 def _gap(view: ClusterView, failed: frozenset[int]) -> Text | None:
     if failed:
         return Text(
-            "Broker {ids} does not list its groups now.|Brokers {ids} do not list their groups now.",
+            "Broker {ids} can't list its groups right now.|Brokers {ids} can't list their groups right now.",
             ids=", ".join(map(str, sorted(failed))),
             n=len(failed),
         )
@@ -215,7 +215,7 @@ def _not_found(name: str, gap: Text | None, bootstrap: str) -> NotFound:
             Suggestion(Text("To see what is wrong:"), ("status", bootstrap)),
         )
     return NotFound(
-        Text("There is no group {name}, or you may not see it.", name=name),
+        Text("There is no group {name}, or you don't have permission to see it.", name=name),
         Suggestion(Text("To list all:"), ("groups", bootstrap)),
     )
 

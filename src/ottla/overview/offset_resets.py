@@ -21,7 +21,7 @@ from ottla.protocol.ids import TopicPartition
 
 _READING_S: Final = 3
 _STATE_STAYS: Final = Text(
-    "The state stores of the application stay as they are, so messages that it reads again count twice."
+    "The application's state stores are not reset, so any messages it rereads are counted twice."
 )
 
 
@@ -126,11 +126,11 @@ async def plan_reset(
     ]
     warnings = [_STATE_STAYS] if group.listing.type is GroupType.STREAMS else []
     if new_topics:
-        warnings.append(Text("The group has no offsets in {topic} yet. Check both names.", topic=topic))
+        warnings.append(Text("The group has no offsets for {topic} yet. Check both names.", topic=topic))
     if left_out := [name for name in partitions if name not in known]:
         warnings.append(
             Text(
-                "Left out, because they have no leader that answers or no offset to move: {partitions}.",
+                "Skipped because they have no responding leader or no offset to move: {partitions}.",
                 partitions=listed(left_out),
             )
         )
@@ -167,7 +167,7 @@ async def apply_reset(cluster: Cluster, name: str, moves: Sequence[Move]) -> Non
     check_is_stopped(group)
     committed = {partition: at.committed for partition, at in group.partitions.items()}
     if any(committed.get(move.partition) != move.before for move in moves):
-        text = Text("The offsets of the group have changed since the preview. Make a new preview.")
+        text = Text("The group's offsets have changed since the preview. Preview the reset again.")
         raise ApiError(ErrorCode.INVALID_REQUEST, text)
     offsets = {move.partition: move.after for move in moves}
     if group.listing.type is GroupType.SHARE:

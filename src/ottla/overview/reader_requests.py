@@ -28,12 +28,12 @@ from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
 SKIP_WARNING: Final = Text(
-    "The message becomes a dead letter, and later messages overtake it. If a call for it is under way, the "
-    "other system may still process it."
+    "The message becomes a dead letter, and later messages overtake it. If a call for it is in progress, "
+    "the other system may still process it."
 )
 RESEND_WARNING: Final = Text(
-    "Only this consumer gets the messages. It handles them once more, after newer messages with the same "
-    "key, so they can count twice or overwrite newer data."
+    "Only this consumer receives the messages. It handles them again, after newer messages with the same "
+    "key, so they can be counted twice or overwrite newer data."
 )
 _POLL_S: Final = 0.2
 _KEPT_MS: Final = 7 * 86_400_000
@@ -75,7 +75,7 @@ class ResendPlan(NamedTuple):
 def parse_offsets(partition: int, text: str) -> OffsetSelection:
     """Parse `17` or `17-20`. Raises ReadRefused."""
     if (parts := re.fullmatch(r"(\d{1,18})(?:-(\d{1,18}))?", text.strip())) is None:
-        raise ReadRefused(Text("Write one offset like 17, or a range like 17-20."))
+        raise ReadRefused(Text("Enter one offset like 17, or a range like 17-20."))
     return OffsetSelection(partition, int(parts[1]), int(parts[2] or parts[1]))
 
 
@@ -99,7 +99,8 @@ async def plan_skip(readers: Readers, reader: str, partition: TopicPartition, of
         offset != NO_OFFSET and await _is_unread(readers.cluster, reader, partition, offset)
     ):
         text = Text(
-            "{reader} has finished the message at {position}, or does not read it. Nothing was changed.",
+            "{reader} has already processed the message at {position}, or does not read it. Nothing was "
+            "changed.",
             reader=reader,
             position=position_text(partition, offset),
         )
@@ -145,18 +146,19 @@ async def skip(readers: Readers, request: SkipRequest, timeout_s: float) -> Skip
         has_ended = request.key not in states.entries.of(SkipRequest)
         if new := await letters() - earlier:
             text = Text(
-                "{reader} has skipped the message. It is the dead letter {id} in {topic}.",
+                "{reader} skipped the message. It is now dead letter {id} in {topic}.",
                 reader=reader,
                 id=str(max(new)),
                 topic=topic.name,
             )
             return Skipped(topic.name, max(new), text)
         if has_ended and request.offset != NO_OFFSET:
-            text = Text("{reader} had finished the message already, and has not skipped it.", reader=reader)
+            text = Text("{reader} had already processed the message, so it was not skipped.", reader=reader)
             return Skipped(topic.name, None, text)
     text = Text(
-        "The skip is requested, but {reader} has written no dead letter yet. The request holds until the "
-        "message is finished, also after a restart. If the message keeps waiting, see the consumer's log.",
+        "The skip was requested, but {reader} hasn't written a dead letter yet. The request stays active "
+        "until the message is finished, even after a restart. If the message keeps waiting, see the "
+        "consumer's log.",
         reader=reader,
     )
     return Skipped(topic.name, None, text)
@@ -196,7 +198,8 @@ async def plan_resend(
         ranges = await _ranges_in_time(cluster, selection, ends)
         if cut := [name for name, offsets in ranges.items() if offsets.start == starts[name] > 0]:
             text = Text(
-                "Older messages of {names} are deleted, perhaps also of this time.", names=listed(cut)
+                "Older messages in {names} have been deleted, possibly including some in this time range.",
+                names=listed(cut),
             )
             warning = joined(text, warning)
     else:
@@ -218,7 +221,7 @@ async def plan_resend(
         if offsets
     ]
     if not requests:
-        raise NotFound(Text("{topic} has no message in this range.", topic=topic))
+        raise NotFound(Text("{topic} has no messages in this range.", topic=topic))
     return ResendPlan(requests, warning)
 
 
@@ -250,14 +253,14 @@ def resend_outcome(statuses: Sequence[ResendStatus]) -> Text:
     """Say whether the reader has acted on the requests of one plan."""
     reader = statuses[0].request.reader
     if obstacle := next((status.obstacle for status in statuses if status.obstacle), None):
-        return joined(Text("{reader} has refused the request.", reader=reader), obstacle)
+        return joined(Text("{reader} rejected the request.", reader=reader), obstacle)
     if all(status.state == "done" for status in statuses):
-        return Text("{reader} has finished all messages. Any that failed are dead letters.", reader=reader)
+        return Text("{reader} has processed all messages. Any that failed are dead letters.", reader=reader)
     if any(status.state == "cancelled" for status in statuses):
         return Text("The request was cancelled.")
     if any(status.finished for status in statuses):
-        return Text("{reader} has finished a part of the messages. The rest stays requested.", reader=reader)
-    return Text("{reader} has finished no message yet. The request waits for it.", reader=reader)
+        return Text("{reader} has finished some of the messages. The rest are still pending.", reader=reader)
+    return Text("{reader} hasn't processed any messages yet. The request is still pending.", reader=reader)
 
 
 async def _offsets_at(
@@ -279,8 +282,8 @@ async def _ranges_in_time(
 def _check_offsets(partition: TopicPartition, wanted: range, stored: range) -> None:
     if wanted.start < stored.start:
         text = Text(
-            "The messages of {partition} before offset {offset} are deleted. Begin there, or send them again "
-            "from their source.",
+            "The messages in {partition} before offset {offset} have been deleted. Start there, or send "
+            "them again from their source.",
             partition=str(partition),
             offset=str(stored.start),
         )

@@ -24,7 +24,9 @@ NEEDS_DEAD_LETTERS: Final = Text(
     "dead_letter_topic, or errors.deadletterqueue.topic.name for a sink."
 )
 _RESEND_OBSTACLES: Final = OBSTACLES | {
-    ReplayObstacle.ORIGINAL_GONE: Text("The remaining messages were deleted before the consumer got them.")
+    ReplayObstacle.ORIGINAL_GONE: Text(
+        "The remaining messages were deleted before the consumer received them."
+    )
 }
 READING_S: Final = 2
 """How long a status may wait for the state topics. The next call continues to read them."""
@@ -63,7 +65,7 @@ class Readers:
                 async with asyncio.timeout(timeout_s):
                     await states.read_to_end()
             except TimeoutError:
-                unread[states.topic] = Text("It is not read to its end yet.")
+                unread[states.topic] = Text("It hasn't been read to the end yet.")
             except KafkaError as error:
                 unread[states.topic] = str(error)
 
@@ -114,7 +116,7 @@ class Readers:
         return max(known, key=lambda states: states.entries.of(Registration)[reader].at_ms)
 
     def _not_found(self, reader: str) -> NotFound:
-        texts = [Text("No consumer {reader} takes requests.", reader=reader), NEEDS_DEAD_LETTERS]
+        texts = [Text("No consumer {reader} accepts requests.", reader=reader), NEEDS_DEAD_LETTERS]
         if names := self.names():
             texts.append(Text("These consumers do: {readers}.", readers=listed(names)))
         texts += [unread_text(topic, reason) for topic, reason in self.unread.items()]
@@ -181,17 +183,23 @@ def wait_text(report: WaitReport) -> Text:
     record = report.record
     since = f"{datetime.fromtimestamp(record.since_ms // 1000, UTC):%Y-%m-%d %H:%M:%S} UTC"
     names = {"reader": report.reader, "partition": str(record.partition), "since": since}
-    place = Text("{reader} waits at a timer or a held-back result of {partition} since {since}.", **names)
+    place = Text(
+        "{reader} has been waiting at a timer or a held-back result of {partition} since {since}.", **names
+    )
     if record.offset != NO_OFFSET:
         place = Text(
-            "{reader} waits at offset {offset} of {partition} since {since}.",
+            "{reader} has been waiting at offset {offset} of {partition} since {since}.",
             offset=str(record.offset),
             **names,
         )
-    cause = Text("Its call has not ended.")
+    cause = Text("Its call is still in progress.")
     if record.error_class:
         cause = Text("The last error is {error}.", error=record.error_class)
-    reach = Text("The partition is stalled.") if record.stalls_partition else Text("Other keys go on.")
+    reach = (
+        Text("The partition is stalled.")
+        if record.stalls_partition
+        else Text("Other keys are still being processed.")
+    )
     return joined(place, cause, reach)
 
 
@@ -200,7 +208,7 @@ def wait_finding(report: WaitReport, bootstrap: str) -> Finding:
     record = report.record
     position = position_text(record.partition, record.offset)
     skip = Suggestion(
-        Text("Correct the cause, and the consumer goes on. To make the message a dead letter instead:"),
+        Text("Fix the cause, and the consumer will continue. To make the message a dead letter instead:"),
         ("groups", "skip", report.reader, f"--at={position}", "--bootstrap-server", bootstrap),
     )
     return Finding(

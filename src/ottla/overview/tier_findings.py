@@ -45,7 +45,7 @@ def _unreadable_history(topics: Mapping[str, Sequence[PartitionState]]) -> Findi
     if not names:
         return None
     what = Text("History in tiered storage is unreadable for {partitions}.", partitions=listed(names))
-    return Finding(Severity.CRITICAL, what, Suggestion(Text("The logs of the leaders name the cause.")))
+    return Finding(Severity.CRITICAL, what, Suggestion(Text("Check the leaders' logs for the cause.")))
 
 
 async def late_uploads(
@@ -60,7 +60,7 @@ async def late_uploads(
     recent = await known_offsets(cluster, brokers, late, wall_ms() - STALLED_MS)
     rates = {name: _bytes_from(late[name], offset) / STALLED_MS for name, offset in recent.items()}
     what = Text("Uploads to tiered storage are behind for {partitions}.", partitions=listed(late))
-    advice = Text("Segments stay on the disks until they are copied. The logs of the leaders say what fails.")
+    advice = Text("Segments stay on the disks until they are copied. Check the leaders' logs for the cause.")
     if is_restored(cluster.view.cluster_id):
         advice = joined(advice, Text("A restored cluster uploads only after `ottla backup hand-over`."))
     return Finding(Severity.WARNING, joined(what, *forecast(disks, rates)), Suggestion(advice))
@@ -70,9 +70,7 @@ def _unknown_uploads(partitions: Sequence[TopicPartition]) -> Finding:
     what = Text(
         "It is unknown whether tiered storage keeps up with {partitions}.", partitions=listed(partitions)
     )
-    advice = Text(
-        "The topic __remote_log_metadata must be available, and you need the permission to read it."
-    )
+    advice = Text("The topic __remote_log_metadata must be available, and you need permission to read it.")
     return Finding(Severity.INFO, what, Suggestion(advice))
 
 

@@ -24,7 +24,7 @@ from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
 
 MOVES_KEYS: Final = Text(
-    "Moves keys: new records of a key can go to another partition, and overtake its old records."
+    "Moves keys: new records can go to a different partition and overtake older records with the same key."
 )
 _LIMITS: Final = ("retention.ms", "retention.bytes")
 _RETENTION_KEYS: Final = (*_LIMITS, "cleanup.policy")
@@ -58,7 +58,7 @@ class TopicPlanner:
         entries = (await describe_configs(self._cluster, [self._name]))[self._name]
         old = {entry.name: entry.value or "" for entry in entries}
         if unknown := [key for key in reset if key not in old]:
-            raise ApiError(ErrorCode.INVALID_CONFIG, Text("Topics have no setting {key}.", key=unknown[0]))
+            raise ApiError(ErrorCode.INVALID_CONFIG, Text("Unknown topic setting {key}.", key=unknown[0]))
         call = configs.alter_configs(self._resource, new, reset)
         await validate(self._cluster, call)
         defaults = await self._default_retention() if reset else {}
@@ -104,7 +104,10 @@ class TopicPlanner:
         )
 
     async def deletion(self) -> TopicChange:
-        effect = Text("The topic {name} goes, with its settings and its groups' offsets.", name=self._name)
+        effect = Text(
+            "This deletes the topic '{name}', its configuration and its consumer group offsets.",
+            name=self._name,
+        )
         return self._losing_all(partial(self._cluster.call, delete_topics([self._name])), effect)
 
     def _losing_all(self, make: Callable[[], Awaitable[object]], effect: Text) -> TopicChange:
@@ -116,7 +119,7 @@ class TopicPlanner:
 
     def _state_warnings(self) -> Iterator[Text]:
         if holds_program_state(self._name):
-            yield Text("Brokers, Streams or Connect use such a name for their state.")
+            yield Text("This name looks like a state topic used by brokers, Streams or Connect.")
 
     async def _count_expired(self, values: Mapping[str, str]) -> int | None:
         """Estimate the records beyond the retention. Brokers delete whole segments, so some stay longer."""
@@ -158,7 +161,7 @@ class TopicPlanner:
 def losses(key: str, old: str, new: str | None) -> Iterator[Text]:
     """Yield a warning if changing a setting to a valid value deletes records. None is an unknown default."""
     if key in _RETENTION_KEYS and new is None:
-        yield Text("Loses data if the brokers' default keeps less than {key}={old}.", key=key, old=old)
+        yield Text("Loses data if the brokers' default retains less than {key}={old}.", key=key, old=old)
     elif key in _LIMITS and _limit(new) < _limit(old):
         yield Text("Loses data: the records beyond the lower {key} are deleted.", key=key)
     elif key == "remote.storage.enable" and old == "true" and (new or "false").lower() != old:

@@ -93,9 +93,7 @@ def findings(state: TransactionsState) -> list[Finding]:
     The finding suggests aborting the oldest hanging transaction.
     """
     if not state.is_complete:
-        gap = Text(
-            "A coordinator of transactions does not respond. Its transactions have no id or are missing."
-        )
+        gap = Text("A transaction coordinator is not responding. Its transactions have no id or are missing.")
         look = Suggestion(Text("To see what is wrong:"), ("status", "--bootstrap-server", state.address))
         return [Finding(Severity.WARNING, gap, look)]
     blocked = [
@@ -112,10 +110,10 @@ def findings(state: TransactionsState) -> list[Finding]:
         *("--partition", str(partition), "--start-offset", str(start_offset)),
     )
     what = Text(
-        "No coordinator lists the transactions without an id. Nothing will end them, "
-        "unless their ids are only hidden from you."
+        "No coordinator lists the transactions without an id. Nothing will end them, unless their ids are "
+        "just hidden from you."
     )
-    abort = Suggestion(Text("If you may describe all transactional ids, abort one:"), command)
+    abort = Suggestion(Text("If you have permission to describe all transactional ids, abort one:"), command)
     return [Finding(Severity.CRITICAL, what, abort)]
 
 

@@ -82,7 +82,7 @@ def test_a_service_that_crashes_and_rejoins_is_stalled_at_every_moment(protocol:
             await asyncio.sleep(1)
             worst, *_others = await explain_group(cluster.client, "ward")
             assert (worst.question, worst.severity) == (
-                "Why does the group ward not advance?",
+                "Why is the group ward not advancing?",
                 Severity.WARNING,
             )
         stop.set()
@@ -110,8 +110,8 @@ def test_groups_without_members_share_one_answer(commands_work: Verify) -> None:
         return await explain_cluster(cluster.client)
 
     found = explained(situation, "no-members")
-    assert found.question == "Why do the groups ward, x-ray not advance?"
-    assert found.evidence[1] == "x-ray: It has no members, and 1 record waits."
+    assert found.question == "Why are the groups ward, x-ray not advancing?"
+    assert found.evidence[1] == "x-ray: It has no members, and 1 record is waiting."
     commands_work(found)
 
 
@@ -245,7 +245,7 @@ def test_a_rebalance_waits_for_a_member_that_keeps_its_partitions() -> None:
         await stack.enter_async_context(member(cluster, group_protocol="consumer"))
         return await explain_group(cluster.client, "ward")
 
-    assert "must still give up orders-" in explained(situation, "rebalancing").evidence[0]
+    assert "has yet to release orders-" in explained(situation, "rebalancing").evidence[0]
 
 
 @pytest.mark.parametrize(("times", "severity"), [(1, None), (3, Severity.WARNING)])

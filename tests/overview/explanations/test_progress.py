@@ -32,7 +32,7 @@ def test_an_earlier_commit_does_not_show_that_a_group_still_advances() -> None:
     looks = {0: PartitionProgress(1, 5, 4, READER, 0), 5: PartitionProgress(5, 6, 1, READER, 100)}
     assert answer(looks).cause == "advancing"
     assert answer(looks | {38: PartitionProgress(5, 40, 35, READER, 33_000)}).answer == (
-        "35 records wait. The offset of orders-0 has not moved for at least 33 s. "
+        "35 records are waiting. The offset of orders-0 has not moved for at least 33 s. "
         "That is normal for up to a minute."
     )
 
@@ -44,7 +44,7 @@ def test_records_with_a_timestamp_in_the_future_wait_like_others() -> None:
 
 def test_a_member_is_not_called_stuck_at_an_offset_that_may_be_a_marker() -> None:
     found = answer(dict.fromkeys((0, 600), PartitionProgress(1, 2, 1, READER).unreadable()))
-    assert (found.severity, "just the marker" in found.evidence[0]) == (None, True)
+    assert (found.severity, "just be a transaction marker" in found.evidence[0]) == (None, True)
 
 
 def test_consumers_that_assign_partitions_themselves_advance_while_they_commit() -> None:
@@ -88,7 +88,7 @@ def stuck_application(*inputs: TopicPartition) -> GroupFacts:
 
 def test_a_repartition_topic_that_stands_still_alone_may_wait_for_idle() -> None:
     (found,) = explain_progress(stuck_application())
-    assert "results that wait for idle" in " ".join(found.evidence)
+    assert "results that wait for an idle" in " ".join(found.evidence)
 
 
 def test_a_repartition_topic_that_stands_still_names_the_input_record_that_holds_it() -> None:
@@ -96,4 +96,4 @@ def test_a_repartition_topic_that_stands_still_names_the_input_record_that_holds
     assert held.answer.startswith(
         "The steps that read ward-counts-repartition-2 wait for offset 1 of orders-0."
     )
-    assert "has orders-0, but commits nothing there" in cause.answer
+    assert "owns orders-0, but isn't committing offsets for it" in cause.answer

@@ -41,9 +41,8 @@ def test_partitions_that_miss_the_same_broker_share_an_answer(commands_work: Ver
 
     found = explained(situation, "at-min-isr+broker-fenced")
     assert found.question == "Why are more-0, more-1, more-2 and 2 more under-replicated?"
-    assert (
-        found.answer
-        == "Broker 4 is fenced: it is down, cut off, or its disk hangs. One more failure stops writes."
+    assert found.answer == (
+        "Broker 4 is fenced: it is down, cut off, or its disk is hanging. One more failure will block writes."
     )
     commands_work(found)
 
@@ -69,7 +68,7 @@ def test_an_offline_partition_names_the_brokers_that_have_all_records(commands_w
         return await explain_topic(cluster.client, ORDERS.topic)
 
     found = explained(situation, "offline+broker-fenced")
-    assert "Only broker 3 or 4 can lead without a loss of records." in found.answer
+    assert "Only broker 3 or 4 can lead without losing records." in found.answer
     assert "unclean" in found.suggestions[-1].command
     commands_work(found)
 
@@ -83,8 +82,8 @@ def test_a_frozen_leader_is_not_replaced_without_a_controller(commands_work: Ver
             return await explain_topic(cluster.client, ORDERS.topic)
 
     found = explained(situation, "leader-unreachable+broker-unreachable")
-    assert "No active controller responds" in found.answer
-    assert "another replica" not in found.answer
+    assert "No active controller is responding" in found.answer
+    assert "another in-sync replica" not in found.answer
     commands_work(found)
 
 

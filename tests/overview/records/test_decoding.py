@@ -86,7 +86,7 @@ def test_a_registry_that_is_away_is_named_as_the_reason() -> None:
         decoder = Decoder(Schemas(SchemaRegistry(f"http://127.0.0.1:{unused.getsockname()[1]}")))
         matcher = Matcher(Search("x"), decoder)
         matcher.matching([stored(id_prefix(number) + b"abcd") for number in range(1, 500)])
-    assert matcher.notices == ["Some messages could not be searched. The schema registry does not respond."]
+    assert matcher.notices == ["Some messages could not be searched. The schema registry is not responding."]
 
 
 @pytest.mark.parametrize(

@@ -200,7 +200,7 @@ def test_a_dead_letter_shows_what_its_own_list_and_that_of_its_origin_allow() ->
 
 @pytest.mark.parametrize("rules", ["", "pid-5", "a.*.b", "a*", "header:", "header:*a", "PID-5.*"])
 def test_a_wrong_rule_is_refused(rules: str) -> None:
-    with pytest.raises(ValueError, match="is no rule"):
+    with pytest.raises(ValueError, match="is not a valid rule"):
         DisplayMasks({"a": "x", "b": "y", "c": rules})
 
 

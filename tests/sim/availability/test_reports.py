@@ -54,7 +54,7 @@ def test_full_disks_are_reported_by_each_broker_and_to_producers(caplog: pytest.
         await full_disks.fill(cluster, [1, 2, 3])
         assert _raised_gauges(cluster) == ['ottla_disk_low_space{directory="/data"}']
         found = disks.findings(await disks.fetch_disks(cluster_of(cluster.admin), [1]))
-        assert ["Producers are refused" in finding.what for finding in found] == [True]
+        assert ["Producers are rejected" in finding.what for finding in found] == [True]
         async with Producer(
             bootstrap_servers=cluster.bootstrap, request_timeout_ms=1_000, delivery_timeout_ms=2_000
         ) as producer:

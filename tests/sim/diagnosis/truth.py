@@ -12,18 +12,18 @@ from tests.sim.availability.traffic import PARTITIONS
 
 _CLAIMS = {
     r"No controller is active": "no controller is active",
-    r"No active controller responds": "a broker lacks a working controller",
+    r"No active controller is responding": "a broker lacks a working controller",
     r"Clients can still read and write, but": "all clients go on",
     r"Broker (\d+) \S+ is down": "{} is down",
     r"Broker (\d+) (?:\S+ )?is fenced": "{} is fenced",
     r"decommission (\d+)": "{} is fenced",
     r"--election-type unclean|Why .* offline\?": "a partition has no leader",
-    r"Producers with acks=all are refused": "a partition lacks replicas",
-    r"don't keep up|No other broker keeps up": "a partition lacks replicas",
-    r"no leader that answers": "a partition has no leader",
+    r"Producers with acks=all are rejected": "a partition lacks replicas",
+    r"aren't keeping up|No other broker is keeping up": "a partition lacks replicas",
+    r"no responding leader|no leader is responding": "a partition has no leader",
     r"have waited for": "a client waits",
     r"on broker (\d+) is full": "the disk of {} is full",
-    r"has a vote|have a vote|can't be created|not registered": "the cluster is misconfigured",
+    r"is a voter|are voters|can't be created|not registered": "the cluster is misconfigured",
 }
 """Patterns in findings and their advice, each with the fact that it needs."""
 

@@ -47,6 +47,6 @@ def test_an_application_sees_the_loss_of_a_broker_and_then_of_the_quorum(
 
         for node_id in (*CONTROLLERS[:2], 3):
             deployment.cluster.nodes[node_id].kill()
-        report = expect(3, ["fenced", "up", "unreachable"], "No active controller responds")
+        report = expect(3, ["fenced", "up", "unreachable"], "No active controller is responding")
         assert "decommission" not in report
         assert "unclean" not in report

@@ -103,7 +103,7 @@ def test_a_restore_needs_an_exact_point_and_empty_volumes(tmp_path: Path, variab
         assert committed(bootstrap, "vitals") == [b"60"]
         node.kill()
         node.start("OTTLA_RESTORE_KEEP_EXPIRED=true")
-        node.expect("a restore overwrites nothing")
+        node.expect("a restore never overwrites data")
 
 
 def test_a_container_is_a_standby_until_it_gets_a_restore_point(
@@ -117,7 +117,7 @@ def test_a_container_is_a_standby_until_it_gets_a_restore_point(
         node.kill()
         node.start("OTTLA_RESTORE_FOLLOW=true", "OTTLA_RESTORE_AT=")
         wait_until(node.problem, equals=None)
-        node.expect("The standby has the state of")
+        node.expect("The standby has the state as of")
         node.kill()
         node.start()
         wait_until(node.problem, equals=None)

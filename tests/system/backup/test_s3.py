@@ -59,4 +59,4 @@ def test_the_error_about_a_private_ca_names_the_variable_that_helps(tmp_path: Pa
         variables = variables_of(server)
         assert "SSL_CERT_FILE" in ottla("backup", "list", URL, code=1, variables=variables)
         variables["SSL_CERT_FILE"] = str(certificates.authority)
-        assert "has no backup" in ottla("backup", "list", URL, code=1, variables=variables)
+        assert "No backup found" in ottla("backup", "list", URL, code=1, variables=variables)

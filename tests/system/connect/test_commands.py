@@ -62,7 +62,7 @@ def test_apply_shows_the_difference_and_makes_the_connectors_equal_to_the_files(
         0,
         f"{shown}Deleted deleted.\nChanged changed.\n",
     )
-    assert connect("apply", tmp_path) == (0, "The cluster has all that the files declare.\n")
+    assert connect("apply", tmp_path) == (0, "The cluster already matches the files.\n")
 
 
 def test_apply_deletes_no_connector_without_prune(
@@ -166,7 +166,7 @@ def test_apply_compares_the_settings_of_a_connector_that_only_the_worker_has(
     text = f"\ufeffname=ill\nconnector.class=ill.Ill\nillness=raises\nsymptom={files}/none\n"
     (tmp_path / "ill.properties").write_text(text)
     assert "+ illness=raises" in connect("apply", tmp_path, "--yes")[1]
-    assert connect("apply", tmp_path) == (0, "The cluster has all that the files declare.\n")
+    assert connect("apply", tmp_path) == (0, "The cluster already matches the files.\n")
 
 
 def test_apply_prints_no_control_characters(connect: Command, tmp_path: Path) -> None:

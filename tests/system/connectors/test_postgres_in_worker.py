@@ -137,7 +137,7 @@ def test_commands_and_a_button_dismiss_a_warning_and_request_a_snapshot(
     with urlopen(f"{worker.url}/metrics") as metrics:
         assert re.search(r'task_warning{.*warning=".*public.orders.*} 1', metrics.read().decode())
     assert "captures no table public.order." in ottla("snapshot", "orders", "public.order", "--yes")
-    assert "warnings end" in ottla("dismiss", "orders")
+    assert "warnings will clear" in ottla("dismiss", "orders")
     worker.expect(
         lambda: [(task["state"], task.get("trace")) for task in worker.tasks("orders")],
         equals=[("RUNNING", None)],

@@ -15,7 +15,7 @@ def test_an_administrator_logs_in_and_manages_a_user_with_an_acl(page: Page) -> 
         page.goto(f"{visitor.url}/access")
         page.get_by_label("Name").fill("root")
         page.get_by_label("Password").press_sequentially("wrong\n")
-        expect(page.get_by_role("alert")).to_contain_text("is wrong")
+        expect(page.get_by_role("alert")).to_contain_text("Incorrect username")
         check_page(page, "login")
         page.get_by_label("Password").fill("secret")
         page.keyboard.press("Enter")

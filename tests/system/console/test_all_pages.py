@@ -71,7 +71,7 @@ def test_each_page_appears_without_a_fault(page: Page, tmp_path: Path, kind: str
         wait_until(lambda: "Broker 2 (" in visitor.get("/").text, interval_s=0.5)
         check("degraded", [*_SECTIONS, *_DETAILS[:6], "brokers/2"], {200})
         cluster.nodes[1].kill()
-        wait_until(lambda: "does not respond" in visitor.get("/").text, interval_s=0.5)
+        wait_until(lambda: "is not responding" in visitor.get("/").text, interval_s=0.5)
         check("down", _SECTIONS[:4], {200, 503, 504})
 
 

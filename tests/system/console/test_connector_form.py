@@ -64,7 +64,7 @@ def test_an_mqtt_source_and_a_sql_sink_are_created_without_typing_json(
         }
         fill_form(page, url, "MqttSourceConnector", source)
         page.get_by_role("button", name="Create").click()
-        expect(page.get_by_text("The connector is created.")).to_be_visible()
+        expect(page.get_by_text("The connector was created.")).to_be_visible()
 
         sink = {
             "Name": "pulses",

@@ -19,7 +19,7 @@ def test_selected_dead_letters_are_replayed(page: Page, kafka: Kafka) -> None:
         page.get_by_role("link", name="group:billing").click()
         page.get_by_label("Select 0@0").check()
         page.get_by_label("Select 0@2").check()
-        page.get_by_role("button", name="Replay the selected").click()
+        page.get_by_role("button", name="Replay selected").click()
         page.get_by_role("dialog").get_by_role("button", name="Replay").click()
         expect(page.get_by_text("Replays requested: 2.")).to_be_visible()
         page.get_by_role("button", name="ES", exact=True).click()

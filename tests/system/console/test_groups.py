@@ -41,23 +41,23 @@ def test_offsets_are_reset_after_a_preview_and_the_group_is_deleted(
     behind(kafka, admin, "invoices", group)
     page.goto(f"{url}/groups")
     page.get_by_role("link", name=group).click()
-    expect(page.get_by_text("It has no members, and 210 records wait.")).to_be_visible()
+    expect(page.get_by_text("It has no members, and 210 records are waiting.")).to_be_visible()
     page.get_by_role("link", name="Reset offsets").click()
     expect(page.get_by_label("Messages to skip")).to_be_hidden()
-    page.get_by_label("Continue with").select_option("shift")
+    page.get_by_label("Resume from").select_option("shift")
     page.get_by_label("Messages to skip").fill("50")
     page.keyboard.press("Enter")
     expect(page.get_by_text("Messages to skip: 130.")).to_be_visible()
     check_page(page, "group-reset")
     page.get_by_role("button", name="Set these offsets").click()
-    expect(page.get_by_text("The offsets of 3 partitions are reset.")).to_be_visible()
+    expect(page.get_by_text("The offsets of 3 partitions were reset.")).to_be_visible()
     assert [each.offset for _, each in sorted(admin.fetch_group_offsets(group).items())] == [40, 60, 60]
 
     page.get_by_role("button", name="Delete the group").click()
     page.get_by_label("To confirm").fill(group)
     check_page(page, "group-delete")
     page.keyboard.press("Enter")
-    expect(page.get_by_text(f"The group {group} is deleted.")).to_be_visible()
+    expect(page.get_by_text(f"The group {group} was deleted.")).to_be_visible()
     expect(page.get_by_role("link", name=group)).to_have_count(0)
 
 

@@ -65,7 +65,7 @@ def test_reading_starts_at_an_offset_or_a_local_time(page: Page, url: str, topic
     expect(page.get_by_label("From (Europe/Madrid)")).to_have_value("2020-01-02T03:04")
     page.get_by_label("Until").fill("2021-01-01T00:00")
     page.keyboard.press("Enter")
-    expect(page.get_by_text("No message matches.")).to_be_visible()
+    expect(page.get_by_text("No matching messages.")).to_be_visible()
     check_page(page, "messages-filters")
 
 
@@ -123,7 +123,7 @@ def test_a_message_is_produced_with_a_schema_and_again(
     SchemaRegistry(registry).register_blocking(f"{topic}-value", ResolvedSchema("AVRO", json.dumps(schema)))
     page.goto(f"{url}/topics/{topic}/messages")
     page.get_by_role("link", name="Produce a message").click()
-    page.get_by_label("Format of the value").select_option("schema")
+    page.get_by_label("Value format").select_option("schema")
     page.locator("[name=key]").fill(SCRIPT)
     page.locator("[name=headers]").fill(f"ward=ICU\n<b>={SCRIPT}")
     page.locator("[name=value]").fill('{"pulse": "fast"}')

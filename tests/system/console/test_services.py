@@ -52,7 +52,7 @@ def test_a_connector_is_managed_and_its_dead_letters_are_found(
         page.get_by_label("Name").fill("archive <b>")
         page.get_by_label("Configuration").fill(json.dumps(config))
         click(page, "Create")
-        expect(page.get_by_text("The connector is created.")).to_be_visible()
+        expect(page.get_by_text("The connector was created.")).to_be_visible()
         kafka.read(dead, 1, timeout_ms=60_000)
         page.reload()
         expect(page.get_by_role("link", name=f"1 message in {dead}")).to_be_visible()

@@ -30,7 +30,7 @@ def test_a_reset_to_the_listed_time_of_a_message_reads_it_again(
     expect(page.locator("time")).to_have_text(f"{listed}:00")
 
     page.goto(f"{url}/groups/{name}/offsets")
-    page.get_by_label("Continue with").select_option("time")
+    page.get_by_label("Resume from").select_option("time")
     field = page.get_by_label("Time (Europe/Madrid)")
     field.fill(listed.replace(" ", "T"))
     page.get_by_role("button", name="Preview").click()

@@ -19,7 +19,7 @@ def test_a_topic_is_created_changed_and_deleted(page: Page, url: str) -> None:
     check_page(page, "create-topic")
     page.get_by_label("Name").fill("lab-results")
     page.keyboard.press("Enter")
-    expect(page.get_by_text("The topic lab-results is created.")).to_be_visible()
+    expect(page.get_by_text("The topic lab-results was created.")).to_be_visible()
     check_page(page, "topic")
 
     page.get_by_role("link", name="Settings").click()
@@ -42,14 +42,14 @@ def test_a_topic_is_created_changed_and_deleted(page: Page, url: str) -> None:
     page.get_by_role("button", name="Add partitions").click()
     page.keyboard.press("Enter")
     page.get_by_role("button", name="Save").click()
-    expect(page.get_by_text("The topic has 2 partitions now.")).to_be_visible()
+    expect(page.get_by_text("The topic now has 2 partitions.")).to_be_visible()
 
     page.get_by_role("link", name="Settings").click()
     page.get_by_role("link", name="Empty this topic").click()
     page.get_by_role("button", name="Delete these messages").click()
     page.get_by_label("To confirm").fill("lab-results")
     page.keyboard.press("Enter")
-    expect(page.get_by_text("The topic lab-results is emptied.")).to_be_visible()
+    expect(page.get_by_text("The topic lab-results was emptied.")).to_be_visible()
 
     page.get_by_role("link", name="Settings").click()
     page.get_by_role("link", name="Delete the topic").click()
@@ -58,7 +58,7 @@ def test_a_topic_is_created_changed_and_deleted(page: Page, url: str) -> None:
     page.get_by_role("button", name="Delete the topic").click()
     page.get_by_label("To confirm").fill("lab-results")
     page.keyboard.press("Enter")
-    expect(page.get_by_text("The topic lab-results is deleted.")).to_be_visible()
+    expect(page.get_by_text("The topic lab-results was deleted.")).to_be_visible()
     expect(page.get_by_role("link", name="lab-results")).to_have_count(0)
 
 

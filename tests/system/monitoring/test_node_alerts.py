@@ -194,7 +194,7 @@ def test_an_old_restore_point_raises_an_alert_until_the_next_backup(tmp_path: Pa
             watching(tmp_path, [], [visitor.url.removeprefix("http://")]) as prometheus,
         ):
             prometheus.expect("OttlaBackupFailing")
-            assert "The backup has made no restore point" in visitor.get("/").html
+            assert "The backup has not created a restore point" in visitor.get("/").html
             ottla("backup", "run", tmp_path / "backup", bootstrap)
             prometheus.expect_none_of("OttlaBackupFailing")
         assert "The latest restore point is" in ottla("status", bootstrap)

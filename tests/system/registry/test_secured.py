@@ -100,7 +100,7 @@ def test_apply_finds_a_missing_permission_before_its_first_change(
     assert _apply_as_ana(secured, tmp_path, schemas, "--prune") == 1
     error = capsys.readouterr().err
     assert f"needs the Kafka permission {refusal}" in error
-    assert "Nothing is changed" in error
+    assert "Nothing was changed" in error
 
 
 def test_apply_needs_no_permission_for_changes_that_it_does_not_make(

@@ -34,7 +34,7 @@ def test_a_restored_cluster_serves_the_history_and_replaces_its_original(tiered:
         ottla(*hand_over, node.bootstrap, "--erase")
         assert committed(node.bootstrap, TOPIC) == tiered.committed
     back_up(tiered, code=1)
-    assert "This cluster is replaced" in ottla("status", tiered.cluster.bootstrap, code=3)
+    assert "This cluster has been replaced" in ottla("status", tiered.cluster.bootstrap, code=3)
 
 
 def test_a_hand_over_names_the_setting_of_a_broker_that_has_the_old_store(tiered: TieredCluster) -> None:

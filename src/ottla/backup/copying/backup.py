@@ -149,7 +149,7 @@ class Backup:
                         return last, unfinished
                     unfinished = unfinished or last
         except DamagedObject as damage:
-            _log.warning("%s The backup begins a new base.", damage)
+            _log.warning("%s The backup is starting a new base.", damage)
         return None, unfinished
 
     async def _continue(self, current: Manifest | None, unfinished: Manifest | None) -> None:
@@ -277,7 +277,7 @@ class Backup:
                 _log.warning("%s", omission)
         self._omissions = omissions
         if self._problem:
-            _log.warning("The backup makes restore points again.")
+            _log.warning("The backup is creating restore points again.")
             self._problem = ""
         await self._on_point(series.manifest)
 
@@ -296,7 +296,7 @@ class Backup:
                     raise BackupError(f"No restore point was made. {error}") from None
                 if failing_s >= _WARN_AFTER_S:
                     self._report(
-                        "A broker does not respond."
+                        "A broker is not responding."
                         if isinstance(error, Disconnected | CallTimedOut)
                         else str(error)
                     )

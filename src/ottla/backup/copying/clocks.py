@@ -40,14 +40,14 @@ class Clocks:
         """Why the time is not certain, or None if both clocks agree."""
         if (cluster_ms := self._cluster_ms) is None:
             return (
-                "The backup can't read the clock of the cluster, and so deletes no old copies. It needs an "
+                "The backup can't read the cluster's clock, so it won't delete old copies. It needs an "
                 "active controller, and Describe on the cluster."
             )
         if abs(ahead_ms := wall_ms() - cluster_ms) <= TOLERANCE_MS:
             return None
         return (
-            f"The clock of the backup is {'ahead of' if ahead_ms > 0 else 'behind'} that of the cluster. The "
-            "backup deletes no old copies until you correct the wrong clock."
+            f"The backup's clock is {'ahead of' if ahead_ms > 0 else 'behind'} the cluster's. The backup "
+            "won't delete old copies until you correct the wrong clock."
         )
 
     def now_ms(self) -> int:

@@ -76,7 +76,7 @@ class Leaders:
             call = list_offsets(leader, dict.fromkeys(led, timestamp))
             for partition, found in call.read(await self.request(leader, call.request)).items():
                 if found.error:
-                    raise UnstableCluster(f"The leader of {partition} responds with {found.error.name}.")
+                    raise UnstableCluster(f"The leader of {partition} responded with {found.error.name}.")
                 offsets[partition] = found.offset
 
         await gather_all(ask(leader, led) for leader, led in self.group(partitions).items())
@@ -93,7 +93,7 @@ class Leaders:
         request = OffsetForLeaderEpochRequest(replica_id=-1, topics=topics)
         found = (await self.request(self.view.leader(partition), request)).topics[0].partitions[0]
         if error := error_code(found.error_code):
-            raise UnstableCluster(f"The leader of {partition} responds with {error.name}.")
+            raise UnstableCluster(f"The leader of {partition} responded with {error.name}.")
         return int(found.end_offset) if found.leader_epoch == epoch else -1
 
     async def log_sizes(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:

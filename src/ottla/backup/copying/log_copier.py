@@ -184,7 +184,7 @@ class LogCopier:
             self._begin_again(partition, fetched.log_start_offset)
             raise UnstableCluster(f"The log of {partition} was truncated.")
         if error:
-            raise UnstableCluster(f"The leader of {partition} responds with {error.name}.")
+            raise UnstableCluster(f"The leader of {partition} responded with {error.name}.")
         copy.leader_epoch = self._leaders.view.leader_epoch(partition)
         data = memoryview(fetched.records or b"")
         found = _valid_batches(partition, data)

@@ -125,7 +125,7 @@ class ClusterMetadata:
                     continue
                 if entry.value is None:
                     self.omissions.append(
-                        f"The backup lacks the setting {entry.name}, which brokers keep secret."
+                        f"The backup does not include the setting {entry.name}, which brokers keep secret."
                     )
                 else:
                     self.records.append(
@@ -164,7 +164,7 @@ class ClusterMetadata:
                 raise
 
     def _omit(self, subject: str, permission: str) -> None:
-        self.omissions.append(f"The backup lacks {subject}. Allow it {permission}.")
+        self.omissions.append(f"The backup lacks {subject}. Grant it {permission}.")
 
 
 def _is_restored(kind: ConfigResourceType, entry: ConfigEntry) -> bool:

@@ -150,8 +150,8 @@ class Series:
 
     def _omissions(self, offline: list[TopicPartition]) -> list[str]:
         of_leaders = [
-            f"The backup lacks the newest records of the topic {topic}. These partitions have no leader: "
-            f"{', '.join(map(str, indexes))}."
+            f"The backup is missing the newest records of the topic {topic}. These partitions have no "
+            f"leader: {', '.join(map(str, indexes))}."
             for topic, indexes in by_topic(offline).items()
         ]
         doubts = filter(None, [self._clocks.problem, self.manifest.damage])
@@ -215,6 +215,6 @@ def check_cluster_id(view: ClusterView, backup_of: str) -> None:
     """Raise BackupError unless the brokers belong to the cluster that the URL has the backup of."""
     if view.cluster_id != backup_of:
         raise BackupError(
-            f"The URL has the backup of the cluster {backup_of}, but this is the cluster {view.cluster_id}. "
-            "Choose a new URL. A restored cluster needs a new URL too."
+            f"The URL contains the backup of the cluster {backup_of}, but this is the cluster "
+            f"{view.cluster_id}. Choose a new URL. A restored cluster needs a new URL too."
         )

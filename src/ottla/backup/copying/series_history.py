@@ -91,7 +91,7 @@ class SeriesHistory:
             await self._advance(partition, local_start)
             if is_base and self._manifest.copy_of(partition).end_offset < local_start:
                 raise UnstableCluster(
-                    " ".join(["A full copy waits for the mirror.", *self._mirror.problems()])
+                    " ".join(["A full copy is waiting for the mirror.", *self._mirror.problems()])
                 )
         await self._write()
         self._awaits_mirror = any(self._holes.values()) and bool(

@@ -37,7 +37,7 @@ class StatusReporter:
     async def problem(self) -> str | None:
         """Return why the backup's container is unhealthy, or None."""
         if asyncio.get_running_loop().time() - self._reported_s > _HEALTHY_AGE_MAX_S:
-            return "The backup has made no restore point in the last minute."
+            return "The backup has not created a restore point in the last minute."
         return next(iter(self._omissions), None)
 
     async def report(self, manifest: Manifest) -> None:

@@ -42,7 +42,7 @@ class HandOver:
         self.cluster_id = view.cluster_id or ""
         if not is_restored(self.cluster_id):
             raise BackupError(
-                f"The cluster {self.cluster_id} was not restored. Name a broker of the new cluster."
+                f"The cluster {self.cluster_id} was not restored. Specify a broker in the new cluster."
             )
         topics = {name: topic.id for name, topic in view.topics.items()}
         is_done = True
@@ -55,7 +55,9 @@ class HandOver:
                 self._mirror, {f"{name}-{uuid_text(id_)}" for name, id_ in topics.items()}
             )
         if erases and not is_done:
-            raise BackupError("The stores are not handed over yet. Run the command without --erase first.")
+            raise BackupError(
+                "The stores have not been handed over yet. Run the command without --erase first."
+            )
         if erases:
             await self._check_new_backup(view)
 
@@ -99,8 +101,9 @@ class HandOver:
             )
         if status.omissions:
             raise IncompleteBackup(
-                "The latest restore point of the new cluster is incomplete, and the old stores may have the "
-                "only copy of what it lacks. `ottla backup list` with the new URL says what that is."
+                "The latest restore point of the new cluster is incomplete, and the old stores may have "
+                "the only copy of the missing data. Run `ottla backup list` with the new URL to see what "
+                "is missing."
             )
 
     async def _check_backup(self, backup: Repository, topic_ids: set[bytes]) -> None:
@@ -109,7 +112,8 @@ class HandOver:
         copied = {topic.id async for last in last_manifests(backup) for topic in last.topics.values()}
         if backup.cluster_id == self.cluster_id or (copied and not copied & topic_ids):
             raise BackupError(
-                f"The cluster was not restored from the backup of {backup.cluster_id}. Name the old backup."
+                f"The cluster was not restored from the backup of {backup.cluster_id}. Specify the old "
+                "backup."
             )
 
     async def _check_mirror(self, mirror: ObjectStore, topic_directories: set[str]) -> None:
@@ -155,7 +159,7 @@ def _normalized(url: str) -> str:
 
 def _taken(store: str, successor: str) -> BackupError:
     return BackupError(
-        f"The {store} was handed over to the cluster {successor} already, which may have deleted history "
-        "since. To replace that cluster, stop it for good, empty the object `owner` in the mirror, delete "
-        "the one in the backup, and repeat this command."
+        f"The {store} was already handed over to the cluster {successor}, which may have deleted history "
+        "since. To replace that cluster, stop it permanently, empty the object `owner` in the mirror, "
+        "delete the one in the backup, and repeat this command."
     )

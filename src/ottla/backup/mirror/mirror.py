@@ -95,18 +95,21 @@ class Mirror:
         """Return a sentence for each reason why the mirror lacks history."""
         found = []
         if self.outage or self._clock() - self._progress_s > _STALLED_S:
-            found.append(f"The history is not mirrored. {self.outage or 'A store does not respond.'}")
+            found.append(f"The history is not mirrored. {self.outage or 'A store is not responding.'}")
         if self._failures:
             count = len(self._failures)
-            found.append(f"The mirror lacks {count} of the remote segments. {min(self._failures.values())}")
+            found.append(
+                f"The mirror is missing {count} of the remote segments. {min(self._failures.values())}"
+            )
         if not self._undecryptable.isdisjoint(self._failures):
             found.append(
-                "Full copies wait for a key pair. Add it to the file of --tier, and restart the backup."
+                "Full copies are waiting for a key pair. Add it to the --tier file, and restart the backup."
             )
         if any(copy.partition in self._absent for copy in self._failures):
             found.append(
-                "Full copies wait, because the store of --tier has no segment of a tiered topic. Check its "
-                "URL, prefix and mount. If the segments are lost for good, delete their records."
+                "Full copies are waiting because the --tier store has no segments for a tiered topic. "
+                "Check its URL, prefix and mount. If the segments are lost permanently, delete their "
+                "records."
             )
         return found
 
@@ -203,7 +206,7 @@ class Mirror:
         try:
             yield
         except (KafkaError, TimeoutError) as error:
-            self.outage = str(error) or "The mirror does not respond."
+            self.outage = str(error) or "The mirror is not responding."
 
     def _note_progress(self) -> None:
         self.outage = ""

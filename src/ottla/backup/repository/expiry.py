@@ -42,7 +42,7 @@ async def expire(
             await repository.delete(series, before_last=expire_mirror)
         elif expiry_ms - successor_ms < keep_ms // 2:
             warning = (
-                f"The backup has paused. So the restore points before {time_text(successor_ms)} will be "
+                f"The backup has paused, so the restore points before {time_text(successor_ms)} will be "
                 f"deleted at {time_text(expiry_ms)}. To keep them for longer, raise --keep."
             )
         successor_ms = began_ms

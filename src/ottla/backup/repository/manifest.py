@@ -111,8 +111,8 @@ class Gap(Struct, frozen=True):
 
     def __str__(self) -> str:
         return (
-            f"The offsets {self.start_offset} to {self.end_offset - 1} of {self.partition} are in no restore "
-            "point: the cluster deleted them before they were copied."
+            f"The offsets {self.start_offset} to {self.end_offset - 1} of {self.partition} are not in any "
+            "restore point: the cluster deleted them before they were copied."
         )
 
 

@@ -57,21 +57,21 @@ class Repository:
         """Open an existing backup. `secret` is None without encryption. Raises BackupError."""
         content = await store.get(_HEADER)
         if content is None:
-            raise BackupError(f"The URL has no backup: {_HEADER} is missing.")
+            raise BackupError(f"No backup found at this URL: {_HEADER} is missing.")
         header = _decode_header(content)
         if header.salt and not secret:
             raise BackupError(
-                "The backup is encrypted. Name its key with --key-file, or set OTTLA_BACKUP_KEY."
+                "The backup is encrypted. Pass its key with --key-file, or set OTTLA_BACKUP_KEY."
             )
         if secret and not header.salt:
             raise BackupError(
-                "The backup is not encrypted, although you gave a key. If you made it with a key, someone "
-                "has replaced it. Otherwise leave out the key."
+                "The backup is not encrypted, although you provided a key. If you made it with a key, "
+                "someone has replaced it. Otherwise omit the key."
             )
         sealing = _sealing(secret, header.salt)
         cluster_id = sealing.unseal(_HEADER, header.cluster_id)
         if cluster_id is None:
-            raise BackupError(f"The key is not the key of this backup, or {_HEADER} is damaged.")
+            raise BackupError(f"The key doesn't match this backup, or {_HEADER} is damaged.")
         return cls(store, header=content, sealing=sealing, cluster_id=cluster_id.decode())
 
     @classmethod
@@ -84,7 +84,9 @@ class Repository:
             header = _Header(FORMAT_VERSION, salt, bytes(sealed_id), nonce=os.urandom(16))
             await store.create(_HEADER, msgspec.json.encode(header))
         elif _HEADER not in names:
-            raise BackupError(f"The URL has {names[0]}, but no backup. Choose an empty directory or prefix.")
+            raise BackupError(
+                f"The URL contains {names[0]}, but no backup. Choose an empty directory or prefix."
+            )
         return await cls.open(store, secret)
 
     async def series(self) -> list[int]:
@@ -219,7 +221,7 @@ class Repository:
         """Call `check_present`, and raise ClusterReplaced after a hand-over."""
         if successor := await self.successor():
             raise ClusterReplaced(
-                f"The cluster {self.cluster_id} is replaced by the cluster {successor}, which was restored "
+                f"The cluster {self.cluster_id} was replaced by the cluster {successor}, which was restored "
                 "from this backup. Stop the old cluster, and give the backup of the new cluster a new URL."
             )
         await self.check_present(series, numbers)
@@ -239,7 +241,7 @@ class Repository:
         header, *manifests = await asyncio.gather(*map(self._store.get, [_HEADER, *paths]))
         if header != self._header:
             raise StoreUnavailable(
-                f"The URL no longer has this backup: {_HEADER} is missing or replaced. Mount the store "
+                f"The URL no longer contains this backup: {_HEADER} is missing or replaced. Mount the store "
                 "again, or start a backup with a new URL."
             )
         if None in manifests:
@@ -283,5 +285,5 @@ def _decode_header(content: bytes) -> _Header:
     except (msgspec.DecodeError, UnicodeDecodeError):
         raise BackupError(f"The object {_HEADER} is damaged.") from None
     if header.version != FORMAT_VERSION:
-        raise BackupError(f"The backup has the format {header.version}. Use a newer version of Ottla.")
+        raise BackupError(f"The backup uses format {header.version}. Use a newer version of Ottla.")
     return header

@@ -114,7 +114,7 @@ class CommittedRecords:
 
 async def _batches_of(mirror: Objects, partition: TopicPartition, span: Span) -> AsyncIterator[bytes]:
     if span.copy is None:
-        raise RemoteDamage(f"The mirror lacks the offsets {span.start} to {span.end - 1} of {partition}.")
+        raise RemoteDamage(f"The mirror is missing offsets {span.start} to {span.end - 1} of {partition}.")
     stored = await mirror.open(span.copy)
     data = b""
     for number in range(stored.manifest.block_count):

@@ -85,8 +85,8 @@ def check_nodes(cluster: NewCluster, nodes: Sequence[NodeToRestore], *, is_stand
         _check_directories(node, is_standby=is_standby)
         if ("broker" in node.config.roles) != (node.config.node_id in cluster.brokers):
             raise BackupError(
-                f"The roles of node {node.config.node_id} don't fit the brokers "
-                f"{','.join(map(str, cluster.brokers))}. Name all brokers of the new cluster with --brokers."
+                f"The roles of node {node.config.node_id} don't match the brokers "
+                f"{','.join(map(str, cluster.brokers))}. List all brokers of the new cluster with --brokers."
             )
         if not is_standby:
             _check_quorum(node)
@@ -97,8 +97,9 @@ def check_backup(repository: Repository, stages: Sequence[StagedLogs]) -> None:
     for stage in stages:
         if (staged_id := stage.checkpoint.cluster_id) not in ("", repository.cluster_id):
             raise BackupError(
-                f"{stage.node.config.metadata_log_dir} has a restore of the cluster {staged_id}, but the URL "
-                f"has the backup of {repository.cluster_id}. Check the URL, or empty the directories."
+                f"{stage.node.config.metadata_log_dir} contains a restore of the cluster {staged_id}, but "
+                f"the URL contains the backup of {repository.cluster_id}. Check the URL, or empty the "
+                "directories."
             )
 
 
@@ -192,7 +193,7 @@ def _check_directories(node: NodeToRestore, *, is_standby: bool) -> None:
         is_unfinished = RESTORING_FILE in names or (RETIRED_STAGING in names and not is_standby)
         if names and (has_started or not is_unfinished):
             raise BackupError(
-                f"{directory} is not empty, and a restore overwrites nothing. Choose an empty directory."
+                f"{directory} is not empty, and a restore never overwrites data. Choose an empty directory."
             )
 
 

@@ -67,7 +67,7 @@ class Standby:
             return "The standby has no restore point yet."
         point_ms = self._newest.manifest.point_ms
         if abs(wall_ms() - point_ms) > AGE_MAX_MS:
-            return f"The standby is behind: it has the state of {time_text(point_ms)}."
+            return f"The standby is behind: it has the state as of {time_text(point_ms)}."
         return self._lack(self._newest) or self._tier_problem or None
 
     async def run(self, progress: ProgressCallback = no_progress, interval_s: float = 5) -> None:
@@ -82,7 +82,7 @@ class Standby:
                 if not (self.point or isinstance(error, StoreUnavailable | DamagedObject)):
                     raise
                 self._repository = None
-                problem = f"The standby falls behind, and keeps trying. {error}"
+                problem = f"The standby is falling behind, but keeps trying. {error}"
             await self.rehearse()
             if (problem := problem or self.problem() or "") != logged:
                 _log.warning("%s", problem or "The standby is ready.")

@@ -47,7 +47,7 @@ class TierCheck:
             async with asyncio.timeout(_TIMEOUT_S):
                 await self._check(cluster)
         except (BackupError, ConfigException, StoreUnavailable, RemoteDamage, TimeoutError) as error:
-            cause = str(error) or "Its store does not respond."
+            cause = str(error) or "Its store is not responding."
             return f"Node {config.node_id} can't read the history of the tiered topics. {cause}"
         return ""
 

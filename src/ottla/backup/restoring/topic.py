@@ -65,7 +65,7 @@ class TopicRestore:
         mirror: Objects | None = None,
     ) -> None:
         if is_internal(name):
-            raise BackupError(f"{name} belongs to the brokers. It is restored only with a whole cluster.")
+            raise BackupError(f"{name} belongs to the brokers. It can only be restored with a whole cluster.")
         self._repository = repository
         self._manifest = manifest
         self._topic = topic
@@ -88,8 +88,8 @@ class TopicRestore:
         """
         if any(topic.name == self.name for topic in await admin.list_topics()):
             raise BackupError(
-                f"The topic {self.name} exists, and a restore overwrites nothing. Delete it, or add "
-                "--as NAME."
+                f"The topic {self.name} already exists, and a restore never overwrites data. Delete it, or "
+                "add --as NAME."
             )
         try:
             await self._create(admin, validate_only=True)
@@ -156,8 +156,8 @@ class TopicRestore:
         for group in await admin.list_groups():
             if group.id in groups and group.state not in (GroupState.EMPTY, GroupState.DEAD):
                 raise BackupError(
-                    f"Stop the group {group.id} first. Brokers refuse to set its offsets in {self.name} "
-                    "while it runs. Nothing was changed."
+                    f"Stop the group {group.id} first. Brokers can't set its offsets in {self.name} while "
+                    "it is running. Nothing was changed."
                 )
 
     async def _has_expired_records(self, admin: Admin) -> bool:

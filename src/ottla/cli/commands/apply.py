@@ -36,8 +36,8 @@ from ottla.web.http_client import PeerUnreachable
 @click.command()
 @cluster_options("DIRECTORY", is_change=True)
 @service_url_options
-@click.option("--prune", is_flag=True, help="Delete what the sections of the files do not list.")
-@click.option("--dry-run", is_flag=True, help="Only show the difference.")
+@click.option("--prune", is_flag=True, help="Delete resources that aren't listed in the files' sections.")
+@click.option("--dry-run", is_flag=True, help="Show the diff without applying it.")
 @yes_option
 @json_option
 def command(
@@ -50,10 +50,10 @@ def command(
     as_json: bool,
     user: str | None,
 ) -> None:
-    """Make a cluster equal to the YAML files in a directory, or to one file.
+    """Update a cluster to match a YAML file or a directory of YAML files.
 
-    The difference is shown first. Nothing changes if a file is invalid, and nothing is deleted without
-    --prune. The command `export` writes such files.
+    The command shows a diff first. It makes no changes if any file is invalid, and only deletes resources if
+    you pass --prune. Use `export` to generate the files from an existing cluster.
     """
     check_json_needs_no_prompt(as_json=as_json, yes=yes, dry_run=dry_run)
 
@@ -67,7 +67,7 @@ def command(
         files = Files(Path(directory))
         run_connected(target, apply)
     except (ApplyRefused, PeerUnreachable) as error:
-        raise click.ClickException(printable(f"{error}\nNothing is changed.", keep="\n")) from None
+        raise click.ClickException(printable(f"{error}\nNothing was changed.", keep="\n")) from None
     except asyncio.CancelledError:  # SIGTERM while replicas move
         raise click.exceptions.Exit(128 + signal.SIGTERM) from None
 

@@ -71,45 +71,47 @@ def _own_topic(name: str) -> str:
 
 @command.command()
 @cluster_options("URL")
-@click.option("--follow", is_flag=True, help="Keep running, with a restore point every 5 seconds.")
+@click.option("--follow", is_flag=True, help="Keep running, and create a restore point every 5 seconds.")
 @key_option
 @click.option(
-    "--no-encryption", is_flag=True, help="Use no key. Anyone who can read the store can read the records."
+    "--no-encryption",
+    is_flag=True,
+    help="Don't encrypt the backup. Anyone who can read the store can read the records.",
 )
 @click.option(
-    "--keep", type=duration_ms, metavar="DURATION", help="Delete copies that are older, such as 30d."
+    "--keep", type=duration_ms, metavar="DURATION", help="Delete copies older than this, such as 30d."
 )
 @click.option(
-    "--exclude", multiple=True, type=_own_topic, metavar="TOPIC", help="Leave out a topic. Can be repeated."
+    "--exclude", multiple=True, type=_own_topic, metavar="TOPIC", help="Exclude a topic. Can be repeated."
 )
 @click.option(
-    "--tier", type=FILE, metavar="FILE", help="A broker's properties, which name its tiered storage."
+    "--tier", type=FILE, metavar="FILE", help="A broker properties file with the tiered storage settings."
 )
 @click.option("--mirror", metavar="URL", help="With --tier: copy each remote segment once to this store.")
 @click.option(
-    "--take-over-mirror", is_flag=True, help="Replace the backup that has the mirror, as for a new key."
+    "--take-over-mirror", is_flag=True, help="Take over another backup's mirror, as when changing keys."
 )
 @click.option("--new-base", is_flag=True, help="Copy everything again, for example after damage.")
 @click.option(
     "--controller-config",
     type=FILE,
     metavar="FILE",
-    help="Client properties for the controllers, which have the users. Default: --command-config.",
+    help="Client properties for the controllers, which store the users. Default: --command-config.",
 )
 @json_option
 def run(
     target: TargetCluster, url: str, *, follow: bool, key_file: str | None, as_json: bool, **options: Any
 ) -> int:
-    """Copy the new records, and make a restore point.
+    """Copy new records and create a restore point.
 
-    The exit code is 3 if the restore point lacks something, or is in doubt.
+    The exit code is 3 if the restore point is incomplete or may be unreliable.
     """
     key = _required_key(key_file, is_declined=options["no_encryption"])
     mirror = _mirror_stores(options["tier"], options["mirror"], takes_over=options["take_over_mirror"])
     if key and mirror and mirror.settings.key_pair_id is None:
         click.echo(
             "Warning: The mirror is not encrypted, because the tier is not. The backup's key does not "
-            "protect it. Set rsm.config.encryption.enabled on the brokers, and in the file of --tier.",
+            "protect it. Set rsm.config.encryption.enabled on the brokers, and in the --tier file.",
             err=True,
         )
     file = options["controller_config"]
@@ -170,7 +172,7 @@ async def _run_until_stopped(backup: Backup, reporter: StatusReporter, *, follow
 
 def _mirror_stores(tier: str | None, mirror: str | None, *, takes_over: bool) -> MirrorStores | None:
     if bool(tier) != bool(mirror):
-        raise click.UsageError("Give both --tier and --mirror, or neither.")
+        raise click.UsageError("Specify both --tier and --mirror, or neither.")
     if takes_over and not mirror:
         raise click.UsageError("--take-over-mirror needs --tier and --mirror.")
     if not (tier and mirror):
@@ -179,7 +181,7 @@ def _mirror_stores(tier: str | None, mirror: str | None, *, takes_over: bool) ->
     own = os.path.realpath(f"{settings.url}/{settings.key_prefix}")
     if own == os.path.realpath(mirror.removeprefix("file://")) and "endpoint" not in settings.s3_options:
         raise click.UsageError(
-            "--mirror names the cluster's own store. Choose an empty one at the second site."
+            "--mirror points to the cluster's own store. Choose an empty one at the second site."
         )
     source = store_at(settings.url, settings.s3_options)
     return MirrorStores(settings, source, store_at(mirror, creates=True), takes_over=takes_over)
@@ -188,7 +190,7 @@ def _mirror_stores(tier: str | None, mirror: str | None, *, takes_over: bool) ->
 def _required_key(key_file: str | None, *, is_declined: bool) -> bytes | None:
     key = read_key(key_file)
     if key and is_declined:
-        raise click.UsageError("Give either a key or --no-encryption.")
+        raise click.UsageError("Specify either a key or --no-encryption.")
     if not key and not is_declined:
         raise click.UsageError(
             "A backup needs --key-file FILE, or --no-encryption. "
@@ -256,7 +258,7 @@ def _list_screen(found: dict[str, Any]) -> Screen:
     series = found["series"]
     restore_points = found["restorePoints"]
     if not restore_points:
-        return [f"The backup of the cluster {cluster_id} has no restore point yet."]
+        return [f"The backup of cluster {cluster_id} has no restore point yet."]
     warnings = [*restore_points[0]["omissions"], *(gap for row in series for gap in row["gaps"])]
     return [
         f"The backup of the cluster {cluster_id}. Each series begins with a full copy.\n",
@@ -279,10 +281,13 @@ def _list_screen(found: dict[str, Any]) -> Screen:
 @command.command("ends")
 @click.argument("url")
 @key_option
-@click.option("--at", "at_ms", type=time_ms, metavar="TIME", required=True, help="The restore point.")
+@click.option("--at", "at_ms", type=time_ms, metavar="TIME", required=True, help="The restore point's time.")
 @json_option
 def show_ends(url: str, key_file: str | None, at_ms: int, as_json: bool) -> None:
-    """Show where each partition ends after a restore, as the restore has printed it."""
+    """Show each partition's end offset after a restore.
+
+    These are the same offsets that the restore command prints.
+    """
     manifest = run_on_backup(url, key_file, lambda repository: find_point(repository, at_ms))
     time = time_text(manifest.point_ms)
     fields = {"time": time, "endOffsets": manifest.restored_ends()}
@@ -292,12 +297,12 @@ def show_ends(url: str, key_file: str | None, at_ms: int, as_json: bool) -> None
 @command.command("verify")
 @click.argument("url")
 @key_option
-@click.option("--mirror", metavar="URL", help="The mirror of the backup, if it has one.")
+@click.option("--mirror", metavar="URL", help="The backup's mirror, if it has one.")
 @json_option
 def verify_objects(url: str, key_file: str | None, mirror: str | None, as_json: bool) -> int:
-    """Read every object of the backup, and check that the mirror has all its segments.
+    """Read every object in the backup, and check that the mirror contains all its segments.
 
-    The exit code is 3 after damage, without a restore point, or if the backup needs --mirror.
+    The exit code is 3 if the backup is damaged, has no restore point, or requires --mirror.
     """
 
     async def read(repository: Repository) -> list[VerifiedSeries]:
@@ -308,8 +313,8 @@ def verify_objects(url: str, key_file: str | None, mirror: str | None, as_json: 
     screen: Screen = [line for result in results for line in _series_screen(result)]
     if mirror and any(result.needs_mirror for result in results):
         screen.append(
-            "The contents of the mirror's segments were not read. A running backup reads them in turn, and "
-            "copies missing or damaged segments again if the cluster still has them."
+            "The contents of the mirror's segments were not read. A running backup checks them one by one, "
+            "and recopies missing or damaged segments if the cluster still has them."
         )
     if results and results[0].damage:
         declined = () if read_key(key_file) else ("--no-encryption",)
@@ -353,8 +358,10 @@ def _series_screen(result: VerifiedSeries) -> Screen:
 @command.command("hand-over")
 @cluster_options("[URL]", is_change=True)
 @key_option
-@click.option("--mirror", metavar="URL", help="The mirror, which the restored brokers have as their store.")
-@click.option("--erase", is_flag=True, help="Later: delete the old backup, and unlisted remote segments.")
+@click.option("--mirror", metavar="URL", help="The mirror that the restored brokers use as tiered storage.")
+@click.option(
+    "--erase", is_flag=True, help="After the hand-over: delete the old backup and unlisted remote segments."
+)
 @yes_option
 def hand_over(
     target: TargetCluster,
@@ -365,13 +372,16 @@ def hand_over(
     erase: bool,
     yes: bool,
 ) -> int:
-    """End a drill: let the restored cluster change the mirror, and stop the old backup at URL for good.
+    """End a drill and make the restored cluster permanent.
 
-    Leave out URL if the old backup is lost. --erase needs a current backup of the restored cluster, and with
-    --yes a complete one. The exit code is 3 if a broker names another store than --mirror.
+    This lets the restored cluster write to the mirror, and permanently stops the old backup at URL. Omit URL
+    if the old backup is lost.
+
+    --erase requires an up-to-date backup of the restored cluster. With --yes, that backup must also be
+    complete. The exit code is 3 if a broker is configured with a store other than --mirror.
     """
     if not (url or mirror):
-        raise click.UsageError("Name the URL of the old backup, its --mirror, or both.")
+        raise click.UsageError("Specify the old backup's URL, its --mirror, or both.")
 
     async def change(cluster: Cluster) -> int:
         backup = await open_backup(url, key_file) if url else None
@@ -388,7 +398,7 @@ def hand_over(
             print(
                 f"All restore points at {url} will be deleted."
                 if erase
-                else f"The backup at {url} will stop for good."
+                else f"The backup at {url} will stop permanently."
             )
         if mirror and erase:
             print(f"The segments at {mirror} that the cluster does not list will be deleted.")

@@ -11,18 +11,20 @@ from ottla.server.runtime.loop.clock import Clock
 @click.argument("directory", type=FILE)
 @click.argument("name")
 @click.argument("hosts", nargs=-1)
-@click.option("--days", type=click.IntRange(1, 3_650), help="How long it is valid.  [default: ten years]")
+@click.option(
+    "--days", type=click.IntRange(1, 3_650), help="How long the certificate is valid.  [default: ten years]"
+)
 def command(directory: str, name: str, hosts: tuple[str, ...], days: int | None) -> None:
-    """Create DIRECTORY/NAME.pem, a private key with its certificate (ssl.keystore.location).
+    """Create DIRECTORY/NAME.pem, containing a private key and its certificate (ssl.keystore.location).
 
-    HOSTS are the names or IP addresses at which clients reach a node. Without HOSTS, the certificate is for a
-    client whose user is CN=NAME, and NAME.properties is its configuration for Kafka's tools.
+    HOSTS are the names or IP addresses that clients use to reach a node. Without HOSTS, the certificate is
+    for a client that authenticates as CN=NAME, and NAME.properties configures Kafka's tools to use it.
 
-    The first call also creates a certificate authority. Nodes and clients must trust authority.pem
+    The first run also creates a certificate authority. Nodes and clients must trust authority.pem
     (ssl.truststore.location). Keep authority.key secret: it can sign more certificates.
     """
     if "/" in name or name == "authority":
-        raise click.UsageError(f"'{name}' can't be the name of a file here.")
+        raise click.UsageError(f"'{name}' can't be used as a file name here.")
     try:
         created = [create_certificate(directory, name, list(hosts), Clock().now().wall_ms, days)]
         if not hosts:

@@ -18,7 +18,7 @@ _SHELLS = {shell.name: shell for shell in (BashComplete, ZshComplete, FishComple
 def command(shell: str) -> None:
     """Print a completion script for ottla and for Kafka's scripts, such as kafka-topics.sh.
 
-    Put these programs on the PATH, and add one line to the configuration of your shell:
+    Put these programs on your PATH, and add one line to your shell's startup file:
 
     \b
     ~/.bashrc                    source <(ottla completion bash)

@@ -22,8 +22,8 @@ _COMMAND = ServiceCommand(
 @socket_option
 @REGISTRY.option
 @CONNECT.option
-@click.option("--read-only", is_flag=True, help="Refuse all changes.")
+@click.option("--read-only", is_flag=True, help="Reject all changes.")
 def command(read_only: bool, **options: Any) -> None:
-    """Run the web console for any Kafka cluster, with the properties in FILE."""
+    """Run the web console for any Kafka cluster, using the properties in FILE."""
     check_server_is_installed()
     _COMMAND.run(options, {"read.only": "true" if read_only else None})

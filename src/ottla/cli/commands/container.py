@@ -82,16 +82,19 @@ class PropertiesFiles(NamedTuple):
     help="Properties to use unless process.roles is set.",
 )
 @click.option(
-    "--mounted", type=Path, default="/mnt/shared/config/server.properties", help="The user's properties."
+    "--mounted",
+    type=Path,
+    default="/mnt/shared/config/server.properties",
+    help="The user-supplied properties file.",
 )
 @click.option("--config", type=Path, default=config_path, help="The file to write.")
-@click.option("--only-configure", is_flag=True, help="Only write that file.")
+@click.option("--only-configure", is_flag=True, help="Write the file and exit.")
 def command(assignments: tuple[str, ...], only_configure: bool, **paths: Path) -> int:
     """Write server.properties from the environment, format the log directories, and run the node.
 
-    VARIABLE=VALUE sets an environment variable. KAFKA_PROCESS_ROLES sets process.roles, and so on.
-    With OTTLA_RESTORE_URL, OTTLA_RESTORE_AT and OTTLA_RESTORE_BROKERS, a new cluster starts from a backup.
-    With OTTLA_RESTORE_FOLLOW=true instead of OTTLA_RESTORE_AT, the container runs a standby.
+    VARIABLE=VALUE sets an environment variable. KAFKA_PROCESS_ROLES maps to process.roles, and so on. Set
+    OTTLA_RESTORE_URL, OTTLA_RESTORE_AT and OTTLA_RESTORE_BROKERS to start a new cluster from a backup. Set
+    OTTLA_RESTORE_FOLLOW=true instead of OTTLA_RESTORE_AT to run a standby.
     """
     if invalid := [word for word in assignments if not _ASSIGNMENT.match(word)]:
         raise click.UsageError(f"'{invalid[0]}' is not VARIABLE=VALUE.")

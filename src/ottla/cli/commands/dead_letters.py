@@ -29,13 +29,15 @@ from ottla.overview.dead_letters import (
     Summary,
 )
 
-_NONE_OPEN: Final = "No dead letter is open."
+_NONE_OPEN: Final = "No open dead letters."
 _consumer_option = click.option(
-    "--consumer", "reader", metavar="NAME", help="Only of this consumer, such as group:billing."
+    "--consumer", "reader", metavar="NAME", help="Filter by consumer, such as group:billing."
 )
 _selection_options = combined(
-    click.option("--id", "ids", multiple=True, metavar="ID", help="A dead letter, such as 0@17. Repeatable."),
-    click.option("--all", "is_all", is_flag=True, help="All open dead letters."),
+    click.option(
+        "--id", "ids", multiple=True, metavar="ID", help="A dead letter ID, such as 0@17. Repeatable."
+    ),
+    click.option("--all", "is_all", is_flag=True, help="Select all open dead letters."),
     _consumer_option,
     yes_option,
     json_option,
@@ -57,7 +59,7 @@ class _Listing(NamedTuple):
 def show(
     target: TargetCluster, topic: str | None = None, *, reader: str | None, limit: int, **view: Any
 ) -> int:
-    """Count the open dead letters of all topics, or list those of one dead-letter topic."""
+    """Count open dead letters across all topics, or list them for one dead-letter topic."""
     if reader is not None and topic is None:
         raise click.UsageError("--consumer needs a TOPIC.")
 
@@ -80,7 +82,7 @@ def show(
 @cluster_options("TOPIC", complete_topics, is_change=True)
 @_selection_options
 def replay(target: TargetCluster, topic: str, *, yes: bool, as_json: bool, **selection: Any) -> int:
-    """Give dead letters to the consumer that failed, and to no other. Correct their cause first."""
+    """Redeliver dead letters only to the consumer that failed. Fix the cause first."""
     check_json_needs_no_prompt(as_json=as_json, yes=yes)
 
     async def work(cluster: Cluster) -> int:
@@ -108,7 +110,7 @@ def replay(target: TargetCluster, topic: str, *, yes: bool, as_json: bool, **sel
 @cluster_options("TOPIC", complete_topics, is_change=True)
 @_selection_options
 def discard(target: TargetCluster, topic: str, *, yes: bool, as_json: bool, **selection: Any) -> int:
-    """Close dead letters without a replay. This can't be undone."""
+    """Close dead letters without replaying them. This can't be undone."""
     check_json_needs_no_prompt(as_json=as_json, yes=yes)
 
     async def work(cluster: Cluster) -> int:
@@ -147,7 +149,7 @@ async def _select(
 def _count(topic: DeadLetterTopic, reader: str | None) -> int:
     counts = topic.open_counts()
     if reader is not None and counts and reader not in counts:
-        raise click.UsageError(f"{topic.name} has dead letters only of these consumers: {list(counts)}")
+        raise click.UsageError(f"{topic.name} only has dead letters from these consumers: {list(counts)}")
     return sum(count for name, count in counts.items() if reader in (None, name))
 
 
@@ -169,7 +171,7 @@ def _summary_screen(summary: Summary) -> Screen:
         table(("TOPIC", "CONSUMER", "OPEN"), rows),
         *unread,
         "",
-        "To list them, add the name of the topic.",
+        "To list them, add the topic name.",
     ]
 
 
@@ -195,7 +197,7 @@ def _letters_screen(listing: _Listing) -> Screen:
     ]
     screen: Screen = [table(("ID", "CONSUMER", "ORIGIN", "TIME", "ATTEMPTS", "STATE", "REASON"), rows)]
     if listing.total > len(letters):
-        screen += ["", f"These are {len(letters)} of {listing.total}. To see more, use --limit."]
+        screen += ["", f"Showing {len(letters)} of {listing.total}. To see more, use --limit."]
     for obstacle in dict.fromkeys(letter.obstacle for letter in letters if letter.obstacle):
         ids = ", ".join(str(letter.id) for letter in letters if letter.obstacle == obstacle)
         screen += ["", f"{ids} can't be replayed. {obstacle}"]
@@ -235,6 +237,6 @@ def _origin(letter: OpenLetter) -> str:
 
 command = DefaultGroup(
     commands=[show, replay, discard],
-    help="List the dead letters of consumers, share groups, Streams and Connect, and replay or discard them. "
-    "The exit code is 3 if a dead letter is open.",
+    help="List, replay or discard dead letters from consumers, share groups, Streams and Connect. The "
+    "exit code is 3 if any dead letters are still open.",
 )

@@ -14,11 +14,12 @@ from ottla.operations.planner.layout import Goal
 @cluster_options("ID", is_change=True)
 @move_options
 def command(target: TargetCluster, ids: str, **options: Any) -> None:
-    """Move all replicas off the broker ID, which may be running or lost, and unregister it. Then stop it.
+    """Move all replicas off broker ID and unregister it, so that you can shut it down.
 
-    Name several brokers as 4,5,6. A node that is also a controller stays in the quorum.
+    The broker can be running or lost. To remove several brokers, separate their ids with commas: 4,5,6. A
+    node that is also a controller stays in the quorum.
 
-    The command shows its plan and asks. Clients continue while partitions move. Ctrl+C cancels the unfinished
-    moves and keeps the finished ones. Run the command again to continue, also after it was killed.
+    The command shows its plan and asks for confirmation. Clients keep working while partitions move. Ctrl+C
+    cancels unfinished moves and keeps completed ones. Run the command again to resume, even if it was killed.
     """
     MoveCommand(target, Goal(leaving=frozenset(map(node_id_of, ids.split(",")))), **options).run()

@@ -28,13 +28,13 @@ from ottla.web.http_client import PeerUnreachable
 @cluster_options("DIRECTORY")
 @service_url_options
 def command(target: TargetCluster, directory: str, user: str | None) -> None:
-    """Write the topics, users, ACLs, quotas, schemas and connectors of a cluster to a new directory.
+    """Write a cluster's topics, users, ACLs, quotas, schemas and connectors to a new directory.
 
-    The files have no passwords or other secrets.
+    The files don't contain passwords or other secrets.
     """
     root = Path(directory)
     if any(root.glob("[!.]*")):
-        raise click.ClickException(f"{root} is not empty, and an export overwrites nothing.")
+        raise click.ClickException(f"{root} is not empty, and an export never overwrites data.")
     sections: dict[str, Sized | None] = {}
     files: dict[str, str] = {}
 
@@ -42,7 +42,8 @@ def command(target: TargetCluster, directory: str, user: str | None) -> None:
         sections["topics"] = await export_topics(cluster)
         if left_out := ", ".join(await topics_of_programs(cluster)):
             click.echo(
-                printable(f"These topics are left out, because programs use such names: {left_out}"), err=True
+                printable(f"These topics were skipped because their names look internal: {left_out}"),
+                err=True,
             )
         sections["groups"] = await export_groups(cluster)
         sections["users"] = await export_users(cluster)
@@ -90,4 +91,4 @@ def _optional(section: str, service: Service, target: TargetCluster) -> Iterator
     ) as error:
         if target.names(service):
             raise click.ClickException(str(error)) from None
-        click.echo(f"The {section} are left out. To export them, add {service.flag} URL.", err=True)
+        click.echo(f"The {section} were skipped. To export them, add {service.flag} URL.", err=True)

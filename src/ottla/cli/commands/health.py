@@ -14,11 +14,11 @@ _CONFIG = "/opt/kafka/config/server.properties"
 def command(node: str | None, command_config: str | None) -> int:
     """Check whether a node accepts clients. The exit code is 0 if it does, and 1 if it does not.
 
-    FILE has the node's properties (/opt/kafka/config/server.properties). With --command-config, that client's
-    certificates and credentials are checked too.
+    FILE is the node's properties file (/opt/kafka/config/server.properties). With --command-config, that
+    client's certificates and credentials are checked too.
 
-    In a container and without arguments, check whether its node, Connect worker, registry, console or
-    backup is ready.
+    When run in a container without arguments, the command checks whether the container's node, Connect
+    worker, registry, console or backup is ready.
     """
     if node or command_config or not is_in_container():
         from ottla.cli.toolkit.node_check import check_node  # too slow for a check every few seconds

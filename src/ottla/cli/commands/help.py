@@ -1,4 +1,4 @@
-"""`ottla help`: show the options of a command, like COMMAND --help."""
+"""`ottla help`: show a command's options, like COMMAND --help."""
 
 import click
 
@@ -8,7 +8,7 @@ from ottla.cli.catalogue import TOOL_MODULES, run_tool, summary
 @click.command()
 @click.argument("words", nargs=-1, metavar="[COMMAND | kafka]")
 def command(words: tuple[str, ...]) -> None:
-    """Show the options of a command, or list Kafka's tools."""
+    """Show a command's options, or list Kafka's tools."""
     root = click.get_current_context().find_root()
     if words == ("kafka",):
         formatter = root.make_formatter()

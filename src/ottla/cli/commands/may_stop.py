@@ -1,4 +1,4 @@
-"""`ottla may-stop`: check or wait until a node may stop without an outage."""
+"""`ottla may-stop`: check or wait until a node can stop without an outage."""
 
 import asyncio
 import json
@@ -21,21 +21,25 @@ _POLL_S: Final = 1.0
 @click.command()
 @cluster_options("ID")
 @click.option("--wait", is_flag=True, help="Wait until the other nodes are in sync.")
-@click.option("--timeout", type=click.FloatRange(0), metavar="SECONDS", help="Wait, but at most this long.")
+@click.option(
+    "--timeout", type=click.FloatRange(0), metavar="SECONDS", help="Like --wait, but give up after this long."
+)
 @click.option(
     "--accept-outage",
     is_flag=True,
-    help="Accept an outage for lack of spare replicas, controllers or disk space.",
+    help="Accept an outage caused by a lack of spare replicas, controllers or disk space.",
 )
 @json_option
 def command(
     target: TargetCluster, node: str, *, wait: bool, timeout: float | None, accept_outage: bool, as_json: bool
 ) -> int:
-    """Check whether the broker or controller ID may stop while clients continue to read and write.
+    """Check whether broker or controller ID can be stopped without interrupting reads and writes.
 
-    The exit code is 0 if it may, and 3 if topics or the quorum need it. Waiting can't help a topic that needs
-    all its replicas, a quorum of one or two, or another broker that is low on disk space: --wait then waits
-    for everything else, and exits with 3.
+    The exit code is 0 if it is safe to stop, and 3 if a topic or the quorum depends on it.
+
+    Some problems can't be solved by waiting: a topic that needs all its replicas, a quorum of only one or two
+    controllers, or another broker that is low on disk space. In these cases, --wait waits for any other
+    problems to clear and then exits with code 3.
     """
     node_id = node_id_of(node)
     if timeout is None:
@@ -63,7 +67,7 @@ async def _wait(cluster: Cluster, node_id: int, timeout_s: float) -> list[StopBl
         except CallTimedOut:
             if now_s() >= deadline_s:
                 raise
-            reason = "No broker responds."
+            reason = "No broker is responding."
         else:
             reason = " ".join(blocker.what for blocker in blockers if not blocker.is_permanent)
             if not reason or now_s() >= deadline_s:
@@ -81,7 +85,7 @@ def _screen(node_id: int, blockers: list[StopBlocker], *, may_stop: bool) -> Scr
         lines.append(styled("! ", "yellow", blocker.what))
         lines += [f"  {suggestion_text(blocker.suggestion)}"] if blocker.suggestion else []
     if not may_stop and all(blocker.is_permanent for blocker in blockers):
-        lines.append("Waiting does not change this. To stop the node anyway, add --accept-outage.")
+        lines.append("Waiting won't help. To stop the node anyway, add --accept-outage.")
     return lines
 
 

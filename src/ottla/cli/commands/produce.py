@@ -32,20 +32,23 @@ from ottla.protocol.errors import AuthorizationFailed, RecordTooLarge
 from ottla.schemas.errors import Code
 
 _LINE_BYTES_MAX: Final = 64 * 2**20
-_REMEDY: Final = "Name the registry with --registry URL, or a --subject. For plain data, add --no-schema."
+_REMEDY: Final = "Specify a registry with --registry URL, or a --subject. For plain data, add --no-schema."
 
 
 @click.command()
 @cluster_options("TOPIC", complete_topics, is_change=True)
-@click.option("--key", "-k", help="The key of all records.")
-@click.option("--key-separator", help="Each line has a key, this separator, and a value.")
-@pairs_option("--header", "-H", "headers", help="A header of all records.")
+@click.option("--key", "-k", help="The key to use for every record.")
+@click.option("--key-separator", help="Split each line into a key and a value at this separator.")
+@pairs_option("--header", "-H", "headers", help="A header to add to every record.")
 @REGISTRY.option
-@click.option("--subject", help="The subject of the values' schema, instead of TOPIC-value.")
-@click.option("--no-schema", is_flag=True, help="Write the lines unchanged, and ask no registry.")
+@click.option("--subject", help="The value schema's subject. Default: TOPIC-value.")
+@click.option("--no-schema", is_flag=True, help="Write the lines unchanged, without contacting a registry.")
 @click.option("--tombstone", is_flag=True, help="Write a null value for --key, or for the key in each line.")
 @click.option(
-    "--json", "as_json", is_flag=True, help="Read records as tail --json prints them, and print JSON."
+    "--json",
+    "as_json",
+    is_flag=True,
+    help="Read records in the tail --json format, and print the result as JSON.",
 )
 def command(
     target: TargetCluster,
@@ -56,18 +59,18 @@ def command(
     no_schema: bool,
     **layout: Any,
 ) -> int:
-    """Write each non-empty line of standard input to a topic, as one record.
+    """Write each non-empty line of standard input to a topic as a record.
 
-    If the registry has the subject TOPIC-value or TOPIC-key, write that part as JSON: it is checked and
-    encoded with the newest schema. The command stops at the first invalid line. A topic whose newest record
-    has a schema id needs such a subject, or --no-schema.
+    If the registry has a TOPIC-value or TOPIC-key subject, enter the value or key as JSON. It is validated
+    and encoded with the latest schema, and the command stops at the first invalid line. If the topic's newest
+    record has a schema id, the subject must exist unless you pass --no-schema.
 
-    A tombstone goes to its key's default partition, and to each other one that holds the key. The exit code
-    is 3 if the command can't read the whole topic to find them.
+    A tombstone is written to its key's default partition and to any other partition that contains the key.
+    The exit code is 3 if the command can't read the whole topic to find those partitions.
     """
     source = _Input(**layout)
     if no_schema and subject:
-        raise click.UsageError("Give either --subject or --no-schema.")
+        raise click.UsageError("Specify either --subject or --no-schema.")
     run_connected(target, lambda cluster: fetch_topics(cluster, topic))  # a typo must not create a topic
     schemas = None if no_schema else record_schemas(target)
     keys = _Serializer(schemas, f"{topic}-key")
@@ -118,7 +121,9 @@ class _Input:
 
     def __post_init__(self) -> None:
         if (self.key is not None or self.tombstone) + bool(self.key_separator) + self.as_json > 1:
-            raise click.UsageError("--json and --key-separator exclude each other, --key and --tombstone.")
+            raise click.UsageError(
+                "--json and --key-separator can't be combined with each other or with --key or --tombstone."
+            )
 
     @property
     def has_keys(self) -> bool:
@@ -151,7 +156,7 @@ class _Serializer:
         except RegistryError as error:
             if error.error_code != Code.SUBJECT_NOT_FOUND and not schemas.is_absent(error):
                 raise click.ClickException(
-                    f"{error}\nName a registry with --registry, or add --no-schema."
+                    f"{error}\nSpecify a registry with --registry, or add --no-schema."
                 ) from None
 
     def __call__(self, part: ExportedPart) -> bytes | None:
@@ -188,7 +193,7 @@ def _read_keys(key: str | None, serialize: _Serializer) -> list[bytes]:
         try:
             keys.append(serialize(ExportedPart(line)) or b"")
         except (ReadRefused, ValueError) as error:
-            raise click.ClickException(f"Line {number}: {error}\nNothing is written.") from None
+            raise click.ClickException(f"Line {number}: {error}\nNothing was written.") from None
     return keys
 
 

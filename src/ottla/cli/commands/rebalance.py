@@ -1,4 +1,4 @@
-"""`ottla rebalance`: even out the brokers, or change the replication factor of topics."""
+"""`ottla rebalance`: balance the brokers, or change a topic's replication factor."""
 
 from typing import Any
 
@@ -11,21 +11,21 @@ from ottla.operations.planner.layout import Goal
 
 @click.command()
 @cluster_options(is_change=True)
-@click.option("--topic", "topics", multiple=True, metavar="NAME", help="Only this topic. Repeatable.")
+@click.option("--topic", "topics", multiple=True, metavar="NAME", help="Limit to this topic. Repeatable.")
 @click.option(
     "--replication-factor",
     type=click.IntRange(1),
     metavar="N",
-    help="Only add or remove replicas of each --topic.",
+    help="Only add or remove replicas for each --topic.",
 )
 @move_options
 def command(
     target: TargetCluster, topics: tuple[str, ...], replication_factor: int | None, **options: Any
 ) -> None:
-    """Even out the replicas, bytes and leaders of all brokers, within their racks and their free space.
+    """Balance replicas, data and leaders across all brokers, taking racks and free space into account.
 
-    The command shows its plan and asks. Clients continue while partitions move. Ctrl+C cancels the unfinished
-    moves and keeps the finished ones. Run the command again to continue, also after it was killed.
+    The command shows its plan and asks for confirmation. Clients keep working while partitions move. Ctrl+C
+    cancels unfinished moves and keeps completed ones. Run the command again to resume, even if it was killed.
     """
     if replication_factor and not topics:
         raise click.UsageError("--replication-factor needs --topic.")

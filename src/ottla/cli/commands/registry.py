@@ -20,6 +20,6 @@ _COMMAND = ServiceCommand(
 @service_options(port=8081)
 @socket_option
 def command(**options: Any) -> None:
-    """Run a schema registry with Confluent's REST interface, with the properties in FILE."""
+    """Run a schema registry with Confluent's REST API, using the properties in FILE."""
     check_server_is_installed()
     _COMMAND.run(options, {})

@@ -1,4 +1,4 @@
-"""`ottla restore`: restore a cluster or some topics from a backup."""
+"""`ottla restore`: restore a cluster or selected topics from a backup."""
 
 import json
 from collections.abc import Iterator
@@ -40,13 +40,15 @@ _point_options = combined(
     key_option,
     at_option,
     keep_expired_option,
-    click.option("--skip-damage", is_flag=True, help="Leave out damaged objects. The exit code is then 3."),
+    click.option(
+        "--skip-damage", is_flag=True, help="Skip damaged objects, and exit with code 3 if there are any."
+    ),
 )
 
 
 @click.group()
 def command() -> None:
-    """Restore a cluster or some topics from the backup at URL (point-in-time recovery)."""
+    """Restore a cluster or selected topics from the backup at URL (point-in-time recovery)."""
 
 
 @command.command("cluster")
@@ -91,10 +93,20 @@ def restore_cluster(
 
 @command.command("topics")
 @cluster_options("URL", is_change=True)
-@click.option("--topic", "topics", multiple=True, required=True, metavar="TOPIC", help="Can be repeated.")
-@click.option("--as", "new_name", metavar="NAME", help="The new name of a single topic.")
 @click.option(
-    "--tier", type=FILE, metavar="FILE", help="For history: a server.properties that names the mirror."
+    "--topic",
+    "topics",
+    multiple=True,
+    required=True,
+    metavar="TOPIC",
+    help="A topic to restore. Can be repeated.",
+)
+@click.option("--as", "new_name", metavar="NAME", help="Restore a single topic under this name.")
+@click.option(
+    "--tier",
+    type=FILE,
+    metavar="FILE",
+    help="A server.properties file that points to the mirror, for tiered data.",
 )
 @_point_options
 @json_option
@@ -111,9 +123,11 @@ def restore_topics(
     skip_damage: bool,
     as_json: bool,
 ) -> int:
-    """Restore topics into a running cluster, with the offsets of their groups."""
+    """Restore topics and their group offsets into a running cluster."""
     if new_name and len(set(topics)) > 1:
-        raise click.UsageError("--as names one topic. Restore the other topics with another command.")
+        raise click.UsageError(
+            "--as applies to a single topic. Restore the other topics with another command."
+        )
     settings = tier_settings(tier) if tier else None
     mirror = open_tier(settings) if settings else None
     damages: set[str] = set()
@@ -136,7 +150,10 @@ def restore_topics(
         return time_text(point.point_ms), await _run_all(target, restores)
 
     time, results = run_on_backup(url, key_file, restore)
-    lines = [f"Restored the state of {time}.", *(line for result in results for line in _topic_lines(result))]
+    lines = [
+        f"Restored the state as of {time}.",
+        *(line for result in results for line in _topic_lines(result)),
+    ]
     fields = {"time": time, "topics": list(map(_topic_json, results)), "damages": sorted(damages)}
     print(json.dumps(fields, indent=2) if as_json else printable("\n".join(lines), keep="\n"))
     _warn_about(damages)
@@ -155,8 +172,8 @@ def _warn_about(damages: set[str]) -> None:
 async def _warn_about_predecessor(repository: Repository, point: Manifest, topic: str) -> None:
     if earlier := await find_predecessor(repository, point, topic):
         click.echo(
-            f"Warning: {topic} was deleted and created again, and this restores the new topic. For the "
-            f"deleted topic, use --at {time_text(earlier.point_ms)}",
+            f"Warning: {topic} was deleted and recreated, and this restores the new topic. For the deleted "
+            f"topic, use --at {time_text(earlier.point_ms)}",
             err=True,
         )
 
@@ -207,8 +224,8 @@ def _topic_lines(result: RestoredTopic) -> Iterator[str]:
     yield f"The topic {result.name} has {result.records:,} records."
     if result.has_expired_records:
         yield (
-            "Its oldest records are past its retention, so the brokers will delete them within minutes. To "
-            "keep them, delete the topic, and restore it with --keep-expired."
+            "Its oldest records are past the retention period, so the brokers will delete them within "
+            "minutes. To keep them, delete the topic, and restore it with --keep-expired."
         )
     for group in result.positions:
         yield _group_line(result, group)
@@ -216,7 +233,7 @@ def _topic_lines(result: RestoredTopic) -> Iterator[str]:
 
 def _group_line(result: RestoredTopic, group: str) -> str:
     if group not in result.refusals:
-        return f"The group {group} continues where it was."
+        return f"The group {group} will resume where it left off."
     offsets = " ".join(f"{result.name},{index},{offset}" for index, offset in result.positions[group].items())
     return (
         f"The offsets of the group {group} were NOT set. {result.refusals[group]} They should be: {offsets}"

@@ -48,14 +48,16 @@ from ottla.web.listeners import Listener, parse_listener
 
 @click.group()
 def command() -> None:
-    """Keep a second site ready for disaster recovery. With --config, run a command on each node."""
+    """Keep a second site ready for disaster recovery. With --config, run the command on each node."""
 
 
 def _listener(text: str) -> Listener:
     try:
         return parse_listener(f"http://{text}")
     except ValueError:
-        raise click.BadParameter(f"{text!r} is no address, such as localhost:9404.") from None
+        raise click.BadParameter(
+            f"Invalid address {text!r}. Use HOST:PORT, such as localhost:9404."
+        ) from None
 
 
 @command.command()
@@ -66,14 +68,16 @@ def _listener(text: str) -> Listener:
     "window_ms",
     type=duration_ms,
     metavar="DURATION",
-    help="Hold the restore points of this time before the newest. Default: 1h.",
+    help="How far back from the newest restore point to keep older ones. Default: 1h.",
 )
-@click.option("--metrics", type=_listener, metavar="HOST:PORT", help="Serve /metrics and /ready there.")
+@click.option(
+    "--metrics", type=_listener, metavar="HOST:PORT", help="Serve /metrics and /ready at this address."
+)
 @node_options(formats=False)
 def run(
     new: NewNodes, url: str, key_file: str | None, window_ms: int | None, metrics: Listener | None
 ) -> None:
-    """Follow the backup at URL, and keep the directories of the nodes up to date."""
+    """Follow the backup at URL to keep the node directories current."""
     dump_stacks_on_sigquit()
     with new.on_disk() as nodes, lock(nodes):
         standby = Standby(partial(open_backup, url, key_file), nodes, new.brokers, window_ms or WINDOW_MS)
@@ -86,13 +90,15 @@ def run(
 @node_options(formats=False)
 @json_option
 def list_points(new: NewNodes, limit: int, at_ms: int | None, as_json: bool) -> None:
-    """Show the restore points that the standby holds. This needs neither the backup nor its key."""
+    """List the standby's restore points. This works without the backup or its key."""
     with new.on_disk() as nodes:
         times = _held_times(nodes, at_ms)
         oldest = time_text(next(_intact(nodes, times), 0))
         newest = [time_text(time_ms) for time_ms in islice(_intact(nodes, times[::-1]), limit)]
     if not newest:
-        raise click.ClickException("Each restore point needs a damaged log. Read the log of the standby.")
+        raise click.ClickException(
+            "Every restore point depends on a damaged log. Check the standby's log output."
+        )
     lines = [f"The standby holds restore points since {oldest}. The latest:", *newest]
     print(
         json.dumps({"oldest": oldest, "restorePoints": newest}, indent=2) if as_json else "\n  ".join(lines)
@@ -115,10 +121,11 @@ def promote(
     keeps_expired: bool,
     as_json: bool,
 ) -> None:
-    """Stop the standby, and make its directories those of a new cluster.
+    """Stop the standby and turn it into a new cluster.
 
-    Only a restore point that the standby does not hold needs the URL of the backup. Give all nodes the same
-    --at, --brokers and --label. Until a node has started, you can promote it again, to another point.
+    You only need the backup URL for a restore point that the standby doesn't hold. Use the same --at,
+    --brokers and --label on every node. As long as a node hasn't been started, you can promote it again to a
+    different restore point.
     """
 
     async def restore(nodes: list[NodeToRestore]) -> NewCluster:
@@ -147,7 +154,7 @@ def promote(
 @node_options(formats=True)
 @json_option
 def drill(new: NewNodes, source: str, at_ms: int | None, keeps_expired: bool, as_json: bool) -> None:
-    """Promote a copy of a standby, in other directories. The standby goes on following."""
+    """Promote a copy of a standby in separate directories. The standby keeps following the backup."""
 
     async def restore(originals: list[NodeToRestore], nodes: list[NodeToRestore]) -> NewCluster:
         if shared := _real_directories(originals) & _real_directories(nodes):
@@ -186,7 +193,7 @@ async def _stored_point(
         repository = await open_backup(url, key_file)
         point = await find_point(repository, at_ms)
     except KafkaError as error:
-        raise BackupError(f"{error} For the points that the standby holds, leave out the URL.") from None
+        raise BackupError(f"{error} To use a restore point that the standby holds, omit the URL.") from None
     return (repository, point) if point.point_ms >= held_ms else None
 
 

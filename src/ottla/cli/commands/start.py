@@ -55,37 +55,38 @@ def _service_port_option(name: str, text: str) -> Decorator:
     type=click.IntRange(0, 65_535),
     default=9092,
     metavar="PORT",
-    help="For clients. 0 selects a free port, and prints bootstrap.servers=HOST:PORT.",
+    help="Client port. 0 selects a free port and prints bootstrap.servers=HOST:PORT.",
 )
-@_service_port_option("--console-port", "For the web console (9021).")
-@_service_port_option("--registry-port", "For the schema registry (8081).")
-@_service_port_option("--metrics-port", "For /metrics, /health and /ready (9404; none with --secure).")
+@_service_port_option("--console-port", "Web console port (9021).")
+@_service_port_option("--registry-port", "Schema registry port (8081).")
+@_service_port_option("--metrics-port", "Port for /metrics, /health and /ready (9404; none with --secure).")
 @click.option("--secure", is_flag=True, help="Require TLS and SASL. Clients use DIRECTORY/client.properties.")
-@click.option("--temporary", is_flag=True, help="Use a new directory, and delete it at shutdown.")
+@click.option("--temporary", is_flag=True, help="Use a temporary directory that is deleted at shutdown.")
 @click.option(
     "--nodes",
     type=click.IntRange(1, 9),
     default=1,
     metavar="COUNT",
-    help="Run a cluster, on consecutive ports.",
+    help="Run a cluster of this many nodes on consecutive ports.",
 )
 @override_option
 @click.option("--env", "environment", is_flag=True, help="Also read KAFKA_* variables, like Kafka's image.")
-@click.option("--log-format", type=click.Choice(["text", "json"]), default="text", help="Format of the log.")
+@click.option("--log-format", type=click.Choice(["text", "json"]), default="text", help="Log output format.")
 def command(path: str | None, overrides: list[tuple[str, str]], **options: object) -> None:
     """Run a node.
 
     Without FILE, the node serves clients on this machine. It keeps its data in DIRECTORY (./data), and
-    formats it on first use. With FILE, the node uses these properties, like kafka-server-start.sh.
+    formats it on first use. With FILE, the node reads its properties from that file, like
+    kafka-server-start.sh.
 
-    The ports for the console, the registry and metrics are open by default only if --port is 9092. The
-    console and the registry start at their first request.
+    By default, the console, registry and metrics ports are only opened if --port is 9092. The console and the
+    registry start when they receive their first request.
     """
     file = path if path and (path.endswith(".properties") or os.path.isfile(path)) else None
     given = StartArguments(properties_file=file, overrides=["=".join(pair) for pair in overrides], **options)
     if path and not file:
         if given.directory is not None:
-            raise click.UsageError("Give either DIRECTORY or --dir.")
+            raise click.UsageError("Specify either DIRECTORY or --dir.")
         given.directory = path
     _check(given)
     check_server_is_installed()
@@ -110,16 +111,17 @@ def _check(given: StartArguments) -> None:
     if given.properties_file is not None and given.metrics_port is not None:
         raise click.UsageError("With FILE, set the port for metrics there, as ottla.metrics.listener.")
     if given.temporary and given.directory is not None:
-        raise click.UsageError("--temporary takes no directory.")
+        raise click.UsageError("--temporary can't be combined with a directory.")
     if given.secure and (given.properties_file is not None or given.nodes > 1):
         raise click.UsageError("--secure is for a single node without FILE.")
     if given.nodes > 1 and (given.properties_file is not None or given.environment):
         raise click.UsageError("--nodes can't be combined with FILE or --env.")
     if given.nodes > 1 and any(pair.partition("=")[0].strip() in _LISTENERS for pair in given.overrides):
         raise click.UsageError(
-            "The nodes of a cluster can't share their listeners. Start it once without them, and stop it. "
-            "Then set listeners and advertised.listeners in each DIRECTORY/node-*/server.properties, but "
-            "keep the listener CONTROLLER. Start each node with its file."
+            "Nodes in a cluster can't share their listeners. Start the cluster once without these "
+            "overrides, and stop it. Then set listeners and advertised.listeners in each "
+            "DIRECTORY/node-*/server.properties, but keep the listener CONTROLLER. Start each node with "
+            "its file."
         )
 
 
@@ -208,8 +210,9 @@ def _warn_about_open_listeners(config: "NodeConfig") -> None:
 
             if not needs_login(config.values, listener.name, listener.security_protocol):
                 logging.getLogger("kafka.server.KafkaRaftServer").warning(
-                    "The listener %s at %s:%d needs no login, so each machine that reaches it can connect. "
-                    "Keep it in a network that you trust, or see docs/operations/security.md.",
+                    "The listener %s at %s:%d doesn't require authentication, so any machine that can "
+                    "reach it can connect. Keep it on a trusted network, or see "
+                    "docs/operations/security.md.",
                     listener.name,
                     listener.host or "0.0.0.0",
                     listener.port,

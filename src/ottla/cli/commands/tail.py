@@ -190,7 +190,7 @@ class _Tail:
             except NotFound:
                 self._report(["The topic was deleted. Waiting for a new one, until Ctrl+C."])
             except CallTimedOut:
-                self._report([f"No broker responds at {self._cluster.address}. Trying again."])
+                self._report([f"No broker is responding at {self._cluster.address}. Trying again."])
         return EXIT_PROBLEMS if self._has_gaps else 0
 
     async def _resolve_topics(self) -> list[str]:

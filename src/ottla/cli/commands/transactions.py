@@ -14,16 +14,16 @@ from ottla.overview.transactions import TransactionsState, fetch_transactions, f
 @cluster_options()
 @view_options
 def command(target: TargetCluster, **view: Any) -> int:
-    """Show open transactions. Consumers with isolation.level=read_committed wait until they end.
+    """Show open transactions. Consumers with isolation.level=read_committed wait until they commit or abort.
 
-    The actions of kafka-transactions.sh, such as abort, work too: see transactions-tool --help.
+    You can also use kafka-transactions.sh actions such as abort: see transactions-tool --help.
     """
     return Overview(screen, as_json).show_cluster(target, fetch_transactions, **view)
 
 
 def screen(state: TransactionsState) -> Screen:
     if not state.transactions:
-        return [finding.what for finding in findings(state)] or ["No transaction is open."]
+        return [finding.what for finding in findings(state)] or ["No open transactions."]
     rows = [
         (
             transaction.transactional_id or styled("(unknown)", "red"),

@@ -153,8 +153,8 @@ async def _changeable_credentials(
         raise ApiError(found)
     if reason := await password_lockout(cluster, name, found):
         raise click.ClickException(
-            f"{reason} Nothing is changed.\n"
-            f"If you are sure, use Kafka's tool: {ottla_command('help', 'configs')}"
+            f"{reason} Nothing was changed.\nIf you are sure, use Kafka's tool: "
+            f"{ottla_command('help', 'configs')}"
         )
     return {mechanism: found[mechanism] for mechanism in get_args(ScramMechanism) if mechanism in found}
 

@@ -42,8 +42,8 @@ class Service(NamedTuple):
     def option(self, callback: Callback) -> Callback:
         """Add the service's option to a command."""
         text = (
-            f"{self.title}. Default: {self.key} in --command-config, or {self.variable}. "
-            f"If no other address is named: {self.local}."
+            f"{self.title}. Default: {self.key} in --command-config, or {self.variable}. Falls back to "
+            f"{self.local} if you specify no other address."
         )
         if self is BROKERS:
             return click.option("-b", self.flag, metavar="LIST", help=text)(callback)
@@ -124,8 +124,9 @@ class TargetCluster:
         """Return the address of a service that the command needs. Raises UsageError."""
         if (address := self.find(service)) is None:
             raise click.UsageError(
-                f"Add {service.flag}, or {service.key} in the file of --command-config, or set "
-                f"{service.variable}. The default {service.local} applies only if no other address is named."
+                f"Add {service.flag}, or {service.key} in the --command-config file, or set "
+                f"{service.variable}. The default {service.local} applies only if no other address is "
+                "specified."
             )
         return address
 
@@ -176,7 +177,7 @@ def _read_command_config(path: str) -> dict[str, str]:
             if key in properties:
                 properties[key] = resolve_variables(properties)[key]
             elif misspelt := get_close_matches(key, properties, cutoff=0.93):
-                raise ConfigException(f"Did you mean {key} by {misspelt[0]}?")
+                raise ConfigException(f"Did you mean {key} instead of {misspelt[0]}?")
     except UnreadableFile as error:
         raise click.ClickException(error.sentence) from None
     except (ConfigException, ValueError) as error:

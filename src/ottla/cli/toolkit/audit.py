@@ -19,8 +19,8 @@ audit_option: Final = click.option(
     "--audit-topic",
     envvar="OTTLA_AUDIT_TOPIC",
     metavar="TOPIC",
-    help="Where the audit entry goes, such as the console's audit.topic. Default: OTTLA_AUDIT_TOPIC, or the "
-    "group's state topic.",
+    help="The topic for the audit entry, such as the console's audit.topic. Default: "
+    "OTTLA_AUDIT_TOPIC, or the group's state topic.",
 )
 
 

@@ -35,7 +35,7 @@ key_option = click.option(
     "--key-file",
     type=FILE,
     metavar="FILE",
-    help=f"The key of the backup. Default: the variable {KEY_VARIABLE}.",
+    help=f"The backup's encryption key. Default: the {KEY_VARIABLE} variable.",
 )
 
 
@@ -48,7 +48,7 @@ def read_key(key_file: str | None) -> bytes | None:
     except OSError as error:
         raise click.ClickException(f"Can't read the key {key_file}: {error.strerror}.") from None
     if (key or key_file) and len(key) < _KEY_LENGTH_MIN:
-        raise click.ClickException(f"A key has at least {_KEY_LENGTH_MIN} characters.")
+        raise click.ClickException(f"A key must have at least {_KEY_LENGTH_MIN} characters.")
     return key or None
 
 
@@ -64,7 +64,7 @@ def duration_ms(text: str) -> int:
     """Convert the value of `--keep` or `--window`."""
     if parsed_ms := parse_duration(text):
         return parsed_ms
-    raise click.BadParameter(f"{text!r} is no duration, such as 30d or 12h.")
+    raise click.BadParameter(f"Invalid duration {text!r}. Use a value such as 30d or 12h.")
 
 
 at_option = click.option(
@@ -72,7 +72,7 @@ at_option = click.option(
     "at_ms",
     type=time_ms,
     metavar="TIME",
-    help="The latest restore point up to this time, such as '2026-03-01 14:30' or 15m.",
+    help="Use the latest restore point up to this time, such as '2026-03-01 14:30' or 15m.",
 )
 limit_option = click.option(
     "--limit", type=click.IntRange(1), default=10, metavar="N", help="Show the latest N. Default: 10."
@@ -81,7 +81,7 @@ keep_expired_option = click.option(
     "--keep-expired",
     "keeps_expired",
     is_flag=True,
-    help="Set retention.ms=-1, so that brokers keep old records.",
+    help="Set retention.ms=-1 so that brokers keep old records.",
 )
 
 
@@ -102,7 +102,7 @@ def warn_about_point(manifest: Manifest, *, keeps_expired: bool, option: str) ->
     if (age_ms := wall_ms() - manifest.point_ms) > _OLD_MS and not keeps_expired:
         click.echo(
             f"Warning: The restore point is {duration_text(age_ms)} old. Brokers will delete the records "
-            f"whose retention has ended since. To keep them, restore with {option}.",
+            f"whose retention has expired since then. To keep them, restore with {option}.",
             err=True,
         )
 
@@ -113,7 +113,7 @@ def ends_text(manifest: Manifest) -> str:
         f"  {topic}: " + " ".join(f"{index}={end}" for index, end in enumerate(ends))
         for topic, ends in manifest.restored_ends().items()
     ]
-    title = "The restored ends, as PARTITION=OFFSET. Offsets that are stored elsewhere must not be higher:"
+    title = "Restored end offsets, as PARTITION=OFFSET. Offsets that are stored elsewhere must not be higher:"
     return printable("\n".join([title, *lines]), keep="\n")
 
 
@@ -150,7 +150,7 @@ def run_on_backup(url: str, key_file: str | None, work: Callable[[Repository], A
         except DamagedObject as damage:
             advice = f"To find the intact restore points: {backup_command('verify', url, key_file)}"
             raise BackupError(
-                f"{damage}\n{advice}\nA restore can leave out damaged objects with --skip-damage."
+                f"{damage}\n{advice}\nTo skip damaged objects, restore with --skip-damage."
             ) from None
 
     return run_reporting(run())

@@ -40,7 +40,7 @@ def _show(changes: Sequence[PlannedChange], undeclared: Sequence[str]) -> None:
         for line in (f"{_SIGNS[change.action]} {change.resource}", *(f"    {line}" for line in details)):
             click.secho(printable(line), fg=_COLOURS.get(line.lstrip()[0]))
     if not changes:
-        print("The cluster has all that the files declare.")
+        print("The cluster already matches the files.")
     if undeclared:
         print(printable(f"Not in the files, and deleted only with --prune: {listed(undeclared)}."))
 
@@ -67,8 +67,8 @@ async def _make(changes: Sequence[PlannedChange], *, is_quiet: bool) -> None:
             await change.make()
         except (ApplyRefused, KafkaError, PeerUnreachable) as error:
             raise click.ClickException(
-                f"Can't {change.action} {change.resource}: {error}\n"
-                f"{count} of {len(changes)} changes are made. Run the command again to continue."
+                f"Can't {change.action} {change.resource}: {error}\n{count} of {len(changes)} changes were "
+                "applied. Run the command again to continue."
             ) from None
         if not is_quiet:
             print(printable(f"{change.action.capitalize()}d {change.resource}."), flush=True)

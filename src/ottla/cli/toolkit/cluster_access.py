@@ -82,8 +82,8 @@ def reporting_failures(target: TargetCluster) -> Iterator[None]:
         yield
     except (CallTimedOut, Disconnected, NodesUnknown):
         raise click.ClickException(
-            f"No broker responds at {target.bootstrap}. To name another, add HOST:PORT.\n"
-            f"To find out why: {ottla_command('status', target.bootstrap.partition(',')[0])}"
+            f"No broker is responding at {target.bootstrap}. To use a different one, add HOST:PORT.\nTo "
+            f"find out why: {ottla_command('status', target.bootstrap.partition(',')[0])}"
         ) from None
     except NotFound as error:
         raise click.ClickException(f"{error} " + "\n".join(map(suggestion_text, error.suggestions))) from None

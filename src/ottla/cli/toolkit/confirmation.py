@@ -11,7 +11,7 @@ from ottla.cli.toolkit.options import check_json_needs_no_prompt, combined, conf
 from ottla.cli.toolkit.output import Screen, render
 
 change_options = combined(
-    click.option("--dry-run", is_flag=True, help="Show the effect, and change nothing."),
+    click.option("--dry-run", is_flag=True, help="Preview the change without applying it."),
     yes_option,
     json_option,
 )
@@ -50,4 +50,4 @@ class Confirmation(NamedTuple):
             status = "planned" if self.dry_run else "done"
             print(json.dumps({"status": status, "cluster": self.target.bootstrap, **fields}, indent=2))
         else:
-            print(render(["Nothing is changed." if self.dry_run else done]))
+            print(render(["Nothing was changed." if self.dry_run else done]))

@@ -53,8 +53,8 @@ class ContainerRestore:
         for directory, meta in found.formatted.items():
             if meta.cluster_id != self.cluster_id:
                 raise BackupError(
-                    f"{directory} belongs to cluster {meta.cluster_id}, and a restore overwrites nothing. "
-                    "Use empty volumes, or undo the change of the variables OTTLA_RESTORE_*."
+                    f"{directory} belongs to cluster {meta.cluster_id}, and a restore never overwrites "
+                    "data. Use empty volumes, or undo your change to the OTTLA_RESTORE_* variables."
                 )
         if not found.formatted:
             asyncio.run(self._restore_if_needed(node))
@@ -74,7 +74,7 @@ class ContainerRestore:
         warn_about_point(
             manifest, keeps_expired=self._keeps_expired, option="OTTLA_RESTORE_KEEP_EXPIRED=true"
         )
-        click.echo(f"Restoring the state of {time_text(manifest.point_ms)} ...")
+        click.echo(f"Restoring the state as of {time_text(manifest.point_ms)} ...")
         cluster = NewCluster(
             manifest, self._brokers, self._label, history=history, keeps_expired=self._keeps_expired
         )
@@ -94,14 +94,14 @@ class ContainerRestore:
             return None, manifest, stage.held.history(manifest)
         if times := stage.held.times():
             window = f"{time_text(times[0])} to {time_text(times[-1])}"
-            click.echo(f"OTTLA_RESTORE_AT is none of the standby's intact points, from {window}.")
+            click.echo(f"OTTLA_RESTORE_AT is not one of the standby's intact points, from {window}.")
         if not self._url:
             raise BackupError("This node must be restored. Set OTTLA_RESTORE_URL.")
         repository = await open_backup(self._url, self._key_file)
         manifest = await find_point(repository, self._point_ms)
         if manifest.point_ms != self._point_ms:  # nodes could choose different points of a running backup
             time = time_text(manifest.point_ms)
-            raise BackupError(f"OTTLA_RESTORE_AT is no restore point. The latest one before it is {time}.")
+            raise BackupError(f"OTTLA_RESTORE_AT is not a restore point. The latest one before it is {time}.")
         return repository, manifest, await repository.history(manifest)
 
 

@@ -12,7 +12,9 @@ from ottla.cli.toolkit.addresses import CONNECT, REGISTRY, Service, TargetCluste
 from ottla.cli.toolkit.options import Callback, Decorator, combined, config_option
 
 _user_option = click.option(
-    "--user", metavar="NAME", help="Log in. Set OTTLA_PASSWORD, or type the password."
+    "--user",
+    metavar="NAME",
+    help="Log in as this user. Set OTTLA_PASSWORD, or enter the password when prompted.",
 )
 service_url_options = combined(REGISTRY.option, CONNECT.option, _user_option)
 
@@ -34,7 +36,7 @@ class HttpEndpoint(NamedTuple):
             raise click.UsageError(
                 "Without a terminal, --user needs the password in the variable OTTLA_PASSWORD."
             )
-        return os.environ.get("OTTLA_PASSWORD") or getpass(f"Password of {self.user}: ")
+        return os.environ.get("OTTLA_PASSWORD") or getpass(f"Password for {self.user}: ")
 
 
 def endpoint_options(service: Service, *, is_change: bool = False) -> Decorator:

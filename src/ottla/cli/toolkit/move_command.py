@@ -44,9 +44,9 @@ move_options = combined(
         default=f"{DEFAULT_BYTES_PER_S // 10**6}MB",
         metavar="RATE",
         callback=_parse_rate,
-        help="Bytes per second that each broker may send, and receive, for the moves.",
+        help="Limit each broker's send and receive rates for the moves, in bytes per second.",
     ),
-    click.option("--dry-run", is_flag=True, help="Show the plan, and change nothing."),
+    click.option("--dry-run", is_flag=True, help="Show the plan without applying it."),
     click.option("--cancel", is_flag=True, help="Cancel the moves in progress, and remove their throttle."),
     yes_option,
     json_option,
@@ -91,7 +91,7 @@ class MoveCommand:
             return moves
         if moves or leaving:
             if refusal := run_connected(self.target, lambda cluster: refusal_of_moves(cluster, moves)):
-                raise Impossible(f"{refusal} Nothing is changed.")
+                raise Impossible(f"{refusal} Nothing was changed.")
             if not self.yes:
                 confirm("Carry out this plan?")
         # Even an empty plan runs, to remove the throttle of a command that was killed.
@@ -106,14 +106,14 @@ class MoveCommand:
 
     def _cancel(self, layout: Layout) -> list[Move]:
         moves = moves_in_progress(layout, self.goal)
-        self._print(moves_screen(moves) if moves else ["No move is in progress."])
+        self._print(moves_screen(moves) if moves else ["No moves are in progress."])
         if self.dry_run:
             return moves
         if moves and not self.yes:
             confirm("Cancel these moves?")
         run_connected(self.target, lambda cluster: Mover(cluster, self.throttle).cancel(moves))
         if moves:
-            self._print(["These moves are cancelled, and their throttle is removed."])
+            self._print(["These moves were cancelled, and their throttle was removed."])
         return moves
 
     def _print(self, screen: Screen) -> None:
@@ -137,7 +137,7 @@ async def reach_goal(cluster: Cluster, goal: Goal, moves: Sequence[Move], bytes_
             display.notify(f"Moves or their throttle may remain: {error} Run again, or with --cancel.")
         else:
             display.notify(
-                "Unfinished moves are cancelled, and their throttle is removed. Run again to continue."
+                "Unfinished moves were cancelled, and their throttle was removed. Run again to continue."
             )
         raise
     finally:
@@ -149,4 +149,6 @@ async def _fetch_layout(cluster: Cluster) -> Layout:
         return await fetch_layout(cluster)
     except CallTimedOut:
         overview = ottla_command("status", cluster.address)
-        raise Impossible(f"The brokers or the controllers do not respond. To see which: {overview}") from None
+        raise Impossible(
+            f"The brokers or the controllers are not responding. To see which: {overview}"
+        ) from None

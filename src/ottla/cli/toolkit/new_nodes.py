@@ -94,11 +94,11 @@ class NewNodes:
 
 def _broker_ids(text: str) -> list[int]:
     if not all(word.strip().isdecimal() for word in text.split(",")):
-        raise click.BadParameter(f"{text!r} is no list of node ids, such as 4,5,6.")
+        raise click.BadParameter(f"{text!r} is not a list of node ids, such as 4,5,6.")
     return list(map(int, text.split(",")))
 
 
-_AS_FOR_FORMAT = "With --config: as for kafka-storage format."
+_AS_FOR_FORMAT = "With --config: same as in kafka-storage format."
 _LOCATION_OPTIONS = (
     click.option(
         "--dir",
@@ -116,18 +116,20 @@ _LOCATION_OPTIONS = (
         metavar="COUNT",
         help="With --dir: the number of nodes.",
     ),
-    click.option("--config", type=FILE, metavar="FILE", help="The server.properties of one node."),
+    click.option("--config", type=FILE, metavar="FILE", help="One node's server.properties file."),
     click.option(
         "--brokers",
         "broker_ids",
         type=_broker_ids,
         metavar="IDS",
-        help="With --config: all new brokers. Default: the old ids.",
+        help="With --config: the ids of all new brokers. Default: the old ids.",
     ),
     override_option,
 )
 _FORMAT_OPTIONS = (
-    click.option("--label", default="", metavar="TEXT", help="With --config: changes the new cluster id."),
+    click.option(
+        "--label", default="", metavar="TEXT", help="With --config: a label that varies the new cluster id."
+    ),
     click.option("--standalone", is_flag=True, help=_AS_FOR_FORMAT),
     click.option("--initial-controllers", metavar="LIST", help=_AS_FOR_FORMAT),
     click.option("--no-initial-controllers", is_flag=True, help=_AS_FOR_FORMAT),

@@ -22,7 +22,7 @@ from ottla.cli.toolkit.standby import lock_for_restore
 from ottla.ottla_command import ottla_command
 from ottla.server.node.local_cluster.configuration import prepare
 
-HAND_OVER: Final = "Until the hand-over, the cluster is a drill, and changes nothing in tiered storage."
+HAND_OVER: Final = "Until the hand-over, the cluster is a drill and doesn't modify tiered storage."
 
 
 def cluster_at(
@@ -41,8 +41,8 @@ def require_exact_point(cluster: NewCluster, nodes: Sequence[NodeToRestore], at_
     is_alone = not others and "controller" in config.roles and len(config.bootstrap_servers) <= 1
     if not is_alone and at_ms != cluster.manifest.point_ms:
         raise BackupError(
-            "All nodes need the same restore point, so name it exactly, for example: "
-            f"--at {time_text(cluster.manifest.point_ms)}"
+            "All nodes need the same restore point, so specify it exactly, for example: --at "
+            f"{time_text(cluster.manifest.point_ms)}"
         )
 
 
@@ -73,7 +73,7 @@ def conclude(new: NewNodes, cluster: NewCluster, *, as_json: bool, damages: Sequ
         prepare(new.local_nodes)
     point = cluster.manifest
     time = time_text(point.point_ms)
-    lines = [f"Restored the state of {time}.", ends_text(point)]
+    lines = [f"Restored the state as of {time}.", ends_text(point)]
     if cluster.is_tiered:
         lines.append(f"{HAND_OVER} See: {ottla_command('backup', 'hand-over', '--help')}")
     if new.config:

@@ -21,7 +21,7 @@ def serve_on_demand(command: str, port: int, arguments: Sequence[str]) -> bool:
         except OSError as error:
             if not sockets or error.errno == errno.EADDRINUSE:  # a machine may lack IPv6
                 _log.warning(
-                    "The %s can't listen at port %d. Choose another with --%s-port.", command, port, command
+                    "The %s can't listen on port %d. Choose another with --%s-port.", command, port, command
                 )
                 for listener in sockets:
                     listener.close()

@@ -41,7 +41,7 @@ def node_id_of(argument: str) -> int:
 def confirm(question: str) -> None:
     """Ask before a change, and abort the command unless the user agrees."""
     if not sys.stdin.isatty():
-        raise click.ClickException("Nothing is changed. Without a terminal, add --yes.")
+        raise click.ClickException("Nothing was changed. Without a terminal, add --yes.")
     with interruptible_prompt():
         click.confirm(question, abort=True)
 

@@ -15,12 +15,12 @@ from ottla.client.connecting.cluster import Cluster
 
 State = TypeVar("State")
 view_options = combined(
-    click.option("--watch", is_flag=True, help="Repeat every 2 seconds, until Ctrl+C."),
+    click.option("--watch", is_flag=True, help="Refresh every 2 seconds until you press Ctrl+C."),
     click.option(
         "--interval",
         type=click.FloatRange(0, min_open=True),
         metavar="SECONDS",
-        help="Watch at this interval.",
+        help="Refresh at this interval.",
     ),
     json_option,
 )

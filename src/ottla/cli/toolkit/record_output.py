@@ -124,7 +124,7 @@ def _block(record: Shown, *, shows_topic: bool) -> str:
         for name, content in record.headers[:_HEADERS_MAX]
     ]
     if len(record.headers) > _HEADERS_MAX:
-        lines.append(click.style(f"(Cut. --json prints all {len(record.headers)} headers.)", "red"))
+        lines.append(click.style(f"(Truncated. --json prints all {len(record.headers)} headers.)", "red"))
     lines += _value_lines(record.value)
     return "".join([title, "\n", *(f"  {line}\n" for block in lines for line in block.split("\n"))])
 
@@ -139,7 +139,7 @@ def _value_lines(value: Content | None) -> list[str]:
     if value.is_json:
         text = "".join(click.style(part, _COLOURS[kind]) if kind else part for kind, part in tokens(text))
     notes = [value.problem] if value.problem else []
-    cut = [f"Cut. --json prints all {len(value.data or b'')} bytes."] * is_cut
+    cut = [f"Truncated. --json prints all {len(value.data or b'')} bytes."] * is_cut
     return [
         text or click.style("(empty)", dim=True),
         *(click.style(f"({note})", "red") for note in [*notes, *cut]),

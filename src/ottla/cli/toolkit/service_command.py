@@ -44,7 +44,7 @@ def service_options(port: int) -> Decorator:
             "--port",
             type=click.IntRange(0, 65_535),
             metavar="PORT",
-            help=f"The port at localhost, instead of {port}. 0 selects a free port.",
+            help=f"The port to listen on at localhost (default: {port}). 0 selects a free port.",
         ),
         config_option,
         override_option,

@@ -91,9 +91,9 @@ async def follow(standby: Standby, node: NodeToRestore, metrics: Listener | None
                 has_point = True
                 until_first_point.close()
                 time = time_text(standby.point.point_ms)
-                click.echo(f"The standby has the state of {time}. Following. Ctrl+C stops.")
+                click.echo(f"The standby has the state as of {time}. Following. Ctrl+C stops.")
             if os.path.exists(f"{directory}/{_PROMOTION}") and not running.cancelling():
-                click.echo("The standby stops for its promotion.")
+                click.echo("The standby is stopping for promotion.")
                 running.cancel()
     if not running.cancelled():
         running.result()

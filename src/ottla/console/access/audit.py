@@ -47,7 +47,7 @@ class AuditTrail:
         except (OSError, KafkaError) as error:
             _log.error("The audit trail can't be written: %s", error)
             raise unavailable(
-                Text("The audit trail can't be written, so this is refused. See the console's log.")
+                Text("The audit trail can't be written, so the request was rejected. See the console's log.")
             ) from None
 
     async def write_refused_login(self, credentials: Credentials, address: str) -> None:

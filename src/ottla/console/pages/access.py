@@ -72,7 +72,7 @@ async def set_password(request: ConsoleRequest) -> Response:
             await passwords.set_password(
                 request.cluster, name, password, mechanism=candidate, iterations=count
             )
-    return request.redirect(request.url("access"), Text("The password of {name} is set.", name=name))
+    return request.redirect(request.url("access"), Text("Password set for {name}.", name=name))
 
 
 async def delete_user(request: ConsoleRequest) -> Response:
@@ -84,7 +84,7 @@ async def delete_user(request: ConsoleRequest) -> Response:
     for mechanism in mechanisms:  # a request may name a user only once
         await request.cluster.call(alter_credentials(name, (), [mechanism]))
     return request.redirect(
-        request.url("access"), Text("The user {name} is deleted. Its ACLs stay.", name=name)
+        request.url("access"), Text("The user {name} was deleted. Its ACLs were kept.", name=name)
     )
 
 
@@ -98,7 +98,7 @@ async def create_acl(request: ConsoleRequest) -> Response:
         raise HttpError(HTTPStatus.BAD_REQUEST, mistake)
     await request.audit("acl.create", **_named(acl))
     await request.cluster.call(create_acls([acl]))
-    return request.redirect(request.url("access", "acls"), Text("The ACL is created."))
+    return request.redirect(request.url("access", "acls"), Text("The ACL was created."))
 
 
 async def delete_acl(request: ConsoleRequest) -> Response:
@@ -106,7 +106,7 @@ async def delete_acl(request: ConsoleRequest) -> Response:
     await request.audit("acl.delete", **_named(acl))
     if not await request.cluster.call(delete_acls([AclFilter(*acl)])):
         raise HttpError(HTTPStatus.NOT_FOUND, Text("There is no such ACL. Nothing was deleted."))
-    return request.redirect(request.url("access", "acls"), Text("The ACL is deleted."))
+    return request.redirect(request.url("access", "acls"), Text("The ACL was deleted."))
 
 
 async def _unless_refused(
@@ -130,14 +130,14 @@ def _mistake(acl: Acl) -> Text | None:
     is_all = (acl.resource_name, named["pattern_type"]) == ("*", "LITERAL")
     if named["resource_type"] == "TOPIC" and "*" in acl.resource_name and not is_all:
         return Text(
-            "A star works only alone, as the whole name. "
-            "For names that begin alike, choose prefix and leave the star out."
+            "An asterisk only works on its own. To match the start of a name, choose prefix and omit the "
+            "asterisk."
         )
     try:
         if acl.host != "*":
             ip_network(acl.host, strict=False)
     except ValueError:
-        return Text("The host must be an IP address, a network or a star. A name never matches.")
+        return Text("The host must be an IP address, a network or an asterisk. Host names never match.")
     return None
 
 

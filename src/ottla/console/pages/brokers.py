@@ -26,9 +26,9 @@ async def show_broker(request: ConsoleRequest) -> Response:
     try:
         entries = (await call_once(request.cluster, describe_configs([resource])))[resource]
     except AuthorizationFailed:
-        why_empty = Text("You may not see the settings of this broker.")
+        why_empty = Text("You don't have permission to see the settings of this broker.")
     except FAILURES:
-        why_empty = Text("The broker does not respond, so its settings are unknown.")
+        why_empty = Text("The broker is not responding, so its settings are unknown.")
     entries.sort(key=lambda setting: (setting.source, setting.name))
     rows = listing(request.query, entries, lambda setting: setting.name)
     return request.render(

@@ -30,7 +30,7 @@ async def log_in(request: ConsoleRequest) -> Response:
     except HttpError as error:
         if error.status != HTTPStatus.UNAUTHORIZED:
             raise
-        raise HttpError(HTTPStatus.FORBIDDEN, Text("The name, the password or the token is wrong.")) from None
+        raise HttpError(HTTPStatus.FORBIDDEN, Text("Incorrect username, password or token.")) from None
     request.user_name = request.name_of(credentials)
     await request.audit("login")
     return _back(request, _ticket_cookie(request, request.console.tickets.issue(credentials)))

@@ -20,14 +20,14 @@ from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
 _ACTIONS: Final = {
-    "pause": ("PUT", "", Text("The connector pauses.")),
-    "resume": ("PUT", "", Text("The connector resumes.")),
-    "restart": ("POST", "includeTasks=true", Text("The connector and its tasks restart.")),
+    "pause": ("PUT", "", Text("The connector is pausing.")),
+    "resume": ("PUT", "", Text("The connector is resuming.")),
+    "restart": ("POST", "includeTasks=true", Text("The connector and its tasks are restarting.")),
 }
 """For each action: the HTTP method, the query, and the notice for the user."""
 _REQUESTS: Final = {
-    "snapshot": Text("The snapshot is requested."),
-    "dismiss": Text("The warnings end when the task has restarted."),
+    "snapshot": Text("The snapshot was requested."),
+    "dismiss": Text("The warnings will clear once the task restarts."),
 }
 
 
@@ -112,7 +112,7 @@ async def create_connector(request: ConsoleRequest) -> Response:
         with suppress(HttpError):  # the first error says what is wrong; validation only adds where
             field_errors = await fetch_errors(connect, {**config, "name": name})
         raise InvalidFields(str(error), field_errors) from None
-    return request.redirect(request.url("connectors", name), Text("The connector is created."))
+    return request.redirect(request.url("connectors", name), Text("The connector was created."))
 
 
 async def configure_connector(request: ConsoleRequest) -> Response:
@@ -125,7 +125,7 @@ async def configure_connector(request: ConsoleRequest) -> Response:
     changes = {key: new.get(key) for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
     await request.audit("connector.configure", connector=name, settings=sorted(changes))
     await connect.call("PATCH", "connectors", name, "config", body=changes)
-    return request.redirect(request.url("connectors", name), Text("The configuration is saved."))
+    return request.redirect(request.url("connectors", name), Text("The configuration was saved."))
 
 
 async def control_connector(request: ConsoleRequest) -> Response:
@@ -160,7 +160,7 @@ async def delete_connector(request: ConsoleRequest) -> Response:
     connect = await _connect(request)
     await request.audit("connector.delete", connector=name)
     await connect.call("DELETE", "connectors", name)
-    return request.redirect(request.url("connectors"), Text("The connector {name} is deleted.", name=name))
+    return request.redirect(request.url("connectors"), Text("The connector {name} was deleted.", name=name))
 
 
 async def _connect(request: ConsoleRequest, operation: Operation = Operation.ALTER) -> RestService:
@@ -169,7 +169,7 @@ async def _connect(request: ConsoleRequest, operation: Operation = Operation.ALT
     The console checks the permission itself, because the worker might not check it.
     """
     if not (connect := request.watcher.services.connect).urls:
-        raise HttpError(HTTPStatus.NOT_FOUND, Text("The console does not know the address of Kafka Connect."))
+        raise HttpError(HTTPStatus.NOT_FOUND, Text("No Kafka Connect address is configured."))
     await request.http.user.require(operation, None)
     return connect
 
@@ -181,8 +181,8 @@ def _check_no_masks(request: ConsoleRequest) -> None:
     """
     if request.config.masks:
         text = Text(
-            "This console masks fields, and a connector could copy them. "
-            "Create and change connectors in a console without masks, or with the REST interface of Connect."
+            "This console masks fields, and a connector could copy them. Create and change connectors in a "
+            "console without masks, or with the Connect REST API."
         )
         raise HttpError(HTTPStatus.FORBIDDEN, text)
 

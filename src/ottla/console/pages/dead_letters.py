@@ -112,7 +112,7 @@ async def replay_letters(request: ConsoleRequest) -> Response:
 async def discard_letters(request: ConsoleRequest) -> Response:
     topic, ids = await _audited_selection(request, "dead-letters.discard")
     warnings = [DISCARD_WARNING] if await topic.discard(ids) else []
-    return _back(request, joined(Text("The dead letters are discarded."), *warnings))
+    return _back(request, joined(Text("The dead letters were discarded."), *warnings))
 
 
 async def _audited_selection(
@@ -128,9 +128,7 @@ async def _audited_selection(
     await request.audit(action, topic=name, consumer=reader, ids=ids, ends=ends)
     topic = await request.watcher.dead_letters.open(name)
     if request.form["topic_id"] != topic.id.hex():
-        raise HttpError(
-            HTTPStatus.CONFLICT, Text("The dead-letter topic was created again. Reload the page.")
-        )
+        raise HttpError(HTTPStatus.CONFLICT, Text("The dead-letter topic was recreated. Reload the page."))
     if ids:
         return topic, iter(topic.parse_ids(ids, reader))
     return topic, (id_ for id_ in topic.open_ids(reader) if id_.offset < ends.get(id_.partition, 0))

@@ -58,7 +58,7 @@ async def reset(request: ConsoleRequest) -> Response:
     request.watcher.groups.forget(name)
     await request.watcher.refresh()
     notice = Text(
-        "The offset of {n} partition is reset.|The offsets of {n} partitions are reset.", n=len(moves)
+        "The offset of {n} partition was reset.|The offsets of {n} partitions were reset.", n=len(moves)
     )
     return request.redirect(request.url("groups", name), notice)
 
@@ -102,7 +102,7 @@ def _decode(text: str) -> list[Move]:
     moves = []
     for word in text.split() or [""]:
         if (found := _MOVE.fullmatch(word)) is None:
-            raise HttpError(HTTPStatus.BAD_REQUEST, Text("The plan is damaged. Make a new preview."))
+            raise HttpError(HTTPStatus.BAD_REQUEST, Text("The plan is invalid. Preview the change again."))
         topic, partition, before, after = found.groups()
         moves.append(Move(TopicPartition(topic, int(partition)), int(before) if before else None, int(after)))
     return moves

@@ -85,7 +85,9 @@ def _whole(described: DescribedStreamsGroup, topic_box: TopicBoxFactory) -> Draw
     )
     for part in described.subtopologies:
         tasks = sum(len(member.tasks.active.get(part.id, ())) for member in described.members)
-        boxes[part.id] = Box("application", _title(part.id), Text("{n} task runs|{n} tasks run", n=tasks))
+        boxes[part.id] = Box(
+            "application", _title(part.id), Text("{n} task running|{n} tasks running", n=tasks)
+        )
         for key, box in map(topic_box, (*part.source_topics, *part.repartition_topics)):
             boxes[key] = box
             arrows.append(Arrow(key, part.id))

@@ -110,7 +110,7 @@ async def delete(request: ConsoleRequest) -> Response:
     except GroupNotEmpty:
         raise ApiError(ErrorCode.NON_EMPTY_GROUP, Text("The group has members. Stop them first.")) from None
     await request.watcher.refresh()
-    return request.redirect(request.url("groups"), Text("The group {name} is deleted.", name=name))
+    return request.redirect(request.url("groups"), Text("The group {name} was deleted.", name=name))
 
 
 async def find_group(request: ConsoleRequest) -> GroupRow:
@@ -121,7 +121,7 @@ async def find_group(request: ConsoleRequest) -> GroupRow:
         await request.watcher.refresh()
         snapshot = request.watcher.latest or snapshot
     if name not in snapshot.groups:
-        text = Text("There is no group {name}, or you may not see it.", name=name)
+        text = Text("There is no group {name}, or you don't have permission to see it.", name=name)
         if snapshot.groups_gap:
             text = Text("The group {name} was not found. {gap}", name=name, gap=snapshot.groups_gap)
         raise HttpError(HTTPStatus.NOT_FOUND, text)
@@ -145,7 +145,7 @@ def _row(request: ConsoleRequest, group: GroupProgress) -> GroupRow:
 def _state(request: ConsoleRequest, group: GroupProgress) -> tuple[str, str]:
     state = group.listing.state
     if group.waits:
-        return (Text("Stalled"), "bad") if group.is_stalled else (Text("A message waits"), "warn")
+        return (Text("Stalled"), "bad") if group.is_stalled else (Text("A message is waiting"), "warn")
     if group.error is not None:
         return Text("Unknown"), "warn"
     if any(member.has_stopped for member in group.member_details):

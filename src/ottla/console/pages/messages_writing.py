@@ -38,7 +38,7 @@ async def edit_message(request: ConsoleRequest) -> Response:
     """Show the form for editing a message."""
     stored = (await audited_record(request, "messages.read")).record
     if mask_of(request, stored):
-        text = Text("The form would lose the fields that this topic does not show. Produce a new message.")
+        text = Text("The form would lose this topic's hidden fields. Produce a new message instead.")
         raise HttpError(HTTPStatus.FORBIDDEN, text)
     record = await shown(request, stored)
     leaders = await Leaders.of(request.cluster, stored.topic)
@@ -111,7 +111,7 @@ def _check_target(request: ConsoleRequest, topic: str) -> None:
     request.check_not_audit_topic(topic)
     if request.config.masks and (topic.startswith("_") or "configs" in topic.lower()):
         text = Text(
-            "This console masks fields, so it does not write to topics with schemas or configurations."
+            "This console masks fields, so it does not write to topics that store schemas or configurations."
         )
         raise HttpError(HTTPStatus.FORBIDDEN, text)
 
@@ -120,7 +120,7 @@ async def _written(request: ConsoleRequest, topic: str, partition: int, offset: 
     with suppress(HttpError):  # it is logged, and the user must learn that the message is written
         await request.audit("messages.written", topic=topic, offsets={partition: [offset, offset]})
     text = Text(
-        "The message is written to partition {partition} at offset {offset}.",
+        "The message was written to partition {partition} at offset {offset}.",
         partition=partition,
         offset=offset,
     )

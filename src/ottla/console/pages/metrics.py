@@ -38,7 +38,9 @@ async def show_metrics(request: ConsoleRequest) -> Response:
     snapshot = await request.watcher.snapshot()
     if error := request.watcher.error:
         raise unavailable(
-            Text("No broker at {address} responds. {error}", address=request.cluster.address, error=error)
+            Text(
+                "No broker at {address} is responding. {error}", address=request.cluster.address, error=error
+            )
         )
     families = [
         *_families(snapshot),

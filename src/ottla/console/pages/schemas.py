@@ -108,9 +108,7 @@ async def _latest(registry: RestService, subject: str) -> Version | None:
 
 def _registry(request: ConsoleRequest) -> RestService:
     if not (registry := request.watcher.services.schemas).urls:
-        raise HttpError(
-            HTTPStatus.NOT_FOUND, Text("The console does not know the address of a schema registry.")
-        )
+        raise HttpError(HTTPStatus.NOT_FOUND, Text("No schema registry address is configured."))
     return registry
 
 

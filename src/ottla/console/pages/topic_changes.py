@@ -38,7 +38,7 @@ async def change_setting(request: ConsoleRequest) -> Response:
     added = {} if value is None else {key: without_unit(key, value)}
     await alter_configs(request.cluster, name, added, deleted=[] if added else [key])
     await request.watcher.refresh()
-    return request.redirect(request.url("topics", name, "settings"), Text("{key} is changed.", key=key))
+    return request.redirect(request.url("topics", name, "settings"), Text("{key} was changed.", key=key))
 
 
 async def preview_emptying(request: ConsoleRequest) -> Response:
@@ -55,7 +55,7 @@ async def empty_topic(request: ConsoleRequest) -> Response:
     if request.form["name"] != name:
         raise HttpError(HTTPStatus.BAD_REQUEST, Text("To confirm, type {name}.", name=name))
     if not _ENDS.fullmatch(request.form["ends"]):
-        raise HttpError(HTTPStatus.BAD_REQUEST, Text("The plan is damaged. Make a new preview."))
+        raise HttpError(HTTPStatus.BAD_REQUEST, Text("The plan is invalid. Preview the change again."))
     ends = list(map(int, request.form["ends"].split()))
     await request.audit("topic.empty", topic=name, ends=ends)
     partitions = (await snapshot_with_topic(request)).topics[name]
@@ -63,7 +63,7 @@ async def empty_topic(request: ConsoleRequest) -> Response:
     previewed = [partition._replace(end=end) for partition, end in zip(partitions, ends, strict=False)]
     await (await TopicPlanner(request.cluster, previewed).emptying()).make()
     await request.watcher.refresh()
-    return request.redirect(request.url("topics", name), Text("The topic {name} is emptied.", name=name))
+    return request.redirect(request.url("topics", name), Text("The topic {name} was emptied.", name=name))
 
 
 async def preview_partitions(request: ConsoleRequest) -> Response:

@@ -20,7 +20,6 @@ async def check_identity(request: ConsoleRequest, topics: Collection[str]) -> No
         await request.cluster.refresh(topics)
         if shown != identity(request, topics):
             text = Text(
-                "The topic has been deleted since this page was loaded. Nothing was changed. "
-                "Load the page again."
+                "The topic has been deleted since this page was loaded. Nothing was changed. Reload the page."
             )
             raise HttpError(HTTPStatus.CONFLICT, text)

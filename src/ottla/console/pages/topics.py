@@ -116,7 +116,7 @@ async def create_topic(request: ConsoleRequest) -> Response:
     await request.audit("topic.create", topic=name, partitions=partitions, replicas=replicas, configs=given)
     await topics.create_topic(request.cluster, name, partitions, replicas, configs=given)
     await _wait_until(request, lambda snapshot: name in snapshot.topics)
-    return request.redirect(request.url("topics", name), Text("The topic {name} is created.", name=name))
+    return request.redirect(request.url("topics", name), Text("The topic {name} was created.", name=name))
 
 
 async def add_partitions(request: ConsoleRequest) -> Response:
@@ -126,7 +126,7 @@ async def add_partitions(request: ConsoleRequest) -> Response:
     await check_identity(request, [name])
     await topics.create_partitions(request.cluster, {name: count})
     await _wait_until(request, lambda snapshot: len(snapshot.topics.get(name, ())) >= count)
-    return request.redirect(request.url("topics", name), Text("The topic has {n} partitions now.", n=count))
+    return request.redirect(request.url("topics", name), Text("The topic now has {n} partitions.", n=count))
 
 
 async def delete_topic(request: ConsoleRequest) -> Response:
@@ -137,7 +137,7 @@ async def delete_topic(request: ConsoleRequest) -> Response:
     await check_identity(request, [name])
     await topics.delete_topics(request.cluster, [name])
     await _wait_until(request, lambda snapshot: name not in snapshot.topics)
-    return request.redirect(request.url("topics"), Text("The topic {name} is deleted.", name=name))
+    return request.redirect(request.url("topics"), Text("The topic {name} was deleted.", name=name))
 
 
 async def snapshot_with_topic(request: ConsoleRequest) -> Snapshot:
@@ -149,7 +149,8 @@ async def snapshot_with_topic(request: ConsoleRequest) -> Snapshot:
         snapshot = request.watcher.latest or snapshot
     if name not in snapshot.topics:
         raise HttpError(
-            HTTPStatus.NOT_FOUND, Text("There is no topic {name}, or you may not see it.", name=name)
+            HTTPStatus.NOT_FOUND,
+            Text("There is no topic {name}, or you don't have permission to see it.", name=name),
         )
     return snapshot
 

@@ -31,7 +31,7 @@ async def abort_transaction(request: ConsoleRequest) -> Response:
         raise HttpError(HTTPStatus.CONFLICT, text)
     await request.cluster.call(fence_producer(name))
     return request.redirect(
-        request.url("transactions"), Text("The transaction of {name} is aborted.", name=name)
+        request.url("transactions"), Text("Aborted the transaction for {name}.", name=name)
     )
 
 

@@ -106,9 +106,7 @@ class RestService:
         await self._client.http.aclose()
 
     def _unexpected(self) -> HttpError:
-        text = Text(
-            "{url} has sent an unexpected response. Is it the right address?", url=", ".join(self.urls)
-        )
+        text = Text("{url} sent an unexpected response. Is it the right address?", url=", ".join(self.urls))
         return HttpError(HTTPStatus.BAD_GATEWAY, text)
 
 

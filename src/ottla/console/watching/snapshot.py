@@ -64,7 +64,7 @@ class Snapshot:
         for name in self.stuck_groups:
             why = Suggestion(Text("To find out why:"), explain_command(bootstrap, "group", name))
             found.append(
-                Finding(Severity.WARNING, Text("The group {name} does not advance.", name=name), why)
+                Finding(Severity.WARNING, Text("The group {name} is not advancing.", name=name), why)
             )
         if self.groups_gap:
             found.append(Finding(Severity.UNKNOWN, self.groups_gap))

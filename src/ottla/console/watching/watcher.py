@@ -88,7 +88,9 @@ class Watcher:
             if not self.error:
                 raise StillLoading
             text = Text(
-                "No broker at {address} responds. {error}", address=self.cluster.address, error=self.error
+                "No broker at {address} is responding. {error}",
+                address=self.cluster.address,
+                error=self.error,
             )
             raise unavailable(text)
         return self.latest
@@ -166,7 +168,7 @@ class Watchers:
             if len(own) >= _LOGINS_PER_USER_MAX:
                 self.end(min(own, key=lambda login: self._watchers[login].used_s))
             if len(self._watchers) >= _USERS_MAX:
-                text = Text("This console serves {n} users already. Try again later.", n=_USERS_MAX)
+                text = Text("This console is already serving {n} users. Try again later.", n=_USERS_MAX)
                 raise HttpError(HTTPStatus.SERVICE_UNAVAILABLE, text)
             self._watchers[key] = Watcher(
                 user.settings or self._own_settings, Services(self._config, key), name

@@ -70,7 +70,7 @@ async def plan_connectors(
         with naming(f"connector {name}"):
             if unknown := [key for key, text in new.items() if HIDDEN in text and old.get(key) != text]:
                 raise ApplyRefused(
-                    f"{unknown[0]} is {HIDDEN}. Give its value, for example with `!env VARIABLE`."
+                    f"{unknown[0]} is {HIDDEN}. Provide its value, for example with `!env VARIABLE`."
                 )
             comparison = await _compare(worker, old, new)
         if name in existing and not comparison.changed:

@@ -37,7 +37,7 @@ class Files:
         except yaml.MarkedYAMLError as error:  # its full text quotes the line, which may have a secret
             line = error.problem_mark.line + 1 if error.problem_mark else 1
             raise ApplyRefused(
-                f"line {line}: {error.problem}. Put quotes around text with * or other signs."
+                f"line {line}: {error.problem}. Put quotes around text with * or other special characters."
             ) from None
         except (yaml.YAMLError, RecursionError):
             raise ApplyRefused("The file has control characters, or an alias of itself.") from None
@@ -57,7 +57,7 @@ class Files:
         mapping: dict[str, Any] = {}
         for key, value in node.value:
             if not isinstance(key.value, str) or key.value in mapping:
-                raise ApplyRefused(f"line {key.start_mark.line + 1}: The key is repeated, or is no name.")
+                raise ApplyRefused(f"line {key.start_mark.line + 1}: The key is repeated, or is not a name.")
             mapping[key.value] = self._value(value, directory)
         merged = mapping.pop("<<", [])
         for defaults in merged if isinstance(merged, list) else [merged]:
@@ -68,12 +68,12 @@ class Files:
 
     def _add(self, document: object, directory: Path) -> None:
         if not isinstance(document, dict):
-            raise ApplyRefused(f"A file has some of the sections {', '.join(_SECTIONS)}.")
+            raise ApplyRefused(f"A file must contain one or more of the sections {', '.join(_SECTIONS)}.")
         for section, content in document.items():
             if section.startswith("x-"):  # a place for anchors, as in a compose file
                 continue
             if section not in _SECTIONS:
-                raise ApplyRefused(f"{section} is none of the sections {', '.join(_SECTIONS)}.")
+                raise ApplyRefused(f"{section} is not one of the sections {', '.join(_SECTIONS)}.")
             for name, entry in content.items() if isinstance(content, dict) else ():
                 with naming(f"{section}: {name}"):  # msgspec's own message lacks the name
                     _convert(section, {name: entry})
@@ -122,5 +122,5 @@ def _merged(section: str, earlier: Any, added: Any) -> Any:
     if section == "acls":
         return earlier | {name: earlier.get(name, []) + rules for name, rules in added.items()}
     if repeated := earlier.keys() & added:
-        raise ApplyRefused(f"{section}: {min(repeated)} is also declared in another file.")
+        raise ApplyRefused(f"{section}: {min(repeated)} is already declared in another file.")
     return earlier | added

@@ -37,7 +37,9 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import collision_key
 
 _MIN_ISR: Final = "min.insync.replicas"
-_NO_TOPICS: Final = "The list of topics is empty, so --prune would delete all. Use `topics delete` for that."
+_NO_TOPICS: Final = (
+    "The list of topics is empty, so --prune would delete every topic. Use `topics delete` for that."
+)
 MoveReplicas = Callable[[Goal], Awaitable[None]]
 
 
@@ -69,7 +71,10 @@ async def plan_topics(
     for name, topic in wanted.items():
         with naming(f"topic {name}", Impossible):
             if (other := by_metric_name.setdefault(collision_key(name), name)) != name:
-                raise ApplyRefused(f"It collides with {other}, because `.` and `_` are equal in metrics.")
+                raise ApplyRefused(
+                    f"It collides with {other}, because `.` and `_` are treated as the same character in "
+                    "metric names."
+                )
             if name not in existing:
                 yield await _creation(cluster, name, topic)
                 continue
@@ -161,7 +166,9 @@ async def _creation(cluster: Cluster, name: str, topic: TopicDeclaration) -> Pla
 async def _more_partitions(cluster: Cluster, topic: DescribedTopic, count: int) -> PlannedChange:
     old = len(topic.partitions)
     if count < old:
-        raise ApplyRefused(f"It has {old} partitions, and a topic can't lose any. Write partitions: {old}.")
+        raise ApplyRefused(
+            f"It has {old} partitions, and partitions can't be removed. Use partitions: {old}."
+        )
     call = create_partitions({topic.name: count})
     await validate(cluster, call)
     return PlannedChange(

@@ -142,7 +142,7 @@ class Mover:
             except (CallTimedOut, ApiError) as error:
                 if not isinstance(error, CallTimedOut) and error.code not in _OUTAGES:
                     raise
-                self._on_notice("Waiting: the brokers or the controllers do not respond.")
+                self._on_notice("Waiting: the brokers or the controllers are not responding.")
             await asyncio.sleep(_RETRY_S)
 
 

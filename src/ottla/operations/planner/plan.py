@@ -81,7 +81,7 @@ def _staying_brokers(layout: Layout, goal: Goal) -> dict[int, Broker]:
     without_rack = [id_ for id_, broker in brokers.items() if broker.rack is None]
     if 0 < len(without_rack) < len(brokers):
         raise Impossible(
-            f"Broker {without_rack[0]} has no broker.rack, but others have. Set it on all or none."
+            f"Broker {without_rack[0]} has no broker.rack, but other brokers do. Set it on all or none."
         )
     return brokers
 

@@ -18,8 +18,8 @@ def resize(placement: Placement, name: TopicPartition, factor: int) -> None:
         destination = _best_destination(placement, name)
         if not placement.has_room(name, destination):
             raise Impossible(
-                f"{name} has {placement.partitions[name].size:,} bytes, and broker {destination} has no room "
-                f"for it, nor has another broker in a suitable rack. A plan fills at most "
+                f"{name} has {placement.partitions[name].size:,} bytes, and broker {destination} has no "
+                "room for it, nor does any other broker in a suitable rack. A plan fills at most "
                 f"{FREE_SPACE_SHARE_MAX:.0%} of the free space. Add space or a broker, or delete records."
             )
         placement.add(name, destination)

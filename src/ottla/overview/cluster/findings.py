@@ -76,7 +76,7 @@ def _disks(survey: disks.DiskSurvey) -> Iterator[Finding]:
     for broker in survey.silent:
         problem = Text("Broker {id} did not report the state of its disks in time.", id=broker)
         yield Finding(
-            Severity.UNKNOWN, problem, Suggestion(Text("If this lasts, check its disks and its log."))
+            Severity.UNKNOWN, problem, Suggestion(Text("If this persists, check its disks and its log."))
         )
 
 
@@ -99,27 +99,33 @@ def _writes(state: ClusterState, writes: Writes) -> Iterator[Finding]:
             Severity.UNKNOWN,
             Text("No leader has reported the offsets of {partitions}.", partitions=listed(names)),
             Suggestion(
-                Text("If this lasts, check the network between the brokers, and their advertised.listeners.")
+                Text(
+                    "If this persists, check the network between the brokers, and their advertised.listeners."
+                )
             ),
         )
 
 
 def _backup(state: ClusterState) -> Iterator[Finding]:
     if state.backup and state.backup.is_replaced:
-        problem = Text("This cluster is replaced by a cluster that was restored from its backup.")
+        problem = Text("This cluster has been replaced by a cluster that was restored from its backup.")
         yield Finding(
             Severity.CRITICAL, problem, Suggestion(Text("Stop its nodes, so that no client writes here."))
         )
         return
-    advice = Suggestion(Text("Check that the backup runs, and read its log."))
+    advice = Suggestion(Text("Check that the backup is running, and read its log."))
     if state.backup_error:
         problem = Text("The age of the backup is unknown. {error}", error=state.backup_error)
         yield Finding(Severity.INFO, problem, advice)
     if state.backup and state.backup.age_ms > state.backup.age_max_ms:
         age = duration_text(state.backup.age_ms)
-        yield Finding(Severity.INFO, Text("The backup has made no restore point for {age}.", age=age), advice)
+        yield Finding(
+            Severity.INFO, Text("The backup has not created a restore point for {age}.", age=age), advice
+        )
     if state.backup and state.backup.omissions:
-        yield Finding(Severity.INFO, Text("The latest restore point is incomplete, or in doubt."), advice)
+        yield Finding(
+            Severity.INFO, Text("The latest restore point is incomplete or may be unreliable."), advice
+        )
 
 
 def _nodes(state: ClusterState) -> Iterator[Finding]:
@@ -141,18 +147,19 @@ def _nodes(state: ClusterState) -> Iterator[Finding]:
             yield Finding(
                 Severity.WARNING,
                 Text(
-                    "Node {id} ({address}) is {lag} metadata records behind, since {seconds} s.",
+                    "Node {id} ({address}) is {lag} metadata records behind, and has been lagging for "
+                    "{seconds} s.",
                     id=node.id,
                     address=node.address,
                     lag=node.metadata_lag,
                     seconds=seconds,
                 ),
-                Suggestion(Text("It is down, or can't reach the active controller: see its log.")),
+                Suggestion(Text("It is down or can't reach the active controller: see its log.")),
             )
 
 
 def _unfencing(state: ClusterState, node: NodeState) -> Suggestion:
-    advice = Text("Start it. If it runs, check its disks and its connection to the controllers.")
+    advice = Text("Start it. If it is running, check its disks and its connection to the controllers.")
     if state.lacks_controller:
         return Suggestion(advice)
     text = Text("{advice} If it will never come back:", advice=advice)
@@ -167,8 +174,8 @@ def _unreachable_brokers(state: ClusterState) -> Iterator[Finding]:
             Text("Unreachable from here, but not fenced: broker {names}.", names=all_of(names)),
             Suggestion(
                 Text(
-                    "Such a broker may still serve other clients, so do not stop it. Check that it runs, "
-                    "and check advertised.listeners, its certificate and the firewalls."
+                    "Such a broker may still serve other clients, so do not stop it. Check that it is "
+                    "running, and check advertised.listeners, its certificate and the firewalls."
                 )
             ),
         )
@@ -177,13 +184,13 @@ def _unreachable_brokers(state: ClusterState) -> Iterator[Finding]:
 def _cut_off_brokers(state: ClusterState) -> Iterator[Finding]:
     """Find brokers that keep their partitions, because they still reach the controller."""
     advice = Text(
-        "If this lasts, check its network and its log. Stopping it can lose records with acks=1, and take "
-        "partitions offline."
+        "If this persists, check its network and its log. Stopping it can lose records with acks=1, and "
+        "take partitions offline."
     )
     for node in state.brokers:
         if state.is_left_by_followers(node.id):
             problem = Text(
-                "No other broker keeps up with broker {id} ({address}). It may be cut off.",
+                "No other broker is keeping up with broker {id} ({address}). It may be cut off.",
                 id=node.id,
                 address=node.address,
             )
@@ -195,14 +202,16 @@ def _controllers(state: ClusterState) -> Iterator[Finding]:
     missing = [node for node in controllers if _is_missing(state, node)]
     names = all_of(f"{node.id} ({node.address})" for node in missing) if missing else ""
     if state.lacks_controller:
-        advice = Text("Check that more than half of the controllers run, and that the brokers reach them.")
+        advice = Text(
+            "Check that more than half of the controllers are running, and that the brokers can reach them."
+        )
         if missing:
             advice = Text("{advice} These can't be checked from here: {names}.", advice=advice, names=names)
         yield Finding(
             Severity.CRITICAL,
             Text(
-                "No active controller responds through the reachable brokers. Without it, topics and leaders "
-                "can't change, and the state shown here may be outdated."
+                "No active controller is responding through the reachable brokers. Without it, topics and "
+                "leaders can't change, and the state shown here may be outdated."
             ),
             Suggestion(advice),
         )
@@ -219,13 +228,15 @@ def _controllers(state: ClusterState) -> Iterator[Finding]:
                 all=len(controllers),
                 margin=Text("{n} more can fail.", n=spare) if spare else Text("no more can fail."),
             ),
-            Suggestion(Text("Start these controllers. If they run, check their network and their logs.")),
+            Suggestion(
+                Text("Start these controllers. If they are running, check their network and their logs.")
+            ),
         )
     elif len(controllers) == 2:
         yield Finding(
             Severity.WARNING,
-            Text("Only two controllers have a vote, and the cluster needs both."),
-            Suggestion(Text("Start a third, and give it a vote with add-controller.")),
+            Text("Only two controllers are voters, and the cluster needs both."),
+            Suggestion(Text("Start a third, and make it a voter with add-controller.")),
         )
 
 
@@ -251,7 +262,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
         yield Finding(
             Severity.CRITICAL,
             Text(
-                "Producers with acks=all are refused by {partitions}: fewer replicas in sync than "
+                "Producers with acks=all are rejected by {partitions}: fewer replicas in sync than "
                 "min.insync.replicas.",
                 partitions=listed(refusing),
             ),
@@ -261,10 +272,14 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
     if lagging:
         yield Finding(
             Severity.WARNING,
-            Text("Replicas on unfenced brokers don't keep up with {partitions}.", partitions=listed(lagging)),
+            Text(
+                "Replicas on unfenced brokers aren't keeping up with {partitions}.",
+                partitions=listed(lagging),
+            ),
             Suggestion(
                 Text(
-                    "They may be catching up after a start: check again later. If not, see the brokers' logs."
+                    "They may be catching up after a restart: check again later. If not, see the brokers' "
+                    "logs."
                 )
             ),
         )
@@ -272,7 +287,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
     if elsewhere:
         yield Finding(
             Severity.INFO,
-            Text("The preferred leader does not lead {partitions}.", partitions=listed(elsewhere)),
+            Text("The preferred leader is not leading {partitions}.", partitions=listed(elsewhere)),
             preferred_election(elsewhere[0], state.bootstrap),
         )
     if state.moving:
@@ -309,7 +324,7 @@ def _unreplicated_topics(state: ClusterState) -> Iterator[Finding]:
     if not topics or factor < 2 or lacks_broker or state.offline():
         return
     problem = Text(
-        "One broker's failure takes partitions of {topics} offline: they have only one replica.",
+        "A single broker failure would take partitions of {topics} offline: they have only one replica.",
         topics=listed(topics, most=_NAMED_TOPICS_MAX),
     )
     advice = Text(

@@ -60,13 +60,13 @@ def setup_findings(state: ClusterState) -> Iterator[Finding]:
         yield Finding(
             Severity.WARNING,
             Text(
-                "Only controller {id} has a vote, so no other controller can take over.",
+                "Only controller {id} is a voter, so no other controller can take over.",
                 id=state.controllers[0].id,
             ),
             Suggestion(
                 Text(
-                    "Start the other controllers, and give each a vote with add-controller. "
-                    "To see the quorum:"
+                    "Start the other controllers, and make them voters with add-controller. To see the "
+                    "quorum:"
                 ),
                 command("metadata-quorum", state.bootstrap, "describe", "--status"),
             ),
@@ -79,7 +79,7 @@ def _coordinator_topics(state: ClusterState) -> Iterator[Finding]:
         yield Finding(
             Severity.CRITICAL,
             Text(
-                "No consumer group works: __consumer_offsets can't be created with {factor} "
+                "Consumer groups are unavailable: __consumer_offsets can't be created with {factor} "
                 "replicas on {brokers}.",
                 factor=factor,
                 brokers=brokers,
@@ -95,8 +95,8 @@ def _coordinator_topics(state: ClusterState) -> Iterator[Finding]:
         yield Finding(
             Severity.INFO,  # many small clusters keep the default, and never use transactions
             Text(
-                "No transaction can begin: __transaction_state can't be created with {factor} "
-                "replicas on {brokers}.",
+                "Transactions are unavailable: __transaction_state can't be created with {factor} replicas "
+                "on {brokers}.",
                 factor=factor,
                 brokers=brokers,
             ),

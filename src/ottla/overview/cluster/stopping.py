@@ -82,7 +82,7 @@ def _space_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBlocke
         return
     (broker,) = short
     what = Text(
-        "Broker {id} is low on disk space. If another broker stops, producers are refused.", id=broker
+        "Broker {id} is low on disk space. If another broker stops, producers will be rejected.", id=broker
     )
     advice = Text(
         "Make room without a restart: enlarge its volume, or lower retention.ms or retention.bytes of its "

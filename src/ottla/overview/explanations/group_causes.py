@@ -35,8 +35,8 @@ def group_causes(facts: GroupFacts) -> Iterator[Explanation]:
     group = facts.group
     if facts.refusing_shard is not None and group.members:
         answer = Text(
-            "It can't commit offsets or rebalance: {partition}, which stores the group, has fewer replicas "
-            "in sync than min.insync.replicas.",
+            "It can't commit offsets or rebalance: {partition}, which stores the group, has fewer in-sync "
+            "replicas than min.insync.replicas.",
             partition=str(facts.refusing_shard),
         )
         yield answer_about(
@@ -60,8 +60,8 @@ def group_causes(facts: GroupFacts) -> Iterator[Explanation]:
         yield answer_about(facts, "topic-missing", severity, answer, [], create)
     elif group.listing.state is GroupState.NOT_READY:
         answer = Text(
-            "Its topics are not ready: one is missing, or topics that are joined differ in their number of "
-            "partitions. The log of the application says which."
+            "Its topics are not ready: one is missing, or joined topics have different partition counts. "
+            "The application log says which."
         )
         topics = Suggestion(Text("To see the topics:"), command("topics", facts.bootstrap))
         yield answer_about(facts, "topics-not-ready", Severity.CRITICAL, answer, [], topics)
@@ -89,7 +89,7 @@ def _rebalancing(facts: GroupFacts) -> Explanation:
     last = facts.group.listing.last_rebalance
     evidence = [
         Text(
-            "{client} on {host} must still give up {partitions}.",
+            "{client} on {host} has yet to release {partitions}.",
             client=member.name,
             host=member.host.lstrip("/"),
             partitions=listed(held),

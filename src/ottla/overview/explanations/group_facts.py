@@ -56,9 +56,9 @@ def answer_about(
     *suggestions: Suggestion,
 ) -> Explanation:
     name = facts.group.listing.id
-    question = Text("Why does the group {group} not advance?", group=name)
+    question = Text("Why is the group {group} not advancing?", group=name)
     if severity is None:
-        question = Text("Does the group {group} advance?", group=name)
+        question = Text("Is the group {group} advancing?", group=name)
     return Explanation(cause, severity, question, answer, (*evidence, state_of(facts.group)), suggestions)
 
 
@@ -74,7 +74,9 @@ def _position(name: TopicPartition, progress: PartitionProgress) -> Text:
         end="?" if progress.end is None else progress.end,
     )
     if progress.may_be_marker:
-        return joined(text, Text("You may not read this offset. It can be just the marker of a transaction."))
+        return joined(
+            text, Text("You don't have permission to read this offset. It may just be a transaction marker.")
+        )
     if not progress.behind_ms:
         return text
     return joined(text, Text("The next record is {age} old.", age=duration_text(progress.behind_ms)))

@@ -20,7 +20,7 @@ from ottla.protocol.ids import TopicPartition
 
 
 def explain_offline(facts: GroupFacts, names: Partitions) -> Explanation:
-    answer = Text("It can't read {partitions}: there is no leader that answers.", partitions=listed(names))
+    answer = Text("It can't read {partitions}: no leader is responding.", partitions=listed(names))
     severity = Severity.CRITICAL if facts.group.members else Severity.INFO
     return answer_about(
         facts,
@@ -48,7 +48,7 @@ def _to_earliest(facts: GroupFacts, name: TopicPartition) -> Suggestion:
 
 def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
     answer = Text(
-        "Records of {partitions} were deleted before the group read them. Consumers continue where "
+        "Records in {partitions} were deleted before the group read them. Consumers continue where "
         "auto.offset.reset says, and fail if it is none.",
         partitions=listed(names),
     )
@@ -60,14 +60,14 @@ def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
     if all(position.first - 1 == position.committed for position in positions):
         severity = Severity.INFO
         answer = Text(
-            "One offset of {partitions} was deleted before the group read it. If producers use transactions, "
-            "that was only a marker. Consumers continue where auto.offset.reset says.",
+            "One offset in {partitions} was deleted before the group read it. If producers use "
+            "transactions, that was only a marker. Consumers continue where auto.offset.reset says.",
             partitions=listed(names),
         )
     evidence = [*position_texts(facts, names), start]
     if facts.group.listing.type is GroupType.SHARE:
         answer = Text(
-            "Records of {partitions} were deleted before the group read them. It continues with the oldest "
+            "Records in {partitions} were deleted before the group read them. It continues with the oldest "
             "record.",
             partitions=listed(names),
         )

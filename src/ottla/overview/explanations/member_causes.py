@@ -35,20 +35,21 @@ def is_unread(facts: GroupFacts, name: TopicPartition, progress: PartitionProgre
 
 def explain_no_members(facts: GroupFacts, names: Partitions) -> Explanation:
     answer = Text(
-        "It has no members, and {n} record waits.|It has no members, and {n} records wait.",
+        "It has no members, and {n} record is waiting.|It has no members, and {n} records are waiting.",
         n=sum(facts.group.partitions[name].lag or 0 for name in names),
     )
     check = Suggestion(
         Text(
-            "Start its consumers. If they run, read their logs, and try `ottla status` with their settings."
+            "Start its consumers. If they are running, read their logs, and try `ottla status` with their "
+            "settings."
         ),
     )
     kind, _, connector = reader_of(facts.group.listing).partition(":")
     if kind == "sink":
         text = Text(
-            "If this is the group of the sink connector {connector}, check that the connector and its worker "
-            "run. A deleted connector leaves its group behind: delete the group if you don't need its "
-            "offsets.",
+            "If this is the group of the sink connector {connector}, check that the connector and its "
+            "worker are running. A deleted connector leaves its group behind: delete the group if you "
+            "don't need its offsets.",
             connector=connector,
         )
         check = Suggestion(text)
@@ -75,8 +76,8 @@ def explain_unowned(facts: GroupFacts, names: Partitions) -> Explanation:
         )
     names = [name for name in names if name.topic in read]
     answer = Text(
-        "No member reads {partitions}. Members notice new partitions only after metadata.max.age.ms, "
-        "and a custom assignor can leave partitions out.",
+        "No member reads {partitions}. Members notice new partitions only after metadata.max.age.ms, and a "
+        "custom assignor can leave partitions unassigned.",
         partitions=listed(names),
     )
     restart = Suggestion(Text("Restart one member: that starts a rebalance."))
@@ -118,12 +119,12 @@ def explain_held(facts: GroupFacts, names: Partitions) -> Explanation:
     holder, offset = _holders(facts)[0]
     answer = Text(
         "The steps that read {partitions} wait for offset {offset} of {holder}. Windows and joins after a "
-        "repartition go on only when no older record can arrive.",
+        "repartition continue only when no older record can arrive.",
         partitions=listed(names),
         offset=str(offset),
         holder=str(holder),
     )
-    remedy = Suggestion(Text("They go on when that record is processed or skipped."))
+    remedy = Suggestion(Text("They continue when that record is processed or skipped."))
     return answer_about(
         facts, "held-by-input", Severity.WARNING, answer, position_texts(facts, names), remedy
     )
@@ -135,24 +136,25 @@ def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:
     standstill_ms = min(map(facts.standstill_ms, names))
     severity = Severity.CRITICAL if standstill_ms >= LONG_WATCH_MS else Severity.WARNING
     answer = Text(
-        "The member {client} on {host} has {partition}, but commits nothing there. It may be blocked at the "
-        "next record, be busy with other partitions, commit rarely, or have stopped within its session "
-        "timeout.",
+        "The member {client} on {host} owns {partition}, but isn't committing offsets for it. It may be "
+        "blocked at the next record, be busy with other partitions, commit rarely, or have stopped within "
+        "its session timeout.",
         client=owner.name,
         host=owner.host.lstrip("/"),
         partition=str(names[0]),
     )
     where = "--topic", names[0].topic, "--partition", names[0].partition, "--offset", first.first
     show = Suggestion(
-        Text("Read the log of that member. To see the next record:"),
+        Text("Read that member's log. To see the next record:"),
         command("console-consumer", facts.bootstrap, *where, "--max-messages", 1),
     )
     evidence = [standstill_text(facts, names), *position_texts(facts, names)]
     if _is_repartition(facts, names[0]):
         evidence.append(
             Text(
-                "After a repartition, windows also wait for open transactions in the inputs, and for results "
-                "that wait for idle. The application's health names that input partition."
+                "After a repartition, windows also wait for open transactions in the inputs, and for "
+                "results that wait for an idle input. The application's health check identifies that input "
+                "partition."
             )
         )
     levers = () if facts.group.reader else (Suggestion(NEEDS_DEAD_LETTERS),)

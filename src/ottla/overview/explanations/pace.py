@@ -32,8 +32,8 @@ def explain_pace(facts: GroupFacts) -> Explanation:
     ]
     if uncommitted:
         answer = Text(
-            "That is unknown: it has committed no offset for {partitions}. Its members have just started, "
-            "never commit, or began at the end because auto.offset.reset is latest.",
+            "That is unknown: it hasn't committed an offset for {partitions}. Its members have just "
+            "started, never commit, or began at the end because auto.offset.reset is latest.",
             partitions=listed(uncommitted),
         )
         return answer_about(
@@ -41,7 +41,9 @@ def explain_pace(facts: GroupFacts) -> Explanation:
         )
     if not group.partitions or any(progress.end is None for progress in group.partitions.values()):
         return explain_unknown_lag(facts)
-    return answer_about(facts, "caught-up", None, Text("No record waits for it."), [], watch_lag(facts))
+    return answer_about(
+        facts, "caught-up", None, Text("No records are waiting for it."), [], watch_lag(facts)
+    )
 
 
 def explain_unknown_lag(facts: GroupFacts) -> Explanation:
@@ -60,10 +62,10 @@ def explain_unknown_lag(facts: GroupFacts) -> Explanation:
 def _behind(facts: GroupFacts, lagging: Partitions) -> Explanation:
     group = facts.group
     movement = facts.movement
-    waiting = Text("{n} record waits.|{n} records wait.", n=group.lag or 0)
+    waiting = Text("{n} record is waiting.|{n} records are waiting.", n=group.lag or 0)
     evidence = position_texts(facts, lagging)
     if movement is None or movement.last.processed == movement.first.processed:
-        answer = joined(waiting, Text("No commit was seen yet. That is normal for up to a minute."))
+        answer = joined(waiting, Text("No commits seen yet. That is normal for up to a minute."))
         return answer_about(facts, "waiting", None, answer, evidence, watch_lag(facts))
     duration_ms, processed, written = (
         last - first for first, last in zip(movement.first, movement.last, strict=True)
@@ -88,11 +90,11 @@ def _behind(facts: GroupFacts, lagging: Partitions) -> Explanation:
         )
     can_grow = group.listing.type is GroupType.SHARE or len(group.member_details) < len(group.partitions)
     advice = (
-        Text("Start more members, or make processing faster.")
+        Text("Start more members, or speed up processing.")
         if can_grow
-        else Text("More members would get no partition. Make processing faster, or add partitions.")
+        else Text("Additional members would sit idle. Make processing faster, or add partitions.")
     )
-    answer = joined(Text("It advances, but more slowly than producers write."), waiting)
+    answer = joined(Text("It is advancing, but not keeping up with producers."), waiting)
     return answer_about(
         facts, "too-slow", Severity.WARNING, answer, evidence, Suggestion(advice), watch_lag(facts)
     )

@@ -142,9 +142,9 @@ async def explain_missing_group(cluster: Cluster, name: str) -> Explanation | No
     return Explanation(
         "no-coordinator",
         Severity.CRITICAL,
-        Text("Why does the group {group} not advance?", group=name),
+        Text("Why is the group {group} not advancing?", group=name),
         Text(
-            "It has no coordinator: {partition}, which stores the group, has no leader that answers.",
+            "It has no coordinator: {partition}, which stores the group, has no responding leader.",
             partition=str(shard),
         ),
         (_replicas_of(view, shard),),
@@ -285,7 +285,7 @@ def _healthy(view: ClusterView, names: Sequence[TopicPartition], bootstrap: str)
         Text(
             "Is {name} offline or under-replicated?", name=names[0].topic if len(names) > 1 else str(names[0])
         ),
-        Text("No. Leaders answer, and all replicas are in sync."),
+        Text("No. Leaders are responding, and all replicas are in sync."),
         tuple(_replicas_of(view, name) for name in names[:_SHOWN_PARTITIONS]),
         (Suggestion(Text("To see all partitions:"), command("topics", bootstrap, names[0].topic)),),
     )
@@ -296,7 +296,7 @@ def _not_blocked(name: str, bootstrap: str) -> Explanation:
         "no-transaction",
         None,
         Text("Are read_committed consumers of {name} stuck?", name=name),
-        Text("No. No open transaction holds them back."),
-        (Text("Each leader that answers has its last stable offset at the end of the log."),),
+        Text("No. No open transaction is blocking them."),
+        (Text("On every leader that responded, the last stable offset is at the end of the log."),),
         (Suggestion(Text("To see the transactions of all topics:"), command("transactions", bootstrap)),),
     )

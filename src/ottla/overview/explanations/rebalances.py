@@ -49,8 +49,8 @@ _CAUSES: Final = (
     _Cause(
         "session-expired",
         "heartbeat expiration|session expired",
-        Text("A member sent no heartbeats: it crashed, was killed, paused or lost its network."),
-        Text("Read the log of that member. Close consumers when they stop, so that they leave at once."),
+        Text("A member stopped sending heartbeats: it crashed, was killed, paused or lost its network."),
+        Text("Read that member's log. Close consumers when they stop, so that they leave at once."),
         is_failure=True,
     ),
     _Cause(
@@ -64,7 +64,10 @@ _CAUSES: Final = (
         "member-left",
         "`LeaveGroup`|left the|member leaving",
         Text("A member left: it was closed, or its application took too long to poll."),
-        Text("If members restart often, give each a group.instance.id: a quick restart then moves nothing."),
+        Text(
+            "If members restart often, give each a group.instance.id: a quick restart then won't move any "
+            "partitions."
+        ),
     ),
     _JOINED,
     _Cause(
@@ -74,7 +77,7 @@ _CAUSES: Final = (
     ),
     _Cause("topics-changed", "Topics of the group", Text("Topics of the group or their partitions changed.")),
     _Cause(
-        "warmed-up", "after a warm-up", Text("A member restored the state of tasks, which now move to it.")
+        "warmed-up", "after a warm-up", Text("A member restored the state for tasks that now move to it.")
     ),
     _OTHER,
 )
@@ -160,11 +163,11 @@ def _has_come_back(history: History) -> bool:
 
 def _unknown(group: GroupProgress, question: Text, members: Suggestion) -> Explanation:
     answer = Text(
-        "The coordinator does not say. Apache Kafka writes the reason only to its log. "
-        "Ottla remembers reasons until the coordinator restarts or moves."
+        "The coordinator did not report a reason. Apache Kafka writes the reason only to its log. Ottla "
+        "remembers reasons until the coordinator restarts or moves."
     )
     advice = Text(
-        "Search the log of broker {id} for the name of the group and for the words 'rebalance' or 'fenced'.",
+        "Search the log of broker {id} for the group name and for the words 'rebalance' or 'fenced'.",
         id=group.coordinator,
     )
     return Explanation(

@@ -116,8 +116,10 @@ def _explain(
     if diagnosis.to_release is not None:
         suggestions = [release_longest_log(names[0], diagnosis.to_release, bootstrap)]
     if not facts.has_controller:
-        causes.append(Text("No active controller responds, so leaders and in-sync replicas can't change."))
-        start = Text("Check that more than half of the controllers run. To list them:")
+        causes.append(
+            Text("No active controller is responding, so leaders and in-sync replicas can't change.")
+        )
+        start = Text("Check that more than half of the controllers are running. To list them:")
         suggestions.insert(0, Suggestion(start, command("status", bootstrap)))
     if diagnosis.state == "offline":
         causes.append(_holders(diagnosis.complete))
@@ -143,15 +145,15 @@ def _effect(state: str, partitions: str, n: int) -> tuple[Severity, Text, Text]:
         return (
             Severity.UNKNOWN,
             Text("Why is the state of {partitions} unknown?", partitions=partitions),
-            Text("The broker that was asked has lost its connection to the leader."),
+            Text("The queried broker has lost its connection to the leader."),
         )
     if state == "leader-unreachable":
         return (
             Severity.UNKNOWN,
             Text("Why is the state of {partitions} unknown?", partitions=partitions),
             Text(
-                "It is still the leader. If the controller does not hear from it either, another replica "
-                "in sync leads after broker.session.timeout.ms."
+                "It is still the leader. If the controller does not hear from it either, another in-sync "
+                "replica takes over after broker.session.timeout.ms."
             ),
         )
     question = Text(
@@ -163,14 +165,15 @@ def _effect(state: str, partitions: str, n: int) -> tuple[Severity, Text, Text]:
         "below-min-isr": (
             Severity.CRITICAL,
             Text(
-                "Fewer replicas are in sync than min.insync.replicas, so producers with acks=all are refused."
+                "Fewer replicas are in sync than min.insync.replicas, so producers with acks=all are "
+                "rejected."
             ),
         ),
         "min-isr-unknown": (
             Severity.WARNING,
-            Text("Whether writes are refused depends on min.insync.replicas."),
+            Text("Whether writes are rejected depends on min.insync.replicas."),
         ),
-        "at-min-isr": (Severity.WARNING, Text("One more failure stops writes.")),
+        "at-min-isr": (Severity.WARNING, Text("One more failure will block writes.")),
     }.get(state, (Severity.INFO, Text("Clients can still read and write.")))
     return severity, question, effect
 
@@ -178,7 +181,7 @@ def _effect(state: str, partitions: str, n: int) -> tuple[Severity, Text, Text]:
 def _cause(broker: int, reason: str) -> Text:
     match reason:
         case "broker-fenced":
-            return Text("Broker {id} is fenced: it is down, cut off, or its disk hangs.", id=broker)
+            return Text("Broker {id} is fenced: it is down, cut off, or its disk is hanging.", id=broker)
         case "broker-unlisted":
             return Text(
                 "Broker {id} is not in the metadata: it may be fenced, or lack this listener.", id=broker
@@ -193,13 +196,13 @@ def _cause(broker: int, reason: str) -> Text:
             return Text("Broker {id} is still copying records, because of a reassignment.", id=broker)
         case "throttled":
             return Text("Broker {id} is behind, and the topic has a replication throttle.", id=broker)
-    return Text("Broker {id} runs, but is catching up or can't fetch from the leader.", id=broker)
+    return Text("Broker {id} is running, but is catching up or can't fetch from the leader.", id=broker)
 
 
 def _holders(complete: Sequence[int]) -> Text:
     if not complete:
         return Text("No replica is known to have all records.")
-    return Text("Only broker {ids} can lead without a loss of records.", ids=one_of(complete))
+    return Text("Only broker {ids} can lead without losing records.", ids=one_of(complete))
 
 
 def _advice(
@@ -209,7 +212,8 @@ def _advice(
         case "broker-unreachable" | "broker-unlisted":
             return Suggestion(
                 Text(
-                    "Check that broker {id} runs, its advertised.listeners and the firewalls. To try again:",
+                    "Check that broker {id} is running, and check its advertised.listeners and the "
+                    "firewalls. To try again:",
                     id=broker,
                 ),
                 command("status", bootstrap),
@@ -228,8 +232,8 @@ def _advice(
         case "log-shortened":
             return Suggestion(
                 Text(
-                    "Compare where the other logs end. An election takes the first of them whose broker "
-                    "runs, and loses only the records that this log lacks."
+                    "Compare where the other logs end. An election picks the first one whose broker is "
+                    "running, and loses only the records that this log lacks."
                 )
             )
         case "being-added":
@@ -238,7 +242,7 @@ def _advice(
             )
         case "throttled":
             return Suggestion(
-                Text("Raise or remove the throttle. To see the rates of the brokers:"),
+                Text("Raise or remove the throttle. To see the brokers' rates:"),
                 command("configs", bootstrap, "--describe", "--entity-type", "brokers"),
             )
     return Suggestion(
@@ -258,7 +262,7 @@ def _evidence(facts: ReplicaFacts, diagnosis: _Diagnosis, name: TopicPartition) 
             "min.insync.replicas of {topic} is {count}.", topic=name.topic, count=_min_isr(facts, name)
         )
     else:
-        yield Text("min.insync.replicas is unknown: you may not see the configuration.")
+        yield Text("min.insync.replicas is unknown: you don't have permission to see the configuration.")
     for broker, reason in diagnosis.causes:
         address = facts.addresses.get(broker, "?")
         if reason == "broker-fenced":

@@ -11,8 +11,10 @@ from ottla.overview.text import Text
 _SHOWN_GROUPS: Final = 5
 _COMMON: Final = {
     "no-members": Text("They have no members."),
-    "partition-offline": Text("Partitions that they read have no leader that answers."),
-    "commits-refused": Text("They can't commit offsets, because __consumer_offsets lacks replicas in sync."),
+    "partition-offline": Text("Partitions that they read have no responding leader."),
+    "commits-refused": Text(
+        "They can't commit offsets, because __consumer_offsets has too few in-sync replicas."
+    ),
 }
 """Causes that often hit many groups at once, with the answer for all of them."""
 
@@ -38,7 +40,7 @@ def _summary(alike: Mapping[str, Explanation], bootstrap: str) -> Explanation:
     return Explanation(
         worst.cause,
         worst.severity,
-        Text("Why do the groups {groups} not advance?", groups=listed(groups, most=3)),
+        Text("Why are the groups {groups} not advancing?", groups=listed(groups, most=3)),
         _COMMON[worst.cause],
         tuple(
             Text("{group}: {answer}", group=group, answer=alike[group].answer)
@@ -54,7 +56,7 @@ def explain_gap(gap: Text, bootstrap: str) -> Explanation:
         "groups-missing",
         Severity.UNKNOWN,
         Text("Are all groups included?"),
-        Text("No. A group is missing if its coordinator does not respond here."),
+        Text("No. A group is missing if its coordinator is not responding here."),
         (gap,),
         (Suggestion(Text("To see what is wrong:"), command("status", bootstrap)),),
     )

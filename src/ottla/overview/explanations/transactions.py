@@ -192,7 +192,9 @@ def _evidence(blocker: Blocker, now_ms: int) -> tuple[Text, ...]:
             )
         )
     if blocker.transaction is not None:
-        evidence.append(Text("Its coordinator has it in the state {state}.", state=blocker.transaction.state))
+        evidence.append(
+            Text("Its coordinator reports its state as {state}.", state=blocker.transaction.state)
+        )
     return tuple(evidence)
 
 
@@ -220,7 +222,7 @@ def _known(transaction: DescribedTransaction, age_ms: int, bootstrap: str) -> _A
         rest=duration_text(max(0, transaction.timeout_ms - age_ms)),
     )
     terminate = Suggestion(
-        Text("If that producer hangs, restart it. To abort its transaction now and fence it:"),
+        Text("If that producer is hanging, restart it. To abort its transaction now and fence it:"),
         command("transactions", bootstrap, "forceTerminateTransaction", *option("--transactionalId", id_)),
     )
     describe = Suggestion(
@@ -232,13 +234,13 @@ def _known(transaction: DescribedTransaction, age_ms: int, bootstrap: str) -> _A
 
 def _hanging(first: Blocked, bootstrap: str) -> _Answer:
     answer = Text(
-        "A transaction is open that no coordinator lists. It hangs and nothing will end it, "
-        "unless its transactional id is only hidden from you."
+        "A transaction is open that no coordinator lists. It is hanging and will never complete, unless "
+        "its transactional id is just hidden from you."
     )
     where = *option("--topic", first.partition.topic), "--partition", first.partition.partition
     abort = Suggestion(
         Text(
-            "If you may describe all transactional ids, abort it in {partition}:",
+            "If you have permission to describe all transactional ids, abort it in {partition}:",
             partition=str(first.partition),
         ),
         command("transactions", bootstrap, "abort", *where, "--start-offset", first.stable),
@@ -248,8 +250,8 @@ def _hanging(first: Blocked, bootstrap: str) -> _Answer:
 
 def _unidentified(bootstrap: str) -> _Answer:
     answer = Text(
-        "A transaction is open. Its owner is unknown: a coordinator does not respond, "
-        "or you may not read the topic or describe the transactional id."
+        "A transaction is open. Its owner is unknown: a coordinator is not responding, or you may not read "
+        "the topic or describe the transactional id."
     )
     return (
         "transaction-unknown",

@@ -32,7 +32,7 @@ class DisplayMasks:
         self._lists = {pattern: [rule.strip() for rule in text.split(",")] for pattern, text in rules.items()}
         for pattern, listed in self._lists.items():
             if not TOPIC_PATTERN.fullmatch(pattern):
-                raise ValueError(f"'{pattern}' is no pattern of topics. Write a name, with * for any text")
+                raise ValueError(f"Invalid topic pattern '{pattern}'. Use a topic name, with * as a wildcard")
             DisplayMask(listed)
 
     def __bool__(self) -> bool:

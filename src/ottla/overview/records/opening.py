@@ -9,7 +9,7 @@ from ottla.overview.records.cursor import Cursor, Range, ReadRefused
 from ottla.overview.records.leaders import Leaders, unavailable_notices
 from ottla.overview.text import Text
 
-LEFT_OUT: Final = Text("Messages arrive faster than they can be shown, so some are left out.")
+LEFT_OUT: Final = Text("Messages arrive faster than they can be shown, so some are skipped.")
 
 
 class Selection(NamedTuple):
@@ -129,5 +129,7 @@ async def _held_back(leaders: Leaders, cursor: Cursor) -> list[Text]:
     ahead = [partition for partition, end in ends.items() if end.offset > cursor.ranges[partition].high]
     stable = await leaders.offsets(ahead, LATEST, is_committed_only=True)
     if any(last_stable.offset < ends[partition].offset for partition, last_stable in stable.items()):
-        return [Text("Newer messages wait for an open transaction. Include uncommitted ones to see them.")]
+        return [
+            Text("Newer messages are waiting on an open transaction. Include uncommitted ones to see them.")
+        ]
     return []

@@ -19,8 +19,8 @@ _FAILURES_MAX: Final = 10_000
 _NO_LISTENER: Final = (errno.ECONNREFUSED, errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT, errno.ENETUNREACH)
 """Errors of a closed port on localhost. Without IPv6, the error for ::1 hides the refusal of 127.0.0.1."""
 _UNKNOWN: Final = Text("The registry does not have its schema.")
-_NO_RESPONSE: Final = Text("The schema registry does not respond.")
-_REFUSED: Final = Text("The schema registry refuses to give its schema.")
+_NO_RESPONSE: Final = Text("The schema registry is not responding.")
+_REFUSED: Final = Text("The schema registry denied access to its schema.")
 NO_REGISTRY: Final = Text("It seems to have a schema, but no schema registry is configured.")
 REGISTRY_PROBLEMS: Final = (_NO_RESPONSE, _REFUSED)
 """The problems that say nothing about the data."""

@@ -114,7 +114,8 @@ def canonical_rule(rule: str) -> str:
     if rule in ("*", ".key") or HL7_RULE.fullmatch(rule) or is_path(rule.removesuffix(".*")):
         return rule
     raise ValueError(
-        f"'{rule}' is no rule. Rules look like ward, patient.id, vitals.*, PID-3.1, header:trace or key"
+        f"'{rule}' is not a valid rule. Rules look like ward, patient.id, vitals.*, PID-3.1, header:trace "
+        "or key"
     )
 
 

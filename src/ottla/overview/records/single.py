@@ -59,7 +59,7 @@ async def read_record(leaders: Leaders, partition: int, offset: int) -> Found:
             raise NotFound(Text("No message has been written at this offset yet."))
         raise NotFound(Text("The message has been deleted."))
     if header.is_control and header.base_offset == offset:
-        raise NotFound(Text("This offset holds the marker that ends a transaction, and no message."))
+        raise NotFound(Text("This offset holds a transaction marker, not a message."))
     record = await asyncio.to_thread(_record_at, name, data, offset, is_committed_only=False)
     if record is None:
         raise NotFound(Text("Log compaction has removed the message."))

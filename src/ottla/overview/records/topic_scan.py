@@ -61,7 +61,7 @@ class TopicScan:
     def check_same_topic(self) -> None:
         """Raise ReadRefused if the cursor belongs to an earlier topic with the same name."""
         if self.cursor.topic_id != self.leaders.topic.id:
-            raise ReadRefused(Text("The topic was deleted and created again. Start again."))
+            raise ReadRefused(Text("The topic was deleted and recreated. Start again."))
 
     def pop(self, partition: int) -> RawRecord:
         """Return the next match of a partition that is in `chunks`."""
@@ -123,7 +123,7 @@ class TopicScan:
                     chunk = sift_forwards(name, data, unread, self._record_filter)
             except (CorruptBatch, InvalidRecord, UnsupportedCompression):
                 text = Text(
-                    "Partition {partition} has damaged data. Its rest is left out.", partition=partition
+                    "Partition {partition} has damaged data. The rest of it was skipped.", partition=partition
                 )
                 self._notices.append(text)
                 chunk = Chunk(deque(), Range(unread.high, unread.high))

@@ -56,7 +56,7 @@ def test_controllers_that_were_killed_are_named_with_the_consequences(
         cluster.nodes[second].kill()
         down, what = shown()
         assert down == {first, second}
-        assert what.startswith("No active controller responds")
+        assert what.startswith("No active controller is responding")
 
 
 def test_the_commands_of_kafka_cluster_are_supported(

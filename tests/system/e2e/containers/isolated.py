@@ -107,6 +107,6 @@ def following_the_advice(output: str, variables: Mapping[str, str]) -> dict[str,
     paragraphs = [" ".join(paragraph.split()) for paragraph in output.split("\n\n")]
     removals = " ".join(text for text in paragraphs if text.startswith("Remove these variables:"))
     removed = re.findall(r"[A-Z]+_\w+", removals)
-    renamed = re.findall(r"Give the value of (\w+) to (\w+)", " ".join(paragraphs))
+    renamed = re.findall(r"Move the value of (\w+) to (\w+)", " ".join(paragraphs))
     kept = {name: value for name, value in variables.items() if name not in removed}
     return kept | {new: variables[old] for old, new in renamed} | pasted_lines(output)

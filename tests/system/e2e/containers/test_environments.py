@@ -277,4 +277,6 @@ def test_ottla_start_warns_of_a_listener_beyond_loopback_without_a_login(tmp_pat
     finally:
         process.kill()
         process.wait()
-    assert re.findall(r"The listener (.*) needs no login", log.read_text()) == ["PLAINTEXT at 0.0.0.0:9092"]
+    assert re.findall(r"The listener (.*) doesn't require authentication", log.read_text()) == [
+        "PLAINTEXT at 0.0.0.0:9092"
+    ]

@@ -88,4 +88,4 @@ def test_status_names_the_command_that_grants_a_missing_permission(
     assert run([*status, "topic", "closed"]) == 0
     assert "this client may write topic closed, but not read it" in capsys.readouterr().out
     assert run(status) == 0
-    assert "Not checked, for lack of permissions or data: the controllers" in capsys.readouterr().out
+    assert "Not checked (missing permissions or data): the controllers" in capsys.readouterr().out

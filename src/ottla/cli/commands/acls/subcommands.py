@@ -152,6 +152,6 @@ def _matching(acls: Sequence[Acl], filters: Sequence[AclFilter]) -> list[Acl]:
 def _check_lockout(cluster: Cluster, revoked: Sequence[Acl], existing: Sequence[Acl]) -> None:
     if reason := acl_lockout(revoked, existing, cluster.settings):
         raise click.ClickException(
-            f"{printable(reason)} Nothing is changed.\n"
-            f"If you are sure, use Kafka's tool: {ottla_command('help', 'acls-tool')}"
+            f"{printable(reason)} Nothing was changed.\nIf you are sure, use Kafka's tool: "
+            f"{ottla_command('help', 'acls-tool')}"
         )

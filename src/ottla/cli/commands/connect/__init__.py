@@ -1,4 +1,4 @@
-"""`ottla connect`: show and change connectors, or run a Connect worker."""
+"""`ottla connect`: inspect and manage connectors, or run a Connect worker."""
 
 from ottla.cli.commands.connect import apply, confirm_offsets, show, snapshot, start
 from ottla.cli.toolkit.default_group import DefaultGroup
@@ -12,5 +12,5 @@ command = DefaultGroup(
         snapshot.dismiss,
         confirm_offsets.command,
     ],
-    help="Show and change connectors, or run a worker. The exit code is 3 if a connector has a problem.",
+    help="Inspect and manage connectors, or run a worker. The exit code is 3 if a connector has a problem.",
 )

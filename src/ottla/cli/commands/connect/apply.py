@@ -19,17 +19,17 @@ from ottla.operations.apply.declarations import ConnectorDeclaration
 @click.command("apply")
 @click.argument("directory", type=click.Path(path_type=Path))
 @worker_options
-@click.option("--prune", is_flag=True, help="Delete the connectors that have no file.")
+@click.option("--prune", is_flag=True, help="Delete connectors that aren't defined in a file.")
 @yes_option
-@click.option("--dry-run", is_flag=True, help="Only show the difference.")
+@click.option("--dry-run", is_flag=True, help="Show the diff without applying it.")
 @json_option
 def command(
     endpoint: HttpEndpoint, directory: Path, *, prune: bool, yes: bool, dry_run: bool, as_json: bool
 ) -> int:
-    """Make the connectors equal to the files in a directory.
+    """Update connectors to match the files in a directory.
 
-    Connectors are created and changed to match the .json and .properties files. The difference is shown
-    first. Nothing changes if a file is invalid, and nothing is deleted without --prune.
+    The command shows a diff, then creates and updates connectors from the .json and .properties files. It
+    makes no changes if any file is invalid, and only deletes connectors if you pass --prune.
     """
     check_json_needs_no_prompt(as_json=as_json, yes=yes, dry_run=dry_run)
 

@@ -26,14 +26,16 @@ class _ConfirmedOffset(TypedDict):
 @yes_option
 @json_option
 def command(endpoint: HttpEndpoint, connectors: tuple[str, ...], *, yes: bool, as_json: bool) -> int:
-    """Let JDBC and S3 sinks continue after a restore.
+    """Let JDBC and S3 sinks resume after a restore.
 
-    It lowers the offsets in their targets to the restored ends, so that they skip no new record.
-    Default: all connectors. It is harmless to repeat the command.
+    This lowers the offsets stored in each sink's target to the restored end offsets, so that new records
+    aren't skipped. It applies to all connectors by default, and is safe to run more than once.
     """
     check_json_needs_no_prompt(as_json=as_json, yes=yes)
     if not yes:
-        confirm("The targets keep the records that the cluster has lost, and may get them again. Continue?")
+        confirm(
+            "The targets keep the records that the cluster has lost, and may receive them again. Continue?"
+        )
 
     async def confirm_all(worker: WorkerClient) -> int:
         confirmed: dict[str, list[_ConfirmedOffset]] = {}

@@ -44,10 +44,10 @@ class WorkerClient:
         except HttpError as error:
             if error.status == HTTPStatus.UNAUTHORIZED:
                 raise ApplyRefused(
-                    "The worker needs a valid login. Give it with --user or --command-config."
+                    "The worker requires valid credentials. Pass them with --user or --command-config."
                 ) from None
             if error.status == HTTPStatus.NOT_FOUND and path == "/ottla/overview":
-                raise ApplyRefused(f"The program at {self._url} is not a worker of Ottla.") from None
+                raise ApplyRefused(f"The program at {self._url} is not an Ottla worker.") from None
             raise ApplyRefused(str(error)) from None
         except UnexpectedResponse:
             raise ApplyRefused(f"The program at {self._url} is not a Connect worker.") from None
@@ -59,7 +59,7 @@ def run_with_client(endpoint: HttpEndpoint, work: Callable[[WorkerClient], Await
         return asyncio.run(_run(endpoint, work))
     except PeerUnreachable as error:
         start = ottla_command("connect", "start")
-        sys.stderr.write(f"{error}\nTo start a worker: {start}\nTo name another, use --connect.\n")
+        sys.stderr.write(f"{error}\nTo start a worker: {start}\nTo use a different one, use --connect.\n")
     except (ApplyRefused, ConfigException) as error:
         sys.stderr.write(f"ottla connect: {error}\n")
     return 1

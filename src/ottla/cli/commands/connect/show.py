@@ -25,7 +25,7 @@ Json = dict[str, Any]
 @endpoint_options(CONNECT)
 @view_options
 def command(endpoint: HttpEndpoint, **view: Any) -> int:
-    """Show the rate, lag and last error of connectors (the default)."""
+    """Show connector rates, lag and last errors (the default)."""
     overview = Overview(screen, lambda state: state, _has_problems)
     return run_with_client(endpoint, lambda client: overview.show(_samples(client).__anext__, **view))
 

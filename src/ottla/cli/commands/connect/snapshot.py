@@ -20,15 +20,16 @@ from ottla.ottla_command import ottla_command
 def snapshot(
     endpoint: HttpEndpoint, connector: str, tables: tuple[str, ...], *, yes: bool, as_json: bool
 ) -> int:
-    """Let change data capture send all rows of tables again.
+    """Resend every row of tables that use change data capture.
 
-    Give each table as SCHEMA.TABLE. The snapshot ends their warnings, and deletes no row of a copy.
+    Specify each table as SCHEMA.TABLE. The snapshot clears the warnings for these tables, but doesn't delete
+    rows from downstream copies.
     """
     check_json_needs_no_prompt(as_json=as_json, yes=yes)
     if not yes:
-        confirm("All consumers and sinks get these rows again. Take the snapshot?")
+        confirm("All consumers and sinks will receive these rows again. Take the snapshot?")
     progress = ottla_command("connect", "--connect", endpoint.url)
-    done = f"The snapshot is requested. See `{progress}`."
+    done = f"The snapshot was requested. See `{progress}`."
     return _request(endpoint, connector, "snapshot", tables, done=done, as_json=as_json)
 
 
@@ -38,11 +39,11 @@ def snapshot(
 @worker_options
 @json_option
 def dismiss(endpoint: HttpEndpoint, connector: str, tables: tuple[str, ...], *, as_json: bool) -> int:
-    """Dismiss warnings of change data capture, without a snapshot.
+    """Dismiss change data capture warnings without a snapshot.
 
-    Give each table as SCHEMA.TABLE. Default: all tables.
+    Specify each table as SCHEMA.TABLE. Default: all tables.
     """
-    done = "The warnings end when the task has restarted."
+    done = "The warnings will clear once the task restarts."
     return _request(endpoint, connector, "dismiss", tables, done=done, as_json=as_json)
 
 

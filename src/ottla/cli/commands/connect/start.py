@@ -35,12 +35,14 @@ _DEFAULTS = {
 
 @click.command("start")
 @service_options(port=8083)
-@click.option("--plugin-path", type=FILE, metavar="DIRECTORY", help="A directory with your own connectors.")
+@click.option(
+    "--plugin-path", type=FILE, metavar="DIRECTORY", help="A directory containing your own connectors."
+)
 def command(**options: Any) -> int:
     """Run a Connect worker.
 
-    FILE has properties, as for connect-distributed.sh. Without FILE, the worker writes JSON without schemas,
-    and lets connectors use the directory ./files.
+    FILE is a worker properties file, as used by connect-distributed.sh. Without FILE, the worker writes JSON
+    without schemas, and lets connectors use the directory ./files.
     """
     require_unix("A Connect worker")
     from ottla.cli.shared.connect.process import run_until_signal  # slow, and only this subcommand needs it

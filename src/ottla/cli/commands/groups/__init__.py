@@ -7,6 +7,6 @@ from ottla.cli.toolkit.default_group import DefaultGroup
 
 command = DefaultGroup(
     commands=[show_any, list_groups, describe, reset_offsets, skip, reprocess, cancel, delete],
-    help="Show and change groups. Without COMMAND, list all groups or describe GROUP.\n\n"
-    "With --list, this is kafka-groups.sh: see groups-tool --help.",
+    help="Inspect and manage groups. Without COMMAND, list all groups or describe GROUP.\n\nWith "
+    "--list, this runs kafka-groups.sh: see groups-tool --help.",
 )

@@ -25,12 +25,14 @@ group_options = cluster_options("GROUP", complete_groups, is_change=True)
 @click.command("reset-offsets")
 @group_options
 @click.option(
-    "--to", metavar="start|end|TIME", help="A TIME is like 2h ago, or local like '2026-03-01 14:30'."
+    "--to",
+    metavar="start|end|TIME",
+    help="TIME can be relative (2h ago) or a local time ('2026-03-01 14:30').",
 )
-@click.option("--to-offset", type=click.IntRange(0), metavar="OFFSET", help="Continue at this offset.")
-@click.option("--shift-by", type=int, metavar="COUNT", help="Skip records. A negative number goes back.")
-@click.option("--topic", shell_complete=complete_topics, metavar="TOPIC", help="Only this topic.")
-@click.option("--partition", type=click.IntRange(0), metavar="NUMBER", help="Only this partition.")
+@click.option("--to-offset", type=click.IntRange(0), metavar="OFFSET", help="Resume from this offset.")
+@click.option("--shift-by", type=int, metavar="COUNT", help="Skip this many records, or rewind if negative.")
+@click.option("--topic", shell_complete=complete_topics, metavar="TOPIC", help="Limit to this topic.")
+@click.option("--partition", type=click.IntRange(0), metavar="NUMBER", help="Limit to this partition.")
 @change_options
 def reset_offsets(
     target: TargetCluster,
@@ -43,10 +45,10 @@ def reset_offsets(
     partition: int | None,
     **options: bool,
 ) -> int:
-    """Let a stopped group read records again, or skip them (seek).
+    """Rewind a stopped group or skip it ahead (seek).
 
-    With --topic, it also sets the first offsets of a new consumer group.
-    The exit code is 3 if a partition is left out, for example because it is offline.
+    With --topic, you can also set the initial offsets for a new consumer group. The exit code is 3 if a
+    partition is skipped, for example because it is offline.
     """
     position = _position(to, to_offset, shift_by)
 
@@ -74,7 +76,7 @@ def reset_offsets(
 @group_options
 @change_options
 def delete(target: TargetCluster, name: str, **options: bool) -> None:
-    """Delete a stopped group with its offsets."""
+    """Delete a stopped group and its offsets."""
 
     async def work(cluster: Cluster) -> None:
         [group] = (await fetch_groups(cluster, name)).groups
@@ -82,8 +84,9 @@ def delete(target: TargetCluster, name: str, **options: bool) -> None:
         await Confirmation(target, **options).carry_out(
             partial(cluster.call, delete_group(name)),
             effect=[
-                f"The group {name} loses its offsets in {listed(group.topics) or 'all topics'}.",
-                f"Its lag is {number_text(group.lag)}. New members start where auto.offset.reset says.",
+                f"This deletes the offsets of group {name} in {listed(group.topics) or 'all topics'}.",
+                f"Its lag is {number_text(group.lag)}. New members will start according to "
+                "auto.offset.reset.",
             ],
             fields={"group": name, "topics": group.topics, "lag": group.lag},
             done=f"Deleted group {name}.",
@@ -107,7 +110,7 @@ def _position(to: str | None, offset: int | None, shift: int | None) -> ResetTar
             return ResetTarget("offset", number)
         case None, None, int(number):
             return ResetTarget("shift", number)
-    raise click.UsageError("Give one of --to, --to-offset and --shift-by.")
+    raise click.UsageError("Specify one of --to, --to-offset and --shift-by.")
 
 
 def _plan_screen(plan: Plan) -> Screen:

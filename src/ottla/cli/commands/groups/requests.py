@@ -24,7 +24,8 @@ from ottla.overview.records.times import parse_time
 from ottla.protocol.ids import TopicPartition
 
 _GROUP_HELP: Final = (
-    "GROUP is a group id, or sink:NAME for a sink. It needs a dead-letter topic, but need not run."
+    "GROUP is a group id, or sink:NAME for a sink. It must have a dead-letter topic, but doesn't have to "
+    "be running."
 )
 _request_options: Final = combined(
     click.option(
@@ -43,7 +44,7 @@ _request_options: Final = combined(
 
 @click.command(epilog=_GROUP_HELP)
 @group_options
-@click.option("--at", required=True, metavar="POSITION", help="The record, such as orders-0@17.")
+@click.option("--at", required=True, metavar="POSITION", help="The record to skip, such as orders-0@17.")
 @_request_options
 def skip(
     target: TargetCluster,
@@ -55,7 +56,7 @@ def skip(
     yes: bool,
     as_json: bool,
 ) -> int:
-    """Make a poison pill a dead letter, so that GROUP goes on."""
+    """Dead-letter a poison pill so that GROUP can continue."""
     if (parts := re.fullmatch(r"(.+)-(\d{1,9})(?:@(\d{1,18}))?", at)) is None:
         raise click.UsageError(
             "--at must be TOPIC-PARTITION@OFFSET, such as orders-0@17, or a step such as sums-0."
@@ -80,10 +81,10 @@ def skip(
 @click.command(epilog=_GROUP_HELP)
 @group_options
 @click.option("--topic", required=True, metavar="TOPIC", help="A topic that GROUP reads.")
-@click.option("--partition", type=click.IntRange(0), metavar="N", help="Only this partition.")
-@click.option("--offsets", metavar="RANGE", help="One offset of --partition, or a range such as 17-20.")
-@click.option("--since", metavar="TIME", help="From this time on, such as '2026-03-01 14:30' or 2h.")
-@click.option("--until", metavar="TIME", help="Only before this time. Default: up to the newest record.")
+@click.option("--partition", type=click.IntRange(0), metavar="N", help="Limit to this partition.")
+@click.option("--offsets", metavar="RANGE", help="An offset in --partition, or a range such as 17-20.")
+@click.option("--since", metavar="TIME", help="Start at this time, such as '2026-03-01 14:30' or 2h.")
+@click.option("--until", metavar="TIME", help="Stop before this time. Default: up to the newest record.")
 @_request_options
 def reprocess(
     target: TargetCluster,
@@ -96,7 +97,7 @@ def reprocess(
     as_json: bool,
     **range_: Any,
 ) -> int:
-    """Give records of a topic to GROUP again, and to no other group."""
+    """Redeliver records to GROUP without affecting other groups."""
     selection = _selection(**range_)
 
     async def work(cluster: Cluster) -> int:
@@ -125,7 +126,7 @@ def reprocess(
 @audit_option
 @json_option
 def cancel(target: TargetCluster, name: str, *, audit_topic: str | None, as_json: bool) -> int:
-    """Withdraw the open requests to skip and to reprocess. A call under way still ends."""
+    """Cancel pending skip and reprocess requests. Calls in progress still finish."""
 
     async def work(cluster: Cluster) -> int:
         readers = Readers(cluster)

@@ -33,7 +33,7 @@ def show_any(target: TargetCluster, group: str | None = None, **view: Any) -> in
 @cluster_options()
 @view_options
 def list_groups(target: TargetCluster, **view: Any) -> int:
-    """List all groups with their lag and their open requests."""
+    """List all groups with their lag and pending requests."""
     return _show(target, None, view)
 
 
@@ -41,7 +41,7 @@ def list_groups(target: TargetCluster, **view: Any) -> int:
 @cluster_options("GROUP", complete_groups)
 @view_options
 def describe(target: TargetCluster, group: str, **view: Any) -> int:
-    """Show the members, offsets, last rebalance and requests of a group or of sink:NAME."""
+    """Show the members, offsets, last rebalance and requests for a group or sink:NAME."""
     return _show(target, group, view)
 
 

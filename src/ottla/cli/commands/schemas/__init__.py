@@ -6,5 +6,5 @@ from ottla.cli.toolkit.default_group import DefaultGroup
 
 command = DefaultGroup(
     commands=[list_subjects, show, diff, register, configure, check],
-    help="Work with the schemas of a registry. The exit code is 3 if a schema is not compatible.",
+    help="Manage the schemas in a registry. The exit code is 3 if a schema is not compatible.",
 )

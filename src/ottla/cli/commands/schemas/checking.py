@@ -23,7 +23,7 @@ from ottla.schemas.schema import Reference, SchemaDefinition
 @click.argument("topics", nargs=-1, required=True, metavar="MODULE[:TOPIC]...")
 @with_registry
 def check(client: RegistryClient, topics: tuple[str, ...]) -> Output:
-    """Check whether the types of topics in your code are compatible."""
+    """Check the topic types in your code for schema compatibility."""
     results: dict[str, list[str]] = {}
     for name in topics:
         schemas = [pair for topic in _topics(name) for pair in _schemas_of(topic)]

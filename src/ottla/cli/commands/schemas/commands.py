@@ -67,16 +67,18 @@ def diff(client: RegistryClient, subject: str, versions: tuple[int, ...]) -> Out
 @click.command()
 @click.argument("subject")
 @click.argument("path", type=click.Path(path_type=Path), metavar="FILE")
-@click.option("--reference", multiple=True, metavar="NAME=SUBJECT[:VERSION]", help="A schema that FILE uses.")
+@click.option(
+    "--reference", multiple=True, metavar="NAME=SUBJECT[:VERSION]", help="A schema that FILE references."
+)
 @click.option("--dry-run", is_flag=True, help="Only check whether the schema is compatible.")
 @partial(with_registry, is_change=True)
 def register(
     client: RegistryClient, subject: str, path: Path, reference: tuple[str, ...], dry_run: bool
 ) -> Output:
-    """Register a file: .avsc, .json or .proto."""
+    """Register a schema file: .avsc, .json or .proto."""
     if path.suffix not in KINDS_BY_SUFFIX:
         raise click.UsageError(
-            "The name of the file must end with .avsc for Avro, .json for JSON Schema, or .proto."
+            "The file name must end with .avsc for Avro, .json for JSON Schema, or .proto."
         )
     try:
         text = path.read_text(encoding="utf-8-sig")
@@ -96,11 +98,13 @@ def register(
 @click.argument("subject")
 @click.option("--compatibility", type=click.Choice(LEVELS, case_sensitive=False))
 @click.option(
-    "--policy", type=click.Choice(["STRICT", "LENIENT"], case_sensitive=False), help="For JSON Schemas."
+    "--policy",
+    type=click.Choice(["STRICT", "LENIENT"], case_sensitive=False),
+    help="The compatibility policy for JSON Schemas.",
 )
 @partial(with_registry, is_change=True)
 def configure(client: RegistryClient, subject: str, compatibility: str | None, policy: str | None) -> Output:
-    """Show or set the compatibility rules of a subject."""
+    """Show or set a subject's compatibility rules."""
     path = subject_path(subject, "config")
     given = {"compatibility": compatibility, "compatibilityPolicy": policy}
     if changes := {key: value for key, value in given.items() if value is not None}:
@@ -119,7 +123,11 @@ def problems_of(client: RegistryClient, subject: str, schema: SchemaDefinition) 
         if error.error_code != Code.SUBJECT_NOT_FOUND:
             raise
         return []
-    return [] if result.get("is_compatible") else result.get("messages") or ["The registry gives no reason."]
+    return (
+        []
+        if result.get("is_compatible")
+        else result.get("messages") or ["The registry did not give a reason."]
+    )
 
 
 def verdict(subject: str, problems: list[str]) -> Screen:

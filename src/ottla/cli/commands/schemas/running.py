@@ -20,7 +20,7 @@ from ottla.web.http_client import is_private
 from ottla.web.tls import tls_settings
 
 _TIMEOUT_S = 30
-_NO_TLS = "Your login is not sent to the registry, because it has no TLS."
+_NO_TLS = "Your credentials were not sent to the registry because it doesn't use TLS."
 
 
 class Output(NamedTuple):
@@ -45,7 +45,7 @@ def with_registry(work: Callable[..., Output], *, is_change: bool = False) -> Ca
             is_outage = isinstance(error, RegistryError) and error.is_temporary and error.error_code is None
             if is_outage and message.startswith("The schema registry"):  # not its identity provider
                 start = ottla_command("registry")
-                message += f"\nTo start a registry: {start}\nTo name another, use --registry."
+                message += f"\nTo start a registry: {start}\nTo use a different one, use --registry."
             raise click.ClickException(message) from None
         print(json.dumps(output.json, indent=2) if as_json else render(output.screen))
         return EXIT_PROBLEMS if output.has_problems else 0

@@ -15,13 +15,13 @@ from ottla.cli.toolkit.overview import view_options
 
 @click.group(cls=DefaultGroup)
 def command() -> None:
-    """Show the nodes of a cluster, and what is wrong, with evidence and the next command. It writes nothing.
+    """Show a cluster's nodes and diagnose problems, with evidence and a suggested next command.
 
-    The command checks the connection first, and watches groups with a lag for up to six seconds.
-    Write a name that begins with a dash last, after --.
+    This command is read-only. It checks the connection first, then watches lagging groups for up to six
+    seconds. If a name begins with a dash, put it last, after --.
 
-    The exit code is 3 if clients are refused or at risk, 1 if that is unknown, and 0 otherwise.
-    Only `status group` fails for a stalled group.
+    The exit code is 3 if clients are being rejected or are at risk, 1 if that can't be determined, and 0
+    otherwise. A stalled group only counts as a failure for `status group`.
     """
 
 
@@ -29,7 +29,7 @@ def command() -> None:
 @cluster_options()
 @view_options
 def show(target: TargetCluster, **view: Any) -> int:
-    """Show the nodes and all problems of a cluster."""
+    """Show a cluster's nodes and any problems."""
     return show_report(target, cluster_reports, view)
 
 
@@ -37,7 +37,7 @@ def show(target: TargetCluster, **view: Any) -> int:
 @cluster_options("GROUP", complete_groups)
 @view_options
 def group(target: TargetCluster, name: str, **view: Any) -> int:
-    """Explain why a group rebalanced or does not advance."""
+    """Explain why a group rebalanced or is stalled."""
     return show_report(target, partial(group_reports, name=name), view)
 
 
@@ -45,5 +45,5 @@ def group(target: TargetCluster, name: str, **view: Any) -> int:
 @cluster_options("TOPIC", complete_topics)
 @view_options
 def topic(target: TargetCluster, name: str, **view: Any) -> int:
-    """Show a topic's partitions, and why they lack replicas or block consumers."""
+    """Show a topic's partitions and explain missing replicas or blocked consumers."""
     return show_report(target, partial(topic_reports, name=name), view)

@@ -105,7 +105,7 @@ def _counts(state: ClusterState) -> str:
 
 
 def unchecked_lines(names: Sequence[str]) -> list[str]:
-    return [f"Not checked, for lack of permissions or data: {'; '.join(names)}."] if names else []
+    return [f"Not checked (missing permissions or data): {'; '.join(names)}."] if names else []
 
 
 def _backup(state: ClusterState) -> list[str]:
@@ -118,7 +118,7 @@ def _power_cut(state: ClusterState) -> list[str]:
     if state.durability is None:
         return ["Whether a power cut can lose records is unknown: some flush settings could not be read."]
     if state.durability.survives_power_cut:
-        return ["A power cut of all nodes loses no acknowledged records."]
+        return ["Acknowledged records survive a power cut on all nodes."]
     if state.durability.unsynced_brokers:
         advice = "To fsync each write before it is acknowledged:"
         change = f"--entity-type brokers --entity-default --add-config {BROKER_SETTING}=1"
@@ -128,7 +128,7 @@ def _power_cut(state: ClusterState) -> list[str]:
         change = f"--topic {topic} --delete-config {TOPIC_SETTING}"
     command = ("configs", "--bootstrap-server", state.bootstrap, "--alter", *change.split())
     return [
-        "A power cut of all nodes can lose acknowledged records.",
+        "A power cut on all nodes can lose acknowledged records.",
         f"  {suggestion_text(Suggestion(advice, command))}",
     ]
 

@@ -45,7 +45,7 @@ async def check(target: TargetCluster) -> ConnectionCheck:
     except ConfigException as error:
         raise click.UsageError(f"{error}. An address looks like localhost:9092.") from None
     if not addresses:
-        raise click.UsageError("Give the address of a broker, such as localhost:9092.")
+        raise click.UsageError("Specify the address of a broker, such as localhost:9092.")
     return await check_connection(addresses, settings)
 
 
@@ -69,7 +69,7 @@ def check_client_properties(given: Mapping[str, str]) -> None:
     for name in given:
         meant = None if name in known else similar(name, known)
         if meant is not None:
-            raise ConfigException(f"Did you mean {meant} by {name}?")
+            raise ConfigException(f"Did you mean {meant} instead of {name}?")
     needed = _MODULES.get(given.get("sasl.mechanism", ""))
     if needed is None or "sasl.jaas.config" not in given:
         return

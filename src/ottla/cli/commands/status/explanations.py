@@ -16,7 +16,10 @@ def screen(explanations: Sequence[Explanation], config: str | None = None) -> Sc
     for explanation in explanations[:_SHOWN_MAX]:
         lines += ["", *_lines(explanation, config)]
     if len(explanations) > _SHOWN_MAX:
-        lines += ["", f"{len(explanations) - _SHOWN_MAX} more explanations are left out. --json prints all."]
+        lines += [
+            "",
+            f"{len(explanations) - _SHOWN_MAX} more explanations are not shown. --json prints them all.",
+        ]
     return lines
 
 

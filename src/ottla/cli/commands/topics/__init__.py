@@ -6,6 +6,7 @@ from ottla.cli.toolkit.default_group import DefaultGroup
 
 command = DefaultGroup(
     commands=[show_any, list_topics, describe, create, alter_config, add_partitions, empty, delete],
-    help="Show and change topics. Without COMMAND, show all topics or the partitions of TOPIC.\n\n"
-    "With --list, --describe, --create, --alter or --delete, this is kafka-topics.sh: see help topics-tool.",
+    help="Inspect and manage topics. Without COMMAND, show all topics or the partitions of "
+    "TOPIC.\n\nWith --list, --describe, --create, --alter or --delete, this runs kafka-topics.sh: "
+    "see help topics-tool.",
 )

@@ -28,17 +28,17 @@ _topic_options = cluster_options("TOPIC", complete_topics, is_change=True)
     "-p",
     type=click.IntRange(1, 2**31 - 1),
     metavar="COUNT",
-    help="Instead of num.partitions.",
+    help="Partition count. Default: num.partitions.",
 )
 @click.option(
     "--replication-factor",
     "-r",
     type=click.IntRange(1, 2**15 - 1),
     metavar="COUNT",
-    help="Instead of default.replication.factor.",
+    help="Replicas per partition. Default: default.replication.factor.",
 )
 @pairs_option("--config", help="A setting, such as cleanup.policy=compact or retention.ms=30d.")
-@click.option("--if-not-exists", is_flag=True, help="Succeed without a change if the topic exists.")
+@click.option("--if-not-exists", is_flag=True, help="Do nothing if the topic already exists.")
 @json_option
 def create(
     target: TargetCluster,
@@ -58,27 +58,35 @@ def create(
     if as_json:
         print(json.dumps({"status": "done", "cluster": target.bootstrap, "topic": topic}, indent=2))
     else:
-        print(f"The topic {topic} exists." if if_not_exists else f"Created topic {topic}.")
+        print(f"The topic {topic} already exists." if if_not_exists else f"Created topic {topic}.")
 
 
 @click.command("alter-config")
 @_topic_options
 @pairs_option("--set", "values", help="A setting, such as retention.ms=30d or retention.bytes=10GB.")
-@click.option("--unset", multiple=True, metavar="KEY", help="Use the brokers' value again. Repeatable.")
+@click.option(
+    "--unset", multiple=True, metavar="KEY", help="Reset a setting to the broker default. Repeatable."
+)
 @change_options
 def alter_config(
     target: TargetCluster, topic: str, values: list[tuple[str, str]], unset: tuple[str, ...], **options: bool
 ) -> None:
-    """Change settings, such as the retention."""
+    """Change topic settings, such as retention."""
     given: dict[str, str | None] = {**dict(values), **dict.fromkeys(unset)}
     if not given or len(given) < len(values) + len(unset):
-        raise click.UsageError("Name each setting once, with --set KEY=VALUE or --unset KEY.")
+        raise click.UsageError("Specify each setting once, with --set KEY=VALUE or --unset KEY.")
     _change(Confirmation(target, **options), topic, lambda planner: planner.settings(given), done="Changed")
 
 
 @click.command("add-partitions")
 @_topic_options
-@click.option("--num", type=click.IntRange(1, 10**6), required=True, metavar="COUNT", help="How many to add.")
+@click.option(
+    "--num",
+    type=click.IntRange(1, 10**6),
+    required=True,
+    metavar="COUNT",
+    help="The number of partitions to add.",
+)
 @change_options
 def add_partitions(target: TargetCluster, topic: str, num: int, **options: bool) -> None:
     """Add partitions. This can't be undone."""
@@ -91,7 +99,7 @@ def add_partitions(target: TargetCluster, topic: str, num: int, **options: bool)
 @_topic_options
 @change_options
 def empty(target: TargetCluster, topic: str, **options: bool) -> None:
-    """Delete (purge) all records, and keep the topic."""
+    """Delete (purge) all records but keep the topic."""
     _change(Confirmation(target, **options), topic, TopicPlanner.emptying, done="Emptied")
 
 
@@ -99,7 +107,7 @@ def empty(target: TargetCluster, topic: str, **options: bool) -> None:
 @_topic_options
 @change_options
 def delete(target: TargetCluster, topic: str, **options: bool) -> None:
-    """Delete a topic with all its records."""
+    """Delete a topic and all its records."""
     _change(Confirmation(target, **options), topic, TopicPlanner.deletion, done="Deleted")
 
 
@@ -117,7 +125,7 @@ def _change(
 
         async def make() -> None:
             if (await cluster.refresh([topic])).topic_id(topic) != topic_id:
-                raise click.ClickException("The topic was deleted after the preview. Nothing is changed.")
+                raise click.ClickException("The topic was deleted after the preview. Nothing was changed.")
             await change.make()
 
         await confirmation.carry_out(

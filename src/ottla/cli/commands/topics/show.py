@@ -45,7 +45,7 @@ def list_topics(target: TargetCluster, **view: Any) -> int:
 @cluster_options("TOPIC", complete_topics)
 @view_options
 def describe(target: TargetCluster, topic: str, **view: Any) -> int:
-    """Show the partitions and settings of a topic. --json includes all defaults."""
+    """Show a topic's partitions and settings. --json includes all defaults."""
     copies = RemoteCopies()
 
     async def fetch(cluster: Cluster) -> _Description:
@@ -61,7 +61,7 @@ def describe(target: TargetCluster, topic: str, **view: Any) -> int:
 def _description_screen(description: _Description) -> Screen:
     state, entries = description
     if entries is None:
-        return [*_one(state), "", "You may not see the settings of this topic."]
+        return [*_one(state), "", "You don't have permission to see the settings of this topic."]
     rows = [
         (entry.name, with_unit(entry.name, entry.value or ""), entry.source.name)
         for entry in entries

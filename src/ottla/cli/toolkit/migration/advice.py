@@ -46,11 +46,13 @@ _OLD_PROPERTIES_FILES: Final = (
 """Where users mount their settings for Bitnami's and Wurstmeister's images."""
 _WURSTMEISTER_LOG_DIR: Final = "/kafka/kafka-logs"
 """Only a paste proposes it, because users also mount their scripts at /kafka."""
-_BITNAMI: Final = "This container has variables of Bitnami's image, KAFKA_CFG_*, which Ottla does not read."
+_BITNAMI: Final = (
+    "This container uses variables from Bitnami's image, KAFKA_CFG_*, which Ottla does not read."
+)
 _OTHER_IMAGE: Final = "This container is set up for another image."
 _ZOOKEEPER: Final = (
-    "This container is set up for ZooKeeper, which Ottla, like Apache Kafka 4, does not use. "
-    "The data of ZooKeeper's cluster is not migrated: the node starts without topics."
+    "This container is set up for ZooKeeper, which Ottla, like Apache Kafka 4, does not use. Data from the "
+    "ZooKeeper-based cluster is not migrated: the node starts without topics."
 )
 
 
@@ -166,7 +168,7 @@ def migration_advice(environment: Mapping[str, str], mounted: Mapping[str, str])
     if lost := old.variables_without_equivalent():
         steps.append(f"Of these, the following have no equivalent: {', '.join(lost)}")
     secrets = filter(is_secret, missing)
-    steps.extend(f"Give the value of {old.names[key]} to {variable_name(key)}." for key in secrets)
+    steps.extend(f"Move the value of {old.names[key]} to {variable_name(key)}." for key in secrets)
     if old.has_zookeeper:
         steps.append(f"The new variables are for a single broker. {SEVERAL_BROKERS}")
     steps.extend(new_volume_advice(directories) or write_access_advice(directories))
@@ -181,7 +183,8 @@ def unused_data_advice(log_dir: str | None, settings: Mapping[str, str]) -> str 
     for directory in data_left_behind([log_dir]) if log_dir else sorted(glob(f"{_WURSTMEISTER_LOG_DIR}*")):
         if cluster_id := cluster_id_in(_with_metadata_dir([directory], settings)):
             cause = (
-                f"{directory} has a cluster's data, but without KAFKA_LOG_DIRS the node would start empty."
+                f"{directory} contains a cluster's data, but without KAFKA_LOG_DIRS the node would start "
+                "empty."
             )
             added = {"KAFKA_LOG_DIRS": directory, "CLUSTER_ID": cluster_id}
             return f"{_wrapped(cause, *write_access_advice([directory]))}\n\n{compose_lines(added)}"

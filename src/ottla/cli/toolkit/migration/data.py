@@ -68,9 +68,9 @@ def data_left_behind(log_dirs: Iterable[str], near: Iterable[str] = _USUAL_DIREC
 def new_volume_advice(directories: Collection[str]) -> list[str]:
     """Return a remedy if a node's directories, or else their volumes, have the data of ZooKeeper's broker."""
     return [
-        f"{directory} has the data of a broker with ZooKeeper: no log directory has "
-        f"{METADATA_PARTITION_DIRECTORY}. Keep that volume for the old image, "
-        f"and mount a new volume at {_volume_of(directory) or directory}."
+        f"{directory} contains data from a ZooKeeper-based broker: no log directory has "
+        f"{METADATA_PARTITION_DIRECTORY}. Keep that volume for the old image, and mount a new volume at "
+        f"{_volume_of(directory) or directory}."
         for directory in _zookeeper_data([*directories, *data_left_behind(directories, near=directories)])
     ]
 
@@ -85,7 +85,10 @@ def write_access_advice(directories: Iterable[str]) -> Iterator[str]:
         remedy = f"Mount a writable volume at {directory}"
         if owner != os.getuid() and has_volume(directory) and not is_read_only(directory):
             remedy = f'Change its owner with `chown -R {os.getuid()}`, give the service `user: "{owner}"`'
-        yield f"The node may not write to {path}. {remedy}, or set KAFKA_LOG_DIRS to another directory."
+        yield (
+            f"The node doesn't have permission to write to {path}. {remedy}, or set KAFKA_LOG_DIRS to "
+            "another directory."
+        )
 
 
 def _zookeeper_data(directories: Collection[str]) -> list[str]:
