@@ -44,11 +44,11 @@ def fetch_offsets(
     require_stable: bool = False,
     topic_ids: Mapping[str, bytes] | None = None,
 ) -> Call[dict[TopicPartition, CommittedOffset]]:
-    """Fetch the committed offsets of `partitions`, by default of all partitions.
+    """Fetch the committed offsets for `partitions`, or for all partitions.
 
-    Partitions without a committed offset are left out.
+    Partitions without a committed offset are omitted.
 
-    With `topic_ids` by name, the call raises ApiError if one of these topics was deleted (KIP-848).
+    If you pass `topic_ids` (by name), the call raises ApiError if one of these topics was deleted (KIP-848).
 
     Java: `Admin.listConsumerGroupOffsets`.
     """
