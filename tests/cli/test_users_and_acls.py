@@ -130,6 +130,11 @@ def test_a_user_that_may_be_a_broker_is_protected(shell: Shell, action: str) -> 
         ("acls allow ana reed --topic t", "", 2, "none of the operations"),
         ("acls allow ana write --group g", "", 2, "only the operations"),
         ("acls allow ana read --topic t --host ward", "", 2, "IPv4"),
+        ("acls deny ana read --topic '*-dlq' --yes", "", 2, "only at the end"),
+        ("acls deny ana read --topic a,b --yes", "", 2, "repeat the option"),
+        ("acls deny user:ana read --topic t --yes", "", 2, "Invalid principal"),
+        ("acls deny 'an*' read --topic t --yes", "", 2, "Invalid principal"),
+        ("users create User:bob", "new", 2, "plain name"),
         ("acls delete --yes", "", 2, "Name the ACLs"),
         ("acls delete ana --yes", "", 1, "No ACL matches"),
     ],
@@ -159,6 +164,15 @@ def test_list_includes_matching_prefixes_but_delete_does_not(shell: Shell) -> No
     shell.run("acls delete ana read --topic lab-1 --yes")
     shell.listed("acls", 6)
     assert shell.listed("acls", 1, "ana read --topic lab-1")[0]["patternType"] == "prefixed"
+
+
+def test_side_effects_on_other_permissions_are_pointed_out(shell: Shell) -> None:
+    assert "first ACL" in shell.run("acls allow ana read --topic 'lab-*'")
+    shell.listed("acls", 1)
+    assert "first ACL" not in shell.run("acls deny ana read --topic lab-1 --yes")
+    shell.listed("acls", 2)
+    assert "can grant access" in shell.run("acls delete ana read --topic lab-1 --dry-run")
+    assert "last ACL" in shell.run("acls delete ana --dry-run")
 
 
 def test_your_own_acls_are_not_deleted(shell: Shell) -> None:

@@ -62,6 +62,8 @@ def list_users(target: TargetCluster, *, as_json: bool) -> None:
 @change_options
 def create(target: TargetCluster, name: str, *, mechanisms: Iterable[ScramMechanism], **flags: bool) -> None:
     """Create a user. The password is read from a prompt or from standard input."""
+    if name == "*" or name.startswith("User:"):
+        raise click.UsageError("USER must be a plain name such as ana, not a principal such as User:ana.")
 
     async def change(cluster: Cluster) -> None:
         await require_cluster_permission(cluster, Operation.ALTER)

@@ -12,7 +12,9 @@ from ottla.cli.toolkit.options import combined
 from ottla.operations.apply.acls import acls_of, check_acl, operation_code, patterns_of, principal_of
 from ottla.operations.apply.change import ApplyRefused
 from ottla.operations.apply.declarations import AclRule
-from ottla.protocol.acls import ANY, OPERATION_NAMES, Acl, AclFilter, PermissionType
+from ottla.protocol.acls import ANY, OPERATION_NAMES, WILDCARD, Acl, AclFilter, PermissionType
+from ottla.protocol.authorization import ResourceType
+from ottla.protocol.topics import name_refusal
 
 OPERATIONS = [name.lower() for code, name in OPERATION_NAMES.items() if code != ANY]
 EPILOG = (
@@ -28,7 +30,7 @@ rule_options = combined(
     click.option("--delegation-token", multiple=True, metavar="NAME", help="A delegation token's id."),
     click.option("--user", multiple=True, metavar="NAME", help="A token owner, such as User:ana."),
     click.option("--cluster", is_flag=True, help="The cluster itself."),
-    click.option("--literal", is_flag=True, help="Treat a * at the end of a name as an ordinary character."),
+    click.option("--literal", is_flag=True, help="Treat a * in a name as an ordinary character."),
     click.option("--host", metavar="ADDRESS", help="The client's IP address or range. Default: any."),
 )
 filter_options = combined(
@@ -52,6 +54,8 @@ def parse_acls(principal: str, permission: str, operations: str, options: Mappin
         acls = sorted(set(acls_of(_principal(principal), rule)))
         for acl in acls:
             check_acl(acl)
+            if not rule.literal:
+                _check_names(acl)
     return acls
 
 
@@ -72,6 +76,20 @@ def parse_filters(
         )
         for pattern, code in product(patterns or [(ANY, None, ANY)], codes)
     ]
+
+
+def _check_names(acl: Acl) -> None:
+    """Reject what looks like a pattern or a list. Kafka stores it literally, so it would never apply."""
+    name = acl.resource_name
+    is_invalid_topic = acl.resource_type == ResourceType.TOPIC and name_refusal(name)
+    if name != WILDCARD and (WILDCARD in name or is_invalid_topic):
+        raise click.UsageError(
+            f"Invalid resource name {name!r}. A * works only at the end of a name. "
+            "For several names, repeat the option."
+        )
+    kind, _, user = acl.principal.partition(":")
+    if (kind != "User" and kind.lower() == "user") or (user != WILDCARD and user.endswith(WILDCARD)):
+        raise click.UsageError(f"Invalid principal {acl.principal!r}. Use a full name, User:NAME, or '*'.")
 
 
 def _rule(options: Mapping[str, Any]) -> AclRule:

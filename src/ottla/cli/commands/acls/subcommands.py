@@ -93,10 +93,18 @@ def delete(
             raise click.ClickException(f"No ACL matches. To list them: {target.command('acls', 'list')}")
         revoked = [acl for acl in acls if acl.permission_type == PermissionType.ALLOW]
         _check_lockout(cluster, revoked, existing)
+        effect: Screen = ["Deletes these ACLs:", acls_table(acls)]
+        if len(revoked) < len(acls):
+            effect.append("Deleting a deny ACL can grant access. To keep those, add --permission allow.")
+        if _has_uncovered_resource(acls, list(set(existing) - set(acls))):
+            effect.append(
+                "This deletes a resource's last ACL. If allow.everyone.if.no.acl.found is true,\n"
+                "everyone can then access that resource."
+            )
         await Confirmation(target, dry_run, yes, as_json).carry_out(
             # Exact filters spare any ACL that someone creates while the user decides.
             partial(cluster.call, delete_acls([AclFilter(*acl) for acl in acls])),
-            effect=["Deletes these ACLs:", acls_table(acls)],
+            effect=effect,
             fields={"acls": acls_json(acls)},
             done="Deleted the ACLs.",
         )
@@ -129,6 +137,11 @@ def _create(
                 "This is the first ACL for the cluster resource. It locks out any administrator or broker\n"
                 "that relies on allow.everyone.if.no.acl.found. Super users are not affected."
             )
+        elif _has_uncovered_resource(acls, existing):
+            effect.append(
+                "This is a resource's first ACL. If allow.everyone.if.no.acl.found is true,\n"
+                "other users lose their access to that resource."
+            )
         await Confirmation(target, dry_run, yes, as_json).carry_out(
             partial(cluster.call, create_acls(acls)),
             effect=effect,
@@ -147,6 +160,12 @@ async def _all_acls(cluster: Cluster, needed: Operation) -> list[Acl]:
 
 def _matching(acls: Sequence[Acl], filters: Sequence[AclFilter]) -> list[Acl]:
     return [acl for acl in acls if any(wanted.matches(acl) for wanted in filters)]
+
+
+def _has_uncovered_resource(acls: Sequence[Acl], others: Sequence[Acl]) -> bool:
+    """Return whether one of `acls` names a resource that none of the `others` applies to."""
+    resources = {AclFilter(acl.resource_type, acl.resource_name, MATCH) for acl in acls}
+    return not all(any(map(resource.matches, others)) for resource in resources)
 
 
 def _check_lockout(cluster: Cluster, revoked: Sequence[Acl], existing: Sequence[Acl]) -> None:
